@@ -160,6 +160,8 @@ def _config(daemon: BlockingClient) -> Facts:
 def _running(report: Facts) -> Facts:
     """Raises Unavailable where no engine does."""
     if not report["running"] or report["quorum"] is None or report["ring"] is None:
+        if report.get("unanswered"):
+            raise Unavailable(f"The quorum status is unknown: {report['unanswered']}. Check the host's load and retry.")
         why = next((reason["sentence"] for reason in report.get("reasons", ()) if reason["kind"] == "quorum"), "")
         said = "Corosync does not answer on this node, so nothing is known of its quorum."
         raise Unavailable(f"{said} {why or 'Is it running?'}")

@@ -22,7 +22,8 @@ def _family(root: type[QuireError]) -> Iterator[type[QuireError]]:
         yield from _family(child)
 
 
-CLASSES: dict[str, type[QuireError]] = {each.code: each for each in _family(QuireError)}
+# A subclass without a code of its own travels as its parent.
+CLASSES: dict[str, type[QuireError]] = {each.code: each for each in _family(QuireError) if "code" in vars(each)}
 
 
 def to_wire(error: QuireError) -> dict[str, Any]:

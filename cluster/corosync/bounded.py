@@ -2,7 +2,7 @@
 
 Calls run in a lasting thread, since starting one stops the event loop until it runs; a call that finds it busy gets
 another. When corosync does not answer (it is stopped, or busy beyond reason) the thread is left behind and the caller
-hears `Unavailable`; a few such threads are the bound, then further calls fail at once.
+hears `Unanswered`; a few such threads are the bound, then further calls fail at once.
 What is asked again and again fails earlier, so that it cannot keep out what is asked once; closing is never refused.
 """
 
@@ -23,6 +23,10 @@ T = TypeVar("T")
 STUCK_MAX = 8
 STUCK_MAX_FOR_POLLS = 2
 IDLE_MAX = 2  # votes and links are asked for side by side
+
+
+class Unanswered(Unavailable):
+    """A call timed out: corosync may well be running."""
 
 
 class _Asker:
@@ -59,14 +63,14 @@ async def bounded(
     discard: Callable[[T], None] | None = None,
     stuck_max: int | None = STUCK_MAX,
 ) -> T:
-    """The result of `call`, which runs in a thread. Raises what it raises, or Unavailable naming `what` in time.
+    """The result of `call`, which runs in a thread. Raises what it raises, or Unanswered naming `what` in time.
 
     A result that comes after the caller gave up goes to `discard`, in a thread too: a connection must be closed.
     `stuck_max`: with so many calls left behind this one is not begun; None: begun in any case.
     """
     _stuck.intersection_update([thread for thread in _stuck if thread.is_alive()])
     if stuck_max is not None and len(_stuck) >= stuck_max:
-        raise Unavailable(f"{what}: corosync has left {len(_stuck)} earlier questions unanswered")
+        raise Unanswered(f"{what}: {len(_stuck)} earlier requests to corosync timed out and are still pending")
     loop = asyncio.get_running_loop()
     outcome: asyncio.Future[T] = loop.create_future()
 
@@ -100,7 +104,7 @@ async def bounded(
         return await within(outcome, timeout_s)
     except TimeoutError:
         _stuck.add(asker.thread)
-        raise Unavailable(f"{what}: corosync did not answer within {timeout_s:g} s") from None
+        raise Unanswered(f"{what}: corosync did not answer within {timeout_s:g} s") from None
     except asyncio.CancelledError:
         if outcome.done() and not outcome.cancelled() and outcome.exception() is None:
             unwanted(outcome.result())

@@ -30,7 +30,8 @@ STANDARD_CONF = Path("/etc/corosync/corosync.conf")
 LOCK = Path("/var/run/corosync.pid")  # made by corosync, which holds a record lock on it
 SYSTEMD = Path("/run/systemd/system")  # there exactly while systemd is process 1 (sd_booted(3))
 UNIT = "corosync.service"
-START_TIMEOUT_S, STOP_TIMEOUT_S, KILL_TIMEOUT_S, CHECK_TIMEOUT_S = 30.0, 20.0, 5.0, 10.0
+START_TIMEOUT_S, STOP_TIMEOUT_S, KILL_TIMEOUT_S, CHECK_TIMEOUT_S = 30.0, 20.0, 5.0, 20.0
+ANSWER_TIMEOUT_S = 5.0
 PAUSE_S = 0.05
 LOG_SIZE_MAX = 1 << 20
 LINES_QUOTED = 4
@@ -215,7 +216,7 @@ def lock_holder(path: Path) -> int | None:
 async def answers() -> bool:
     """Whether a corosync on this host answers its libraries now."""
     try:
-        await bounded(lambda: Cfg().close(), 1.0, "asking whether corosync runs", stuck_max=STUCK_MAX_FOR_POLLS)
+        await bounded(lambda: Cfg().close(), ANSWER_TIMEOUT_S, "probing corosync", stuck_max=STUCK_MAX_FOR_POLLS)
     except Unavailable:
         return False
     return True

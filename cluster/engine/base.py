@@ -128,6 +128,11 @@ class EngineStatus:
     devices: dict[int, str] | None = None  # how each node stands to a QDevice, in corosync-quorumtool's words
     device_votes: int = 0  # what it has configured; what counts of it here is the last of `votes`
     configuration: Running = Running()
+    unanswered: str = ""  # why there is no status from an engine that is slow or busy; `running` is False then
+
+    @property
+    def stopped(self) -> bool:
+        return not self.running and not self.unanswered
 
 
 class Engine(Protocol):
@@ -155,7 +160,7 @@ class Engine(Protocol):
         """Make every member read its corosync.conf again. Raises `Unavailable`."""
 
     async def status(self) -> EngineStatus:
-        """Never raises: an engine that does not answer within 1 s is reported as not running."""
+        """Never raises: an engine that does not answer within 5 s is reported as `unanswered`."""
 
     async def configuration(self) -> Running:
         """What `status` tells of the configuration, for less. Never raises."""

@@ -20,7 +20,7 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import TypeVar
 
-from cluster.corosync.bounded import STUCK_MAX_FOR_POLLS, bounded
+from cluster.corosync.bounded import STUCK_MAX_FOR_POLLS, Unanswered, bounded
 from cluster.corosync.cfg import Cfg
 from cluster.corosync.cpg import Cpg
 from cluster.corosync.quorum import QuorumNotice
@@ -34,7 +34,9 @@ from cluster.errors import CorosyncError, Unavailable
 from cluster.model import Member
 
 CONNECT_TIMEOUT_S, CALL_TIMEOUT_S = 30.0, 10.0
-STATUS_TIMEOUT_S, MEASURE_TIMEOUT_S = 1.0, 3.0  # the latter is hundreds of questions, with many nodes
+# A status opens five connections, which takes seconds on a slow host. A stopped corosync refuses them at once.
+STATUS_TIMEOUT_S = 5.0
+MEASURE_TIMEOUT_S = 3.0  # hundreds of questions, with many nodes
 RETRY_S, RECOUNT_S = 0.05, 1.0
 NOTICES_PER_TURN = 64
 
@@ -121,9 +123,13 @@ class CorosyncEngine:
 
     async def status(self) -> EngineStatus:
         try:
-            return await polled(read_status, "asking corosync for its status", STATUS_TIMEOUT_S)
+            return await polled(read_status, "reading the status", STATUS_TIMEOUT_S)
+        except Unanswered as error:
+            return EngineStatus(running=False, unanswered=error.message)
         except Unavailable as error:
             log.debug("No status: %s", error.message)
+            if isinstance(error, CorosyncError) and is_try_again(error):
+                return EngineStatus(running=False, unanswered=f"corosync is busy ({error.call}: {error.status})")
             return EngineStatus(running=False)
 
     async def configuration(self) -> Running:

@@ -12,6 +12,7 @@ import select
 from collections.abc import Iterable
 from contextlib import closing
 
+from cluster.corosync.bounded import Unanswered
 from cluster.corosync.cfg import Cfg
 from cluster.corosync.cmap import Cmap, Map
 from cluster.corosync.conf import encrypts
@@ -19,9 +20,8 @@ from cluster.corosync.quorum import QuorumNotice, QuorumTracker
 from cluster.corosync.votequorum import CASTS_VOTE, QDEVICE, Votequorum
 from cluster.engine.base import EngineStatus, LinkStatus, Running
 from cluster.engine.corosync_links import links_towards
-from cluster.errors import Unavailable
 
-FIRST_NOTICE_MS = 500
+FIRST_NOTICE_MS = 3000
 _NODE_ID_KEY = re.compile(r"nodelist\.node\.\d+\.nodeid")  # cmap_keys(7)
 
 
@@ -92,4 +92,4 @@ def _present_quorum() -> QuorumNotice:
             for notice in tracker.dispatch(8):
                 if isinstance(notice, QuorumNotice):
                     return notice
-    raise Unavailable("corosync does not say who is in its ring")
+    raise Unanswered(f"corosync did not report its membership within {FIRST_NOTICE_MS / 1000:g} s")

@@ -21,7 +21,7 @@ from cluster.workflow.host import Host
 from cluster.workflow.journal import Journal
 from cluster.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
 
-QUORATE_S = 60.0
+QUORATE_S = 120.0
 
 
 @dataclass(frozen=True, slots=True)

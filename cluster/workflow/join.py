@@ -240,7 +240,7 @@ class _Joining:
 
     async def _stop(self, run: Run) -> None:
         """With force, a former cluster's engine may run."""
-        if (await self._host.engine_status()).running:
+        if not (await self._host.engine_status()).stopped:
             run.note(engine_ran="yes")
             await self._host.stop_engine()
 

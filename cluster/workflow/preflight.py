@@ -75,8 +75,9 @@ async def _member(host: Host) -> list[Finding]:
     document = conf.parse(stored.data) if stored is not None else None
     lost = lost_addresses(document, host.name, await host.local_addresses())
     silent = [f"node {link.peer_node_id} on link {link.link}" for link in engine.links if not link.connected]
+    no_status = "The engine does not run." if engine.stopped else f"The engine is not responding: {engine.unanswered}."
     return [
-        _told("engine", engine.running, "The engine runs.", "The engine does not run."),
+        _told("engine", engine.running, "The engine runs.", no_status),
         _told("address", not lost, "This node has its addresses on all links.", lost),
         _told("quorum", quorate, "The cluster is quorate.", "The cluster has no quorum."),
         _told("store", store.writable, "The store can be written.", f"The store is read-only: {store.reason}"),

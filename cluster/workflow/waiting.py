@@ -68,7 +68,7 @@ async def _key_changes(host: Host, nodes: Sequence[Node]) -> bool:
 def why_not_quorate(status: EngineStatus, nodes: Sequence[Node], own_name: str) -> str:
     """What quorum is waiting for, in words; empty when it is there."""
     if not status.running:
-        return "the engine does not run"
+        return status.unanswered or "the engine does not run"
     if status.quorum is not None and status.quorum.quorate:
         return ""
     silent = _silent_links(status, nodes, own_name)

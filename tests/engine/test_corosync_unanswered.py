@@ -17,10 +17,11 @@ from cluster.corosync import bounded as module
 from cluster.corosync.bounded import STUCK_MAX, bounded
 from cluster.corosync.status import check
 from cluster.engine import corosync
-from cluster.engine.base import Measured
+from cluster.engine.base import EngineStatus, Measured
 from cluster.engine.corosync import CorosyncEngine
 from cluster.engine.corosync_connection import Connection
 from cluster.errors import Unavailable
+from cluster.workflow.waiting import why_not_quorate
 
 
 class PlayedHandle:
@@ -183,3 +184,23 @@ async def test_a_connection_that_fails_is_closed_and_made_anew(
     await engine.measure([(2, 0)])
     assert [one.closed.is_set() for one in made] == [True, False]
     await engine.stop()
+
+
+async def test_the_status_of_a_slow_host_is_awaited(monkeypatch: pytest.MonkeyPatch) -> None:
+    answered = threading.Event()
+    monkeypatch.setattr(corosync, "read_status", lambda: answered.wait() and EngineStatus(running=True))
+    asyncio.get_running_loop().call_later(1.2, answered.set)
+    assert (await CorosyncEngine().status()).running
+
+
+async def test_a_status_timeout_is_not_reported_as_a_stopped_engine(standstill: threading.Event) -> None:
+    engine = CorosyncEngine()
+    reasons = [why_not_quorate(await engine.status(), [], "alpha") for _ in range(STUCK_MAX)]
+    assert "corosync did not answer within 0.01 s" in reasons[0]
+    assert all("timed out" in reason for reason in reasons[module.STUCK_MAX_FOR_POLLS :])
+
+
+@pytest.mark.parametrize(("code", "reason"), [(6, "corosync is busy"), (2, "the engine does not run")])
+async def test_a_busy_corosync_is_distinguished_from_a_stopped_one(code, reason, monkeypatch) -> None:
+    monkeypatch.setattr(corosync, "read_status", lambda: check("cmap_initialize", code))
+    assert reason in why_not_quorate(await CorosyncEngine().status(), [], "alpha")
