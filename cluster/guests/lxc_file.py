@@ -13,6 +13,7 @@ from cluster.guests.properties import Properties, is_true, parse_properties
 
 MARK = "# Written by Quire at every start. Change the guest's settings, not this file."
 PERIOD_US, PROCESSES_MAX = 100_000, 32_768
+LXCFS = "/var/lib/lxcfs"
 _ARCHITECTURES = {"arm64": "aarch64", "armhf": "arm"}
 
 Lines = Iterator[tuple[str, object]]
@@ -21,7 +22,8 @@ Lines = Iterator[tuple[str, object]]
 @dataclass(frozen=True, slots=True)
 class Surroundings:
     """Below `folder` each volume and device has its key as its name. `unified`: cgroup v2. `sets_addresses`: the
-    system inside has something that does. `devices` are their kinds and numbers by key, like `c 10:200`."""
+    system inside has something that does. `devices` are their kinds and numbers by key, like `c 10:200`.
+    `lxcfs` lists the paths in /proc and /sys that lxcfs replaces, without the leading slash."""
 
     folder: str
     unified: bool
@@ -29,11 +31,13 @@ class Surroundings:
     apparmor: bool
     sets_addresses: bool
     devices: dict[str, str]
+    lxcfs: tuple[str, ...] = ()
 
 
 def lxc_file(guest_id: int, config: GuestConfig, host: Surroundings) -> str:
     values, cgroup = config.main, "lxc.cgroup2" if host.unified else "lxc.cgroup"
-    lines = [*_walls(config, host), *_system(guest_id, values), *_mounts(values, host.folder)]
+    lines = [*_walls(config, host), *_system(guest_id, values), *_environment(values, host)]
+    lines += _mounts(values, host.folder)
     lines += [(f"{cgroup}.{file}", text) for file, text in limits(values, host.unified, host.counts_swap).items()]
     if not id_map(config):
         lines += [(f"{cgroup}.devices.allow", f"{numbers} rw") for numbers in host.devices.values()]
@@ -58,6 +62,14 @@ def limits(values: Values, unified: bool, counts_swap: bool) -> dict[str, str]:
     return {file: str(value) for file, value in (found | {"pids.max": PROCESSES_MAX}).items()}
 
 
+def restricts_mounts(config: GuestConfig) -> bool:
+    """Whether the AppArmor profile denies the mounts that systemd needs for credentials and service sandboxes."""
+    if "nesting" in (features := parse_properties(config.main.get("features", ""))):
+        return not is_true(features["nesting"])
+    ranges = id_map(config)
+    return not ranges or any(each.kind == "u" and each.outside == 0 for each in ranges)
+
+
 def _walls(config: GuestConfig, host: Surroundings) -> Lines:
     features, ranges = parse_properties(config.main.get("features", "")), id_map(config)
     yield "lxc.include", "/usr/share/lxc/config/common.conf"
@@ -66,8 +78,13 @@ def _walls(config: GuestConfig, host: Surroundings) -> Lines:
         yield from (("lxc.idmap", " ".join(map(str, each))) for each in ranges)
         if not is_true(features.get("force_rw_sys")):
             yield "lxc.mount.auto", "sys:mixed"  # systemd waits for udev where /sys can be written
+        # A user namespace cannot mount configfs or debugfs. systemd tries unless something is mounted there already.
+        for name in ("config", "debug"):
+            yield "lxc.mount.entry", f"tmpfs sys/kernel/{name} tmpfs ro,size=4k,mode=755,optional 0 0"
     if host.apparmor:
         yield "lxc.apparmor.profile", "generated"
+        if "nesting" not in features and not restricts_mounts(config):
+            yield "lxc.apparmor.raw", "mount,"  # the kernel still limits what a user namespace can mount
     if is_true(features.get("nesting")):
         if host.apparmor:
             yield "lxc.apparmor.allow_nesting", 1
@@ -85,9 +102,19 @@ def _system(guest_id: int, values: Values) -> Lines:
     yield "lxc.tty.max", values.get("tty", 2)
     if not is_true(values.get("console"), True):
         yield "lxc.console.path", "none"
+        yield "lxc.tty.dir", ""  # LXC 5 creates this directory only for the console, and fails without it
+
+
+def _environment(values: Values, host: Surroundings) -> Lines:
     yield "lxc.environment", "TERM=linux"
+    if "entrypoint" not in values and (count := int(values.get("tty", 2))):
+        # systemd starts a getty on each of these. LXC 5.0 should set the variable but loses it.
+        first = int(is_true(values.get("console"), True))
+        yield "lxc.environment", "container_ttys=" + " ".join(f"pts/{first + each}" for each in range(count))
     if values.get("env"):
-        yield "lxc.hook.mount", ""  # LXC 5 runs hooks with these variables, while the host's files are in sight
+        # LXC runs mount hooks on the host with these variables, even LD_PRELOAD. So mount lxcfs without its hook.
+        yield "lxc.hook.mount", ""
+        yield from (("lxc.mount.entry", f"{LXCFS}/{path} {path} none bind,optional 0 0") for path in host.lxcfs)
         yield from (("lxc.environment", each) for each in values["env"].split("\0") if "=" in each)
 
 

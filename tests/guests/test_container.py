@@ -15,7 +15,7 @@ HOST = Surroundings("/ct", unified=True, counts_swap=True, apparmor=True, sets_a
 WEB = {"hostname": "web", "net0": "name=eth0,bridge=vmbr0,ip=192.0.2.5/24,gw=192.0.2.1,ip6=auto"}
 
 
-def lines(text: str, **host: bool) -> set[str]:
+def lines(text: str, **host: object) -> set[str]:
     return set(lxc_file(100, parse(text.encode(), Kind.CONTAINER), replace(HOST, **host)).splitlines())
 
 
@@ -67,6 +67,36 @@ def test_limits_and_walls_on_a_host_with_cgroup_v2_and_apparmor() -> None:
         "lxc.cgroup2.memory.max = 67108864", "lxc.cgroup2.memory.swap.max = 0", "lxc.cgroup2.cpu.max = 50000 100000",
         "lxc.idmap = u 0 100000 65536", "lxc.apparmor.profile = generated", "lxc.apparmor.allow_nesting = 1",
     }  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("text", "allowed"),
+    [
+        ("unprivileged: 1", True),
+        ("unprivileged: 1\nfeatures: keyctl=1", True),
+        ("unprivileged: 1\nfeatures: nesting=0", False),
+        ("unprivileged: 0", False),
+        ("lxc.idmap: u 0 0 65536\nlxc.idmap: g 0 0 65536", False),
+    ],
+)
+def test_apparmor_allows_all_mounts_by_default_only_in_an_unprivileged_container(text: str, allowed: bool) -> None:
+    assert ("lxc.apparmor.raw = mount," in lines(text)) is allowed
+    assert not any("nesting" in line or ".lxc/" in line for line in lines(text))
+    assert not any("apparmor" in line for line in lines(text, apparmor=False))
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [("tty: 2", ["pts/1 pts/2"]), ("tty: 1\nconsole: 0", ["pts/0"]), ("tty: 0", []), ("entrypoint: sh", [])],
+)
+def test_the_init_system_learns_which_terminals_need_a_getty(text: str, expected: list[str]) -> None:
+    assert [line.rpartition("=")[2] for line in lines(text) if "container_ttys" in line] == expected
+
+
+def test_lxcfs_is_mounted_without_its_hook_if_the_container_has_variables() -> None:
+    entry = "lxc.mount.entry = /var/lib/lxcfs/proc/meminfo proc/meminfo none bind,optional 0 0"
+    assert entry in lines("lxc.environment.runtime: A=b", lxcfs=("proc/meminfo",))
+    assert entry not in lines("", lxcfs=("proc/meminfo",))
 
 
 def test_lxc_sets_addresses_only_where_the_system_does_not() -> None:

@@ -167,6 +167,13 @@ def test_it_has_folders_and_devices_of_the_node_as_they_were_given(hosts: Visit,
     assert (folder / "a").stat().st_uid == 0
 
 
+@pytest.mark.parametrize("settings", [{}, {"unprivileged": 0, "console": 0}])
+def test_the_terminal_named_to_the_init_system_is_tty1(web: Container, settings: dict[str, int]) -> None:
+    terminal = "/dev/$(tr '\\0' '\\n' </proc/1/environ | sed -n s/container_ttys=//p)"
+    named, first = web.make(tty=1, **settings).sh(f"stat -L -c %d:%i {terminal} /dev/tty1").split()
+    assert named == first
+
+
 def test_with_the_docker_profile_it_mounts_what_a_container_inside_needs(web: Container) -> None:
     inner = "mount -t proc proc /m/proc && mount -t sysfs sys /m/sys && cd /m && pivot_root . tmp && echo $$"
     script = "mkdir /l /u /w /m /l/proc /l/sys /l/tmp; mount -t overlay -o lowerdir=/l,upperdir=/u,workdir=/w none /m"

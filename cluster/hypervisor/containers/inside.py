@@ -55,6 +55,10 @@ def system() -> str:
     return next((each for word in said for each in (word, f"{word}linux") if each in SYSTEMS), "")
 
 
+def boots_systemd() -> bool:
+    return os.path.basename(os.path.realpath("/sbin/init")) == "systemd"
+
+
 def _network() -> str:
     return next((name for sign, name in NETWORK_SIGNS.items() if os.path.exists(sign)), "")
 

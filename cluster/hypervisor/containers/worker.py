@@ -21,7 +21,7 @@ from cluster.guests.config import GuestConfig, Values, parse
 from cluster.guests.container import series
 from cluster.guests.id_maps import IdRange, id_map, on_host
 from cluster.guests.keys import Kind
-from cluster.guests.lxc_file import MARK, Surroundings, lxc_file
+from cluster.guests.lxc_file import LXCFS, MARK, Surroundings, lxc_file, restricts_mounts
 from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.containers import cgroups, inside, templates
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
@@ -30,6 +30,7 @@ from cluster.storage.file_systems import run
 
 SCRATCH = Path("/run/quire-unpacking")
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+NEEDS_NESTING = "systemd services may fail because AppArmor denies their mounts. Set the feature nesting=1."
 
 
 def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
@@ -51,8 +52,10 @@ def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
     host = Surroundings(
         folder, cgroups.is_unified(), cgroups.counts_swap(),
         _text("/sys/module/apparmor/parameters/enabled").startswith("Y"), sets_addresses,
-        _devices(config.main, ranges, place / "dev"),
+        _devices(config.main, ranges, place / "dev"), _lxcfs_paths(),
     )  # fmt: skip
+    if host.apparmor and _hinders_systemd(config, ranges, place / "rootfs"):
+        warnings.append(NEEDS_NESTING)
     (place / "config").touch(0o600)
     (place / "config").write_text(lxc_file(int(place.name), config, host))
     launch(folder, shlex.split(config.main.get("entrypoint", "")))
@@ -137,6 +140,24 @@ def _set_up(values: Values, ranges: list[IdRange], root: Path) -> tuple[bool, li
         if "dhcp" in card.values() and (not sets_addresses or is_true(card.get("host-managed")))
     )
     return sets_addresses, [f"Nothing asks DHCP for {key}: give it a fixed address." for key in asking]
+
+
+def _hinders_systemd(config: GuestConfig, ranges: list[IdRange], root: Path) -> bool:
+    has_own_profile = any(key.startswith("lxc.apparmor.") for key, _ in config.raw.get("", ()))
+    if has_own_profile or "entrypoint" in config.main or not restricts_mounts(config):
+        return False
+    return bool(as_its_root(ranges, inside.boots_systemd, root))
+
+
+def _lxcfs_paths() -> tuple[str, ...]:
+    """The mounts that lxcfs's own hook makes; none if lxcfs is not running."""
+    cpus = "sys/devices/system/cpu"
+    try:
+        files = [f"proc/{name}" for name in sorted(os.listdir(f"{LXCFS}/proc"))]
+    except OSError:
+        return ()
+    is_complete = os.path.exists(f"{LXCFS}/{cpus}/uevent")
+    return (*files, cpus if is_complete else f"{cpus}/online")
 
 
 def _options(value: str) -> list[str]:
