@@ -28,6 +28,17 @@ FEED_S, LOOK_S, ORPHAN_S = 1.0, 0.2, 60.0
 ORDER_BYTES_MAX = 1 << 18
 GET_SUPPORT, SET_TIMEOUT, GET_TIMEOUT, MAGIC_CLOSE = 0x80285700, 0xC0045706, 0x80045707, 0x100  # linux/watchdog.h
 MONITOR = b"[lxc monitor] "
+IPMI, INTEL_TCO = b"IPMI", b"iTCO_wdt"  # the drivers' identities
+IPMI_PARAMETERS = "/sys/module/ipmi_watchdog/parameters"
+IPMI_TIMEOUT_S = 10  # the driver's default: each heartbeat waits for the BMC, which can be slow
+
+
+def read_attribute(path: str) -> bytes:
+    try:
+        with open(path, "rb") as file:
+            return file.read().strip()
+    except OSError:
+        return b""
 
 
 class Device:
@@ -50,17 +61,24 @@ class Device:
         if stat.S_ISFIFO(found.st_mode):
             self.timeout_s = TIMEOUT_S
             return
-        if not struct.unpack_from("I", fcntl.ioctl(self._file, GET_SUPPORT, bytes(40)))[0] & MAGIC_CLOSE:
+        options, _, padded = struct.unpack("II32s", fcntl.ioctl(self._file, GET_SUPPORT, bytes(40)))
+        identity = padded.partition(b"\0")[0]
+        if identity == IPMI:
+            # It implements magic close without advertising it, and has no entry in /sys/class/watchdog.
+            if read_attribute(f"{IPMI_PARAMETERS}/action") not in (b"reset", b"power_cycle", b"power_off"):
+                raise OSError(0, "it would not reset the host. Load ipmi_watchdog with action=reset")
+            wanted_s, nowayout = IPMI_TIMEOUT_S, f"{IPMI_PARAMETERS}/nowayout"
+        elif options & MAGIC_CLOSE:
+            name = os.path.basename(os.path.realpath(path))
+            wanted_s, nowayout = TIMEOUT_S, f"/sys/class/watchdog/{name}{'0' * (name == 'watchdog')}/nowayout"
+        else:
             raise OSError(0, "it stops when the process that feeds it dies")
         with contextlib.suppress(OSError):  # some have a fixed time
-            fcntl.ioctl(self._file, SET_TIMEOUT, struct.pack("i", TIMEOUT_S))
+            fcntl.ioctl(self._file, SET_TIMEOUT, struct.pack("i", wanted_s))
         self.timeout_s = struct.unpack("i", fcntl.ioctl(self._file, GET_TIMEOUT, bytes(4)))[0]
-        name = os.path.basename(os.path.realpath(path))
-        try:
-            with open(f"/sys/class/watchdog/{name}{'0' * (name == 'watchdog')}/nowayout", "rb") as told:
-                self.lets_go = told.read(1) == b"0"
-        except OSError:
-            self.lets_go = False
+        if identity == INTEL_TCO:
+            self.timeout_s *= 2  # depending on the firmware, it resets the host only when it expires a second time
+        self.lets_go = read_attribute(nowayout) in (b"0", b"N")
 
     def feed(self, byte: bytes = b".") -> None:
         if self._file >= 0:
