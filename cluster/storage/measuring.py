@@ -36,6 +36,8 @@ class Mount:
 
     place: str
     source: str
+    type: str = ""
+    options: frozenset[str] = frozenset()  # of the file system, not of the mount point
 
 
 def mounts(text: str) -> list[Mount]:
@@ -44,8 +46,8 @@ def mounts(text: str) -> list[Mount]:
     for line in text.splitlines():
         fields, _, more = line.partition(" - ")
         words, about = fields.split(" "), more.split(" ")
-        if len(words) > 4 and len(about) > 1:
-            found.append(Mount(_plain(words[4]), _plain(about[1])))
+        if len(words) > 4 and len(about) > 2:
+            found.append(Mount(_plain(words[4]), _plain(about[1]), about[0], frozenset(about[2].split(","))))
     return found
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from cluster.storage.definition import storages
 from cluster.storage.measuring import Mount, mounts, why_not_mounted
+from cluster.storage.nfs import on_nfs3
 
 INFO = """22 1 254:0 / / rw,relatime shared:1 - ext4 /dev/vda rw
 61 22 0:50 / /mnt/pve/nas rw,relatime shared:30 - nfs4 10.0.0.9:/srv/vm rw,vers=4.2,addr=10.0.0.9
@@ -15,8 +16,27 @@ INFO = """22 1 254:0 / / rw,relatime shared:1 - ext4 /dev/vda rw
 
 def test_the_kernel_s_list_of_mounts_is_read() -> None:
     assert mounts(INFO) == [
-        Mount("/", "/dev/vda"), Mount("/mnt/pve/nas", "10.0.0.9:/srv/vm"), Mount("/mnt/my disk", "none"),
-    ]  # fmt: skip
+        Mount("/", "/dev/vda", "ext4", frozenset({"rw"})),
+        Mount("/mnt/pve/nas", "10.0.0.9:/srv/vm", "nfs4", frozenset({"rw", "vers=4.2", "addr=10.0.0.9"})),
+        Mount("/mnt/my disk", "none", "tmpfs", frozenset({"rw"})),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("definition", "mount", "warns"),
+    [
+        ("nfs: nas\n\tserver nas\n\texport /vm", "nfs nas:/vm rw,vers=3,hard,local_lock=none", True),
+        ("nfs: nas\n\tserver nas\n\texport /vm", "nfs4 nas:/vm rw,vers=4.2,hard,local_lock=none", False),
+        ("nfs: nas\n\tserver nas\n\texport /vm", "nfs nas:/vm rw,vers=3,nolock,local_lock=all", False),
+        ("nfs: nas\n\tserver nas\n\texport /vm\n\tcontent backup", "nfs nas:/vm rw,vers=3", False),
+        ("nfs: nas\n\tserver nas\n\texport /vm\n\tdisable", "nfs nas:/vm rw,vers=3", False),
+        ("dir: nas\n\tpath /mnt/pve/nas/ct\n\tcontent rootdir\n\tshared 1", "nfs nas:/vm rw,vers=3", True),
+        ("dir: nas\n\tpath /mnt/pve/nas2\n\tcontent images\n\tshared 1", "nfs nas:/vm rw,vers=3", False),
+    ],
+)
+def test_shared_guest_storage_on_nfs3_is_found(definition: str, mount: str, warns: bool) -> None:
+    mounted = mounts(f"{INFO}70 61 0:60 / /mnt/pve/nas rw,relatime - {mount}\n")
+    assert [each.name for each in on_nfs3(storages(f"{definition}\n".encode()), mounted)] == ["nas"] * warns
 
 
 @pytest.mark.parametrize(
