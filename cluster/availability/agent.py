@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from dataclasses import dataclass
 
+from cluster.availability.disk_locks import LockWait
 from cluster.availability.effects import Effect, Ended, Sight, Work
 from cluster.availability.files import Files
 from cluster.availability.lease import Lease
@@ -42,6 +43,7 @@ class Agent:
         self.waiting_s: dict[str, float] = {}  # since when a guest waits for those it starts after
         self._results: dict[str, Result] = {}
         self._failures, self._tried_s = Counter[str](), dict[str, float]()
+        self._lock_waits: dict[str, LockWait] = {}  # by uid
 
     def may_start(self, sid: str, sight: Sight) -> bool:
         """Asked before any guest begins to run here, by whomever; the guest is `busy` from before until it does."""
@@ -75,10 +77,13 @@ class Agent:
         if ended.error and work.action == "start":
             if work.sid in self._wanted(sight) and not self.lease.is_valid(sight.clock_s):
                 return None  # no fault of the guest's
+            if service.source and self._waits_for_locks(service, ended.error, sight):
+                return None
             self._failures[work.uid] += 1
             if self._failures[work.uid] <= self._files.resources[work.sid].max_restart:
                 return None
         self._failures.pop(work.uid, None)
+        self._lock_waits.pop(work.uid, None)
         self._results[work.uid] = Result(
             work.sid, service.state, FAILED if ended.error else OK, ended.error[:ERROR_MAX]
         )
@@ -89,6 +94,7 @@ class Agent:
         uids = {each.uid for each in own.values()}
         self._results = {uid: result for uid, result in self._results.items() if uid in uids}
         self._failures = Counter({uid: count for uid, count in self._failures.items() if uid in uids})
+        self._lock_waits = {uid: wait for uid, wait in self._lock_waits.items() if uid in uids}
         self.waiting_s = {sid: at_s for sid, at_s in self.waiting_s.items() if sid in own and sid not in sight.running}
         works = [Work(sid, "", "stop", timeout_s=0) for sid in self._strays(sight)]
         for sid in sorted(own, key=lambda sid: (sight.orders.get(sid, LAST), sid), reverse=self.leaving is not None):
@@ -98,9 +104,16 @@ class Agent:
         self.working |= {work.sid: work for work in works}
         starting = {sid for sid, each in own.items() if each.state == "started" and not self.leaving}
         answers = tuple(sorted(f"{guest_id}:{port}" for guest_id, port in sight.answering))
-        said = AgentStatus(IDLE, self._mode(), results=dict(self._results), answers=answers)
+        lock_waits = {uid: wait.since_s for uid, wait in self._lock_waits.items()}
+        said = AgentStatus(IDLE, self._mode(), results=dict(self._results), answers=answers, lock_waits=lock_waits)
         linger = said.mode in ("active", "maintenance") and self.leaving is None
         return [*works, *self.lease.step(sight, said, wanted, starting, linger)]
+
+    def _waits_for_locks(self, service: Service, error: str, sight: Sight) -> bool:
+        wait = self._lock_waits.pop(service.uid, None) or LockWait(sight.clock_s, sight.wall_s)
+        if wait.excuses(error, sight.clock_s, holder_is_online=service.source in sight.online):
+            self._lock_waits[service.uid] = wait
+        return service.uid in self._lock_waits
 
     def _mode(self) -> str:
         if self.leaving is not None:
@@ -163,6 +176,9 @@ class Agent:
     def _is_to_start(self, sid: str, service: Service, sight: Sight) -> bool:
         is_tried = service.uid in self._results or service.uid in self._failures
         if self.leaving is not None or self._files.resources[sid].state != "started":
+            return False
+        wait = self._lock_waits.get(service.uid)
+        if wait is not None and sight.clock_s < self._tried_s[sid] + wait.retry_s(sight.clock_s):
             return False
         if is_tried and (not self._may_try(sid, sight) or (sid[:2] in sight.unseen and service.running)):
             return False

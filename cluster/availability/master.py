@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 import msgspec
 from msgspec.structs import replace
 
-from cluster.availability import balance, fencing
+from cluster.availability import balance, disk_locks, fencing
 from cluster.availability.placing import Choice, Placing
 from cluster.availability.situation import Situation
 from cluster.availability.status import MOVING, OK, RUNS_ALREADY, UNHEARD, Disarm, Fence, Result, Service, Status
@@ -185,6 +185,8 @@ class _Round:
             return self._try_elsewhere(sid, service, result)
         if result is not None and not service.running:
             self._note(sid, running=1, failed_nodes=(), source="", reason="")
+        elif service.uid in self.now.agents.get(service.node, UNHEARD).lock_waits:
+            self._note(sid, reason=disk_locks.reason(service.source))
         if self.now.guests[sid].locked or service.failed_nodes or service.moves_s > self.now.now_s:
             return None
         if self.services[sid].source:  # a copy of its disks is not yet in their place

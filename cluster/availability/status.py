@@ -78,7 +78,8 @@ class AgentStatus(msgspec.Struct, frozen=True, omit_defaults=True):
     """The node's pledge: its `guards` run only within `lease_s` of a renewal, and at worst `watchdog_s` longer. With
     `watchdog_s` 0 it means to stop them, and cannot vouch for it. With `resets` every guest of the node ends then.
 
-    `answers` are guests that answer on a port, as `101:5432`."""
+    `answers` are guests that answer on a port, as `101:5432`. `lock_waits` has, by uid, since when (unix) a
+    recovered guest waits for its former node's disk locks."""
 
     state: str
     mode: str
@@ -90,6 +91,7 @@ class AgentStatus(msgspec.Struct, frozen=True, omit_defaults=True):
     watchdog_s: float = 0.0
     resets: bool = False
     answers: tuple[str, ...] = ()
+    lock_waits: dict[str, int] = {}
 
     @property
     def is_active(self) -> bool:

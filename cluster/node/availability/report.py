@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 
 from cluster.alerts.condition import Condition
-from cluster.availability import resources, rules
+from cluster.availability import disk_locks, resources, rules
 from cluster.availability.affinities import affinities
 from cluster.availability.files import Files
 from cluster.availability.foresight import Fate, fates
@@ -41,6 +41,14 @@ def state_word(files: Files, sid: str) -> str:
         ("started", "stopped"): "stopping", ("started", "disabled"): "stopping",
     }  # fmt: skip
     return words.get((service.state, resource.state), "stopping" if service.state == "request_stop" else service.state)
+
+
+def is_stuck(now: Situation, service: Service) -> bool:
+    """The guest does not run, and probably will not without an administrator."""
+    locked_since_s = now.agents.get(service.node, UNHEARD).lock_waits.get(service.uid, now.now_s)
+    if now.now_s - locked_since_s > disk_locks.RELEASE_S:
+        return True
+    return service.state in ("error", "recovery") or (service.state == "fence" and service.node in now.lapsed)
 
 
 class Report:
@@ -116,7 +124,7 @@ class Report:
             return
         now = self.situation()
         for sid, service in now.status.service_status.items():
-            if service.state in ("error", "recovery") or (service.state == "fence" and service.node in now.lapsed):
+            if is_stuck(now, service):
                 yield Condition(f"ha-failed/{sid}", "ha-failed", self._name, f"{sid} does not run. {service.reason}")
         exposed = [each for each in await self._each_alone(now) if each.starts and not each.target]
         if exposed and not now.status.disarm and not now.status.fences:
