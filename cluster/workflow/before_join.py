@@ -19,12 +19,14 @@ UNDO_S = 24 * 3600
 
 
 class Joined(msgspec.Struct, frozen=True):
-    """`backup` is the copy's name among this node's backups."""
+    """`backup` is the copy's name among this node's backups. `guests` have the same ID in that copy, so they may run
+    while the join is undone; release 0.2.0 did not record them."""
 
     backup: str
     time_s: int
     cluster: str
     uuid: str
+    guests: frozenset[int] | None = None
 
     @property
     def undo_until_s(self) -> int:
@@ -55,6 +57,9 @@ class JoinMemory:
         """Raises NotFound, Conflict, Unavailable."""
         joined = await self.joined(host, now_s)
         if joined is not None:
+            if joined.guests is not None and (running := await host.running_machines() - joined.guests):
+                ids = ", ".join(map(str, sorted(running)))
+                raise Conflict(f"Undoing the join would make running guests invisible: {ids}. Shut them down first.")
             return joined
         kept = self._read()
         if kept is None or kept.uuid != await host.cluster_uuid():

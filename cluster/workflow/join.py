@@ -12,10 +12,12 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
+from msgspec.structs import replace
+
 from cluster.core import preflight as judge
 from cluster.errors import Conflict, PeerError, PeerRefused
 from cluster.model import Link
-from cluster.workflow import import_content, join_answer, preflight, waiting
+from cluster.workflow import import_content, join_answer, join_guests, preflight, waiting
 from cluster.workflow.before_join import Joined, JoinMemory
 from cluster.workflow.clock import Clock
 from cluster.workflow.create import engine_word, local_undo_steps
@@ -26,6 +28,7 @@ from cluster.workflow.join_member import ANSWER_S, Peers, PeerSession, answered
 from cluster.workflow.join_plan import JoinPlan
 from cluster.workflow.journal import Journal
 from cluster.workflow.link_choice import chosen_links
+from cluster.workflow.references import guests_in
 from cluster.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
 from cluster.workflow.token_session import signed_in
 
@@ -98,6 +101,9 @@ class _Joining:
         self._reply: Any = None
         self._addition: join_answer.Addition
         self._own: dict[str, bytes] = {}
+        self._running: frozenset[int] = frozenset()
+        self._imported: Mapping[str, bytes] = {}
+        self._joined: Joined
 
     def workflow(self) -> Workflow:
         host, peer = self._host, self._plan.hostname
@@ -187,18 +193,30 @@ class _Joining:
 
     async def _plan_content(self, run: Run) -> str | None:
         """Told before anything is asked for; made anew once the cluster's store is here."""
-        self._own = await import_content.own_files(self._host)
+        await self._read_own()
         if not self._own:
             return "there is none"
-        if not self._plan.brings:
+        if not self._plan.brings and not self._to_import(Taken()):
             return f"OK, all of it ({len(self._own)} files) stays in a copy of this node's store"
         theirs = await self._what_is_taken(run)
-        if ids := ", ".join(map(str, sorted(theirs.guests & await self._host.running_machines()))):
-            raise Conflict(f"Shut these machines down first, for the cluster has their ids and they get others: {ids}.")
-        plan = plan_import(self._own, self._host.name, theirs)
+        plan = plan_import(self._to_import(theirs), self._host.name, theirs)
+        if not self._plan.brings:
+            run.say("Only running and adopted guests are imported. The rest stays in the backup of this node's store.")
         for row in plan.rows:
             run.say(f"{row.path}{f' ({row.what})' if row.what else ''}: {row.becomes}. {row.sentence}")
         return None
+
+    async def _read_own(self) -> None:
+        self._own, self._running = await import_content.own_files(self._host), await self._host.running_machines()
+
+    def _to_import(self, theirs: Taken) -> Mapping[str, bytes]:
+        """Raises Conflict if the cluster has the ID of a running guest."""
+        if self._plan.brings:
+            join_guests.check_ids(self._running, theirs)
+            return self._own
+        files = join_guests.essential_files(self._own, self._host.name, self._running, theirs)
+        join_guests.check_ids(self._running & guests_in(files), theirs)
+        return files
 
     async def _what_is_taken(self, run: Run) -> Taken:
         try:
@@ -245,12 +263,17 @@ class _Joining:
             await self._host.stop_engine()
 
     async def _backup(self, run: Run) -> str:
+        await self._read_own()  # again: the join may have waited for minutes
         name = await self._host.backup_store()
         run.note(backup=name)
         addition, now_s = self._addition, int(self._clock.unix_s())
-        if self._memory is not None:
-            self._memory.keep(Joined(name, now_s, addition.cluster_name, addition.uuid))
+        self._remember(Joined(name, now_s, addition.cluster_name, addition.uuid, self._running))
         return f"OK, {name}"
+
+    def _remember(self, joined: Joined) -> None:
+        self._joined = joined
+        if self._memory is not None:
+            self._memory.keep(joined)
 
     async def _install(self, run: Run) -> None:
         await self._host.install_configuration(self._addition.conf, self._addition.key)
@@ -266,11 +289,15 @@ class _Joining:
 
     async def _synchronise(self, run: Run) -> None:
         await waiting.until_synchronised(self._host, run, self._clock, SYNCHRONISED_S)
+        if self._own:  # a join token does not reveal the cluster's IDs earlier, and the join can still be undone here
+            self._imported = self._to_import(await import_content.what_is_taken(self._host))
 
     async def _import(self, run: Run) -> str | None:
-        if not self._own or not self._plan.brings:
+        if not self._imported:
             return "nothing to do"
-        plan = await import_content.bring(self._host, self._own)
+        plan = await import_content.bring(self._host, self._imported)
+        same_ids = guests_in(plan.files.keys() & self._own.keys())
+        self._remember(replace(self._joined, guests=self._running | same_ids))
         counts = Counter(row.becomes for row in plan.rows)
         return "OK, " + ", ".join(f"{number} {word}" for word, number in counts.items())
 

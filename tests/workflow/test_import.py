@@ -7,6 +7,8 @@ from typing import Any
 import pytest
 
 from cluster.errors import Conflict, PeerRefused, Unavailable
+from cluster.guests import adoption
+from cluster.guests.config import GuestConfig, render
 from cluster.secret import Secret
 from cluster.workflow.import_plan import Taken, plan_import, taken
 from cluster.workflow.join import foretell_join
@@ -141,3 +143,75 @@ async def test_a_machine_runs_through_a_join_unless_it_gets_another_id(two: Any,
     plan = plan_join(two.beta, two.alpha.address, FINGERPRINTS[two.alpha.address], Secret(PASSWORD), brings=True)
     told = await foretell_join(two.beta, plan, two.peer, "root@pam", two.clock)
     assert told.obstacle == "" if joins else "Shut these machines down first" in told.obstacle
+
+
+WEB, CONTAINER = "nodes/beta/qemu-server/100.conf", "nodes/beta/lxc/104.conf"
+
+
+async def test_a_forced_join_keeps_running_guests_with_their_storages_and_firewall(two: Any) -> None:
+    own = {"nodes/beta/qemu-server/105.conf": b"scsi0: fast:105/vm-105-disk-0.raw\n", "firewall/105.fw": b"[RULES]\n"}
+    two.beta.disk.store.files |= own
+    two.beta.machines = frozenset({104, 105})
+    story = await two.join(two.beta, two.alpha, force=True)
+    files = two.alpha.disk.store.files
+    assert files["nodes/beta/qemu-server/105.conf"] == b"scsi0: fast-beta:105/vm-105-disk-0.raw\n"
+    assert (files[CONTAINER], files["firewall/105.fw"]) == (OWN[CONTAINER], b"[RULES]\n")
+    assert (
+        b"dir: fast-beta\n\tpath /beta\n\tnodes beta\n" in files["storage.cfg"] and b"far" not in files["storage.cfg"]
+    )
+    assert not {WEB, "nodes/beta/qemu-server/102.conf", "notes-beta.txt", "firewall/100.fw"} & files.keys()
+    assert (OWN | own).items() <= two.beta.disk.backups["store-0"].files.items()
+    assert "guest 105): kept" in story.text
+
+
+async def test_a_forced_join_keeps_an_adopted_vm_under_a_free_id(two: Any) -> None:
+    config = render(GuestConfig(main={"name": "old"}, special={adoption.SECTION: {adoption.UUID: "1"}}))
+    two.beta.disk.store.files[WEB] = config
+    await two.join(two.beta, two.alpha, force=True)
+    assert two.alpha.disk.store.files["nodes/beta/qemu-server/102.conf"] == config
+
+
+@pytest.mark.parametrize("wish", [{"force": True}, {"brings": True}])
+@pytest.mark.parametrize("known_before", [True, False])
+async def test_a_running_guest_whose_id_is_taken_prevents_the_join(two: Any, wish: dict, known_before: bool) -> None:
+    def hide(path: str, answer: Any) -> Any:
+        if path.endswith("/taken") and not known_before:
+            raise PeerRefused("not with a token")
+        return answer
+
+    two.before_answer, two.beta.machines = hide, frozenset({100})
+    before = two.without_version(two.alpha), two.beta.disk.store.files.copy()
+    sentence = await two.failed(two.join(two.beta, two.alpha, **wish))
+    assert "Shut these machines down first" in sentence and "100" in sentence
+    assert (two.without_version(two.alpha), two.beta.disk.store.files) == before
+
+
+async def test_a_forced_rejoin_leaves_a_running_guest_that_the_cluster_has_on_this_node(two: Any) -> None:
+    two.alpha.disk.store.files[CONTAINER] = b"hostname: newer\n"
+    two.beta.machines = frozenset({104})
+    await two.join(two.beta, two.alpha, force=True)
+    assert {path: data for path, data in two.alpha.disk.store.files.items() if "/lxc/" in path and "beta" in path} == {
+        CONTAINER: b"hostname: newer\n"
+    }
+
+
+async def test_a_guest_started_while_the_join_waits_is_kept(two: Any) -> None:
+    def start(path: str, answer: Any) -> Any:
+        if path.endswith("/nodes/beta"):
+            two.beta.machines = frozenset({104})
+        return answer
+
+    two.before_answer = start
+    await two.join(two.beta, two.alpha, force=True)
+    assert CONTAINER in two.alpha.disk.store.files
+
+
+async def test_undoing_a_join_is_refused_while_a_guest_runs_that_would_vanish(two: Any) -> None:
+    await two.join(two.beta, two.alpha, brings=True)
+    memory = two.memory(two.beta)
+    (two.folder / "beta/store-0").touch()
+    two.beta.machines = frozenset({102, 104})  # 102 was 100 before the join
+    with pytest.raises(Conflict, match=r"invisible: 102\. "):
+        await memory.to_undo(two.beta, two.clock.unix_s())
+    two.beta.machines = frozenset({104})
+    assert await memory.to_undo(two.beta, two.clock.unix_s())
