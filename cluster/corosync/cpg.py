@@ -8,6 +8,7 @@ would vanish. Calls that wait for corosync's answer say so; run those through `b
 from __future__ import annotations
 
 import enum
+import threading
 from dataclasses import dataclass
 from typing import Any
 
@@ -74,10 +75,12 @@ class Cpg:
         check("cpg_model_initialize", self._lib.cpg_model_initialize(handle, _MODEL_V1, model, self._ffi.NULL))
         self._handle = handle[0]
         self._iovec = self._ffi.new("struct iovec *")
+        self._in_use = threading.Lock()  # a cancelled join continues in its thread while another thread closes
 
     def close(self) -> None:
         """Disconnect, leaving the group if need be; waits for corosync. Never raises."""
-        self._lib.cpg_finalize(self._handle)
+        with self._in_use:
+            self._lib.cpg_finalize(self._handle)
 
     def fd(self) -> int:
         """The descriptor that is readable when there is something to dispatch."""
@@ -99,7 +102,8 @@ class Cpg:
 
     def join(self, group: str) -> None:
         """Ask to join; the membership follows. Waits for corosync, and may have to be asked again."""
-        check("cpg_join", self._lib.cpg_join(self._handle, self._name(group)))
+        with self._in_use:
+            check("cpg_join", self._lib.cpg_join(self._handle, self._name(group)))
 
     def leave(self, group: str) -> None:
         """Ask to leave. Waits for corosync."""

@@ -9,6 +9,7 @@ once is asked with `cmap.py`.
 from __future__ import annotations
 
 import errno
+import threading
 from struct import Struct
 
 from cluster.corosync.cmap import KEY_MAX, NO_NUMBER, NUMBER_BYTES_MAX, Map, whole_number
@@ -29,12 +30,17 @@ VALUE = Struct("@QB7x8s")  # its length, type, value
 
 
 class Statistics:
-    """One question at a time; waits for corosync. After any error but CS_ERR_TRY_AGAIN it is of no more use."""
+    """One question at a time; waits for corosync. After any error but CS_ERR_TRY_AGAIN it is of no more use.
+
+    Another thread may close it. Unlike corosync's libraries, libqb does not count the users of a connection: it unmaps
+    the buffers at once, which would crash the process in a request that is still waiting.
+    """
 
     def __init__(self) -> None:
         """Connect. Raises CorosyncError."""
         self._ffi, self._lib = ffi(), library("qb")
         self._room = self._ffi.new("char[]", ANSWER.size + VALUE.size)
+        self._in_use = threading.Lock()
         self._connection = self._lib.qb_ipcc_connect(b"cmap", MESSAGE_BYTES)
         if self._connection == self._ffi.NULL:
             raise _failed("qb_ipcc_connect", self._ffi.errno)
@@ -47,8 +53,11 @@ class Statistics:
             raise
 
     def close(self) -> None:
-        """Never raises."""
-        self._lib.qb_ipcc_disconnect(self._connection)
+        """Waits for a request in progress. Never raises."""
+        with self._in_use:
+            connection, self._connection = self._connection, None
+            if connection is not None:
+                self._lib.qb_ipcc_disconnect(connection)
 
     def refuse_if_busy(self) -> None:
         """Before a question that would wait in corosync while it takes none. Raises CorosyncError, as `number`."""
@@ -71,7 +80,10 @@ class Statistics:
         """What corosync answers, a cs_error_t; what comes with it is in the room."""
         sent = self._ffi.from_buffer(question)
         part = self._ffi.new("struct iovec *", (sent, len(question)))
-        came = self._lib.qb_ipcc_sendv_recv(self._connection, part, 1, self._room, len(self._room), WITHOUT_END_MS)
+        with self._in_use:
+            if self._connection is None:
+                raise CorosyncError("qb_ipcc_sendv_recv", "CS_ERR_BAD_HANDLE")
+            came = self._lib.qb_ipcc_sendv_recv(self._connection, part, 1, self._room, len(self._room), WITHOUT_END_MS)
         if came < 0:
             raise _failed("qb_ipcc_sendv_recv", -came)
         return int(ANSWER.unpack_from(self._ffi.buffer(self._room))[2])

@@ -10,10 +10,13 @@ from typing import Any
 
 import pytest
 
-from cluster.corosync.votequorum import Votequorum
+from cluster.corosync.statistics import Statistics
+from cluster.corosync.votequorum import VoteInfo, Votequorum
+from cluster.engine import corosync_connection
 from cluster.engine.base import Delivered, EngineEvent, QuorumChanged
 from cluster.engine.corosync import CorosyncEngine
-from cluster.errors import Busy, Unavailable
+from cluster.engine.corosync_connection import Connection
+from cluster.errors import Busy, CorosyncError, Unavailable
 from lab import Lab, corosync
 from lab.inside import run_inside
 
@@ -91,6 +94,45 @@ def test_a_frozen_corosync_holds_up_nobody_and_loses_nothing(ring: Lab) -> None:
         await engine.stop()
 
     on_alpha(ring, work)
+
+
+def test_stopping_the_engine_while_it_counts_votes_does_not_crash(ring: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The count runs in a thread that cannot be cancelled, and uses memory that closing the connection unmaps."""
+    pid, count_votes, counts = corosync.running(ring, "alpha"), Connection.count_votes, list[str]()
+
+    def count_in_frozen_corosync(connection: Connection) -> VoteInfo:
+        os.kill(pid, signal.SIGSTOP)
+        counts.append("began")
+        try:
+            return count_votes(connection)
+        finally:
+            counts.append("ended")
+
+    monkeypatch.setattr(Connection, "count_votes", count_in_frozen_corosync)
+    monkeypatch.setattr(corosync_connection, "CLOSE_TIMEOUT_S", 0.3)
+
+    async def work() -> None:
+        engine = CorosyncEngine()
+        try:
+            await engine.start(lambda event: None)
+            await until(lambda: counts == ["began"])
+            await engine.stop()
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        await until(lambda: counts == ["began", "ended"])
+
+    on_alpha(ring, work)
+
+
+def test_a_closed_statistics_connection_refuses_requests(ring: Lab) -> None:
+    def use_after_close() -> None:
+        statistics = Statistics()
+        statistics.close()
+        statistics.close()
+        with pytest.raises(CorosyncError, match="CS_ERR_BAD_HANDLE"):
+            statistics.refuse_if_busy()
+
+    run_inside(ring, "alpha", use_after_close)
 
 
 def test_a_listener_that_fails_is_reported_and_hears_what_follows(ring: Lab) -> None:
