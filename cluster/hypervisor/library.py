@@ -70,6 +70,7 @@ int virConnectRef(virConnectPtr);
 int virConnectClose(virConnectPtr);
 int virConnectIsAlive(virConnectPtr);
 int virConnectSetKeepAlive(virConnectPtr, int interval, unsigned int count);
+int virConnectGetLibVersion(virConnectPtr, unsigned long *);
 int virConnectGetVersion(virConnectPtr, unsigned long *);
 char *virConnectGetDomainCapabilities(virConnectPtr, const char *, const char *, const char *, const char *,
                                       unsigned int);

@@ -15,13 +15,23 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, get_args
+from urllib.parse import quote
 from xml.etree import ElementTree as ET
 
 from cluster.control.line import BULK_BYTES, Line, StreamLine
 from cluster.errors import NotFound, TaskFailed, Unavailable
 from cluster.hypervisor import library as c
-from cluster.hypervisor.libvirt_connection import Connection, checked, description, taken, typed_values
+from cluster.hypervisor.libvirt_connection import (
+    KEEPALIVE_S,
+    KEEPALIVES,
+    Connection,
+    checked,
+    description,
+    taken,
+    typed_values,
+)
 from cluster.hypervisor.libvirt_statistics import sampled_dirty_rate
+from cluster.hypervisor.migration_target import Software, can_detect_zeroes, enable_discard, needs_discard, raw_disks
 from cluster.hypervisor.migrator import Carry, Channel, Progress
 
 FOLDER = Path("/run/libvirt/quire")
@@ -29,6 +39,7 @@ SEND_S = 48 * 3600.0
 SAMPLE_S, LOOK_S, LOOKS_MAX = 1, 0.1, 600
 # UNSAFE: libvirt takes a folder for shared only on file systems that it knows; here storage.cfg says so.
 FLAGS = c.LIVE | c.PEER_TO_PEER | c.UNDEFINE_SOURCE | c.ARRIVE_PAUSED | c.UNSAFE | c.ABORT_ON_ERROR | c.AUTO_CONVERGE
+SOCKET_PATH_MAX = 107  # bytes
 CREDENTIALS = struct.Struct("iII")
 
 
@@ -88,23 +99,36 @@ class LibvirtMigrator:
             folder.chmod(0o711)
             yield
 
-    async def send(self, guest_id: int, paths: Mapping[str, str], mirrored: frozenset[str]) -> None:
-        def migrate(lib: c.Libvirt, domain: Any) -> Any:
+    async def send(self, guest_id: int, paths: Mapping[str, str], mirrored: frozenset[str]) -> list[str]:
+        uri = f"qemu+unix:///system?socket={_socket(guest_id, 'control')}".encode()
+
+        def migrate(lib: c.Libvirt, domain: Any) -> list[str]:
             machine = description(lib, domain, c.XML_MIGRATABLE)
             wanted = [("migrate_disks", device) for device in _devices(machine, mirrored)]
+            name, discarding = machine.findtext("name", ""), []
+            sparse = frozenset(filter(_is_sparse, raw_disks(machine, mirrored)))
+            if sparse or name != _usual_name(guest_id):
+                source, target = _software(lib, lib.main.virDomainGetConnect(domain)), _software_at(lib, uri)
+                if can_detect_zeroes(source, target):
+                    wanted += [("migrate_disks_detect_zeroes", device) for device in _devices(machine, sparse)]
+                if needs_discard(source, target):
+                    discarding = enable_discard(machine, sparse)
+                name = name if target.apparmor else _usual_name(guest_id)  # the only one that release 0.2.0 connects to
             if mirrored:
-                wanted.append(("disks_uri", f"unix://{_socket(guest_id, 'disks')}"))
-            wanted.append(("migrate_uri", f"unix://{_socket(guest_id, 'memory')}"))
+                wanted.append(("disks_uri", _socket_uri(guest_id, "disks", name)))
+            wanted.append(("migrate_uri", _socket_uri(guest_id, "memory", name)))
             wanted.append(("destination_xml", _relocated(machine, paths)))
-            texts = [(name.encode(), lib.ffi.new("char[]", text.encode())) for name, text in wanted]
-            parameters = lib.ffi.new("virTypedParameter[]", [(name, c.STRING, {"s": text}) for name, text in texts])
-            target = f"qemu+unix:///system?socket={_socket(guest_id, 'control')}".encode()
+            texts = [(key.encode(), lib.ffi.new("char[]", text.encode())) for key, text in wanted]
+            parameters = lib.ffi.new("virTypedParameter[]", [(key, c.STRING, {"s": text}) for key, text in texts])
             # No synchronous writes: QEMU 7.2 crashes on the source when the target is lost during one.
             flags = FLAGS | (c.WITH_DISKS if mirrored else 0)
-            return lib.main.virDomainMigrateToURI3(domain, target, parameters, len(texts), flags)
+            checked(lib, lib.main.virDomainMigrateToURI3(domain, uri, parameters, len(texts), flags))
+            return [
+                f"Discard is enabled for {paths[each]} until the VM stops, to keep it sparse." for each in discarding
+            ]
 
         try:
-            await self._libvirt.on(guest_id, migrate, SEND_S)
+            return list(await self._libvirt.on(guest_id, migrate, SEND_S))
         except NotFound:
             raise TaskFailed("QEMU has ended on one of the two nodes.") from None
 
@@ -140,7 +164,8 @@ class LibvirtMigrator:
 
     async def connect(self, guest_id: int, channel: Channel) -> Line:
         own = next(filter(Path.exists, self._sockets), self._sockets[0])
-        path = own if channel == "control" else _socket(guest_id, channel)
+        usual = _socket(guest_id, channel)
+        path = own if channel == "control" else next(usual.parent.glob(f"{channel}.*"), usual)
         try:
             reader, writer = await asyncio.open_unix_connection(path)
         except OSError as error:
@@ -157,9 +182,52 @@ class LibvirtMigrator:
         return self._qemu_uid
 
 
-def _socket(guest_id: int, channel: Channel) -> Path:
-    """By a name that libvirt's AppArmor profile allows this machine."""
-    return FOLDER / str(guest_id) / f"{channel}.tunnelmigrate.dest.quire-{guest_id}"
+def _usual_name(guest_id: int) -> str:
+    return f"quire-{guest_id}"
+
+
+def _socket(guest_id: int, channel: Channel, name: str = "") -> Path:
+    """libvirt's AppArmor profile lets a domain create only sockets that end in its own name."""
+    return FOLDER / str(guest_id) / f"{channel}.tunnelmigrate.dest.{name or _usual_name(guest_id)}"
+
+
+def _socket_uri(guest_id: int, channel: Channel, name: str) -> str:
+    """Renames the listening socket for this domain. Raises TaskFailed."""
+    path = _socket(guest_id, channel, name)
+    if len(bytes(path)) > SOCKET_PATH_MAX:
+        raise TaskFailed(f"The libvirt name of VM {guest_id} is too long for live migration. Migrate it offline.")
+    _socket(guest_id, channel).rename(path)
+    return f"unix://{quote(str(path))}"
+
+
+def _is_sparse(path: str) -> bool:
+    try:
+        status = os.stat(path)
+    except OSError:  # deleted or unreachable by name, while QEMU still has it open
+        return False
+    return status.st_blocks * 512 < status.st_size
+
+
+def _software(lib: c.Libvirt, connection: Any) -> Software:
+    libvirt, qemu = lib.ffi.new("unsigned long *"), lib.ffi.new("unsigned long *")
+    checked(lib, lib.main.virConnectGetLibVersion(connection, libvirt))
+    checked(lib, lib.main.virConnectGetVersion(connection, qemu))
+    return Software(
+        libvirt[0], qemu[0], _capabilities(lib, connection).find("host/secmodel[model='apparmor']") is not None
+    )
+
+
+def _software_at(lib: c.Libvirt, uri: bytes) -> Software:
+    connection = checked(lib, lib.main.virConnectOpen(uri))
+    try:
+        lib.main.virConnectSetKeepAlive(connection, KEEPALIVE_S, KEEPALIVES)
+        return _software(lib, connection)
+    finally:
+        lib.main.virConnectClose(connection)
+
+
+def _capabilities(lib: c.Libvirt, connection: Any) -> ET.Element:
+    return ET.fromstring(taken(lib, checked(lib, lib.main.virConnectGetCapabilities(connection))))
 
 
 def _new_folder(guest_id: int) -> Path:
@@ -171,7 +239,7 @@ def _new_folder(guest_id: int) -> Path:
 
 
 def _qemu_uid(lib: c.Libvirt, connection: Any) -> int:
-    host = ET.fromstring(taken(lib, checked(lib, lib.main.virConnectGetCapabilities(connection))))
+    host = _capabilities(lib, connection)
     return int(host.findtext("host/secmodel[model='dac']/baselabel", "+0:+0").partition(":")[0])
 
 

@@ -43,9 +43,9 @@ class Migrator(Protocol):
         """Around `send`."""
         ...
 
-    async def send(self, guest_id: int, paths: Mapping[str, str], mirrored: frozenset[str]) -> None:
+    async def send(self, guest_id: int, paths: Mapping[str, str], mirrored: frozenset[str]) -> list[str]:
         """Returns when the machine waits on the target, paused. `paths` says where its files are there; those that are
-        `mirrored` are filled on the way."""
+        `mirrored` are filled on the way. The result is notes for the task log."""
         ...
 
     async def progress(self, guest_id: int) -> Progress | None:

@@ -41,7 +41,7 @@ class SimulatedMigrator:
         finally:
             del self._carry[guest_id]
 
-    async def send(self, guest_id: int, paths: Mapping[str, str], mirrored: frozenset[str]) -> None:
+    async def send(self, guest_id: int, paths: Mapping[str, str], mirrored: frozenset[str]) -> list[str]:
         xml = self._hypervisor.description(guest_id)
         near, far = [StreamLine(*await asyncio.open_unix_connection(sock=end)) for end in socket.socketpair()]
         with contextlib.closing(near):
@@ -51,6 +51,7 @@ class SimulatedMigrator:
                 raise TaskFailed("Lost connection to destination host")
         self._hypervisor.end(guest_id, "migrated")
         self.marked.remove(guest_id)
+        return []
 
     async def progress(self, guest_id: int) -> Progress | None:
         return None

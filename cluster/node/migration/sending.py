@@ -91,7 +91,8 @@ class Sending:
             await afterwards.enter_async_context(migrator.listening(guest_id, self._carry))
             afterwards.callback(self.hypervisor.subscribe(self._hear))
             afterwards.callback(self.tunnel.start(self._steer()).cancel)
-            await self.tunnel.run(migrator.send(guest_id, paths, mirrored))
+            for note in await self.tunnel.run(migrator.send(guest_id, paths, mirrored)):
+                self.task.log(note)
         if await migrator.has_stayed(guest_id):  # libvirt reports success also where it could not end the machine
             raise TaskFailed("libvirt has not ended the machine on this node.")
 

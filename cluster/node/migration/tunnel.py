@@ -9,11 +9,12 @@ import asyncio
 import contextlib
 import secrets
 from collections.abc import Coroutine
-from typing import Any
+from typing import Any, TypeVar
 
 from cluster.control.line import Line
 from cluster.errors import TaskFailed
 
+T = TypeVar("T")
 STALLED_S = 120.0
 BURST_S = 0.05
 
@@ -35,11 +36,11 @@ class Tunnel:
         self._offers[ticket] = self._lines[ticket] = _Offered(line, self if counted else None)
         return ticket
 
-    def start(self, work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
+    def start(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """It ends with the tunnel, and its failure is that of `run`."""
-        self._tasks.append(asyncio.create_task(work))
-        self.depend_on(self._tasks[-1])
-        return self._tasks[-1]
+        self._tasks.append(task := asyncio.create_task(work))
+        self.depend_on(task)
+        return task
 
     def depend_on(self, task: asyncio.Task[Any]) -> None:
         def ended(_task: object) -> None:
@@ -48,7 +49,7 @@ class Tunnel:
 
         task.add_done_callback(ended)
 
-    async def run(self, work: Coroutine[Any, Any, Any]) -> None:
+    async def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Raises the first failure of all that was started, and TaskFailed when nothing moves."""
         task, sent = self.start(work), -1
         while sent != self.sent:
@@ -57,8 +58,7 @@ class Tunnel:
             if self._failure.done():
                 raise self._failure.result()
             if task.done():
-                task.result()
-                return
+                return task.result()
         raise TaskFailed(f"Nothing could be sent for {STALLED_S:g} s.")
 
     async def aclose(self) -> None:
