@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
@@ -46,3 +49,35 @@ async def test_who_clears_up_after_a_cancellation_gets_results_and_timeouts_as_a
     await asyncio.sleep(0)
     task.cancel()
     assert await task == "done"
+
+
+LIMIT_DURING_CLEANUP = """
+import asyncio
+from cluster.deadline import time_limit
+
+async def clean_up(cancelled_again):
+    try:
+        await asyncio.Event().wait()
+    except asyncio.CancelledError:
+        async with time_limit(0):
+            if cancelled_again:
+                asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)
+            await asyncio.Event().wait()
+
+async def main():
+    for cancelled_again in (False, True):
+        task = asyncio.create_task(clean_up(cancelled_again))
+        await asyncio.sleep(0)
+        task.cancel()
+        print(type((await asyncio.gather(task, return_exceptions=True))[0]).__name__)
+
+asyncio.run(main())
+"""
+
+
+@pytest.mark.parametrize("python", [sys.executable, "/usr/bin/python3"], ids=["venv", "system"])
+def test_a_time_limit_during_cleanup_raises_a_timeout_and_keeps_a_second_cancellation(python: str) -> None:
+    """The package runs on the system's Python, which is 3.11.2 on Debian 12."""
+    root = Path(__file__).parent.parent
+    output = subprocess.check_output([python, "-B", "-S", "-c", LIMIT_DURING_CLEANUP], cwd=root, text=True)
+    assert output.split() == ["TimeoutError", "CancelledError"]

@@ -19,6 +19,7 @@ from cluster.control.blocking import CALL_TIMEOUT_S, BlockingClient, lost, unfin
 from cluster.control.framing import HEADER, Deframer
 from cluster.control.line import BULK_BYTES, Line, StreamLine
 from cluster.control.requests import Request
+from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError
 from cluster.secret import Secret
 
@@ -42,7 +43,7 @@ class Client:
         `Unavailable` when it is not there or too slow, `OutcomeUnknown` when it is too slow for a request that carries
         an id to ask again by."""
         try:
-            async with asyncio.timeout(timeout_s), self._places:
+            async with time_limit(timeout_s), self._places:
                 connection = await self._connected()
                 return await connection.ask(request, by)
         except TimeoutError:
@@ -52,14 +53,14 @@ class Client:
     async def stream(self, request: Request, first_timeout_s: float = CALL_TIMEOUT_S) -> AsyncIterator[Any]:
         """Items until the daemon ends the stream or the caller stops reading. The first has to come in time."""
         with _opening(self.path):
-            async with asyncio.timeout(CONNECT_TIMEOUT_S):
+            async with time_limit(CONNECT_TIMEOUT_S):
                 reader, writer = await asyncio.open_unix_connection(self.path)
         subscription = _Subscription(self.path, reader, writer)
         try:
             subscription.begin(request)
             limit_s: float | None = first_timeout_s
             while True:
-                async with asyncio.timeout(limit_s):
+                async with time_limit(limit_s):
                     told = await subscription.next()
                 if told.end:
                     return
@@ -73,7 +74,7 @@ class Client:
     async def line(self, request: Request, by: Secret | None = None, timeout_s: float = CALL_TIMEOUT_S) -> Line:
         """A line on a connection of its own; whoever asks closes it. Raises as `call`."""
         try:
-            async with asyncio.timeout(timeout_s):
+            async with time_limit(timeout_s):
                 with _opening(self.path):
                     reader, writer = await asyncio.open_unix_connection(self.path, limit=BULK_BYTES)
                 try:
@@ -100,7 +101,7 @@ class Client:
         async with self._connecting:
             if self._connection is None or self._connection.gone:
                 with _opening(self.path):
-                    async with asyncio.timeout(CONNECT_TIMEOUT_S):
+                    async with time_limit(CONNECT_TIMEOUT_S):
                         loop = asyncio.get_running_loop()
                         _, self._connection = await loop.create_unix_connection(
                             lambda: _Connection(self.path), self.path

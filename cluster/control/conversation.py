@@ -20,6 +20,7 @@ from cluster.control import protocol
 from cluster.control.framing import Deframer
 from cluster.control.line import Line
 from cluster.control.requests import Request
+from cluster.deadline import time_limit, time_limit_at
 from cluster.errors import Busy, InvalidInput, OutcomeUnknown, QuireError, Unavailable
 from cluster.secret import Secret
 
@@ -107,7 +108,7 @@ class Conversation:
     async def _receive(self, due_s: float | None) -> bytes:
         if due_s is None:
             return await self._reader.read(1 << 16)
-        async with asyncio.timeout_at(due_s):
+        async with time_limit_at(due_s):
             return await self._reader.read(1 << 16)
 
     async def _heard(self, asked: protocol.Asked) -> None:
@@ -180,7 +181,7 @@ class Conversation:
         if handler is None:
             raise InvalidInput(f"This daemon does not answer {method}.", fields={"method": "Not served here."})
         try:
-            async with asyncio.timeout(self._handlers.timeout_s) as limit:
+            async with time_limit(self._handlers.timeout_s) as limit:
                 return await handler(request)
         except TimeoutError:
             if not limit.expired():
@@ -197,7 +198,7 @@ class Conversation:
                 return  # the kernel took it all, as it nearly always does
             said = b""
         try:
-            async with asyncio.timeout(FRAME_TIMEOUT_S), self._sending:
+            async with time_limit(FRAME_TIMEOUT_S), self._sending:
                 self._writer.write(said)
                 await self._writer.drain()
         except (OSError, TimeoutError):
@@ -247,7 +248,7 @@ class Outbox:
         """Raises `Busy` when the subscriber makes no room in time; what waited is then dropped."""
         async with self._changed:
             try:
-                async with asyncio.timeout(STREAM_STALL_S):
+                async with time_limit(STREAM_STALL_S):
                     await self._changed.wait_for(lambda: self._has_room(len(said)))
             except TimeoutError:
                 self._frames.clear()

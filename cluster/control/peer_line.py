@@ -20,6 +20,7 @@ import msgspec
 from cluster.control import failures
 from cluster.control.line import Line
 from cluster.control.pinned import checked_address, checked_fingerprint, fingerprint_of, mismatch, place, tls_context
+from cluster.deadline import time_limit
 from cluster.errors import PeerError
 
 GUID = b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11"  # RFC 6455, 1.3
@@ -35,7 +36,7 @@ async def open_line(
     """Raises PeerError, FingerprintMismatch, and what the other node has raised."""
     address, expected, where = checked_address(address), checked_fingerprint(fingerprint), place(address, port)
     try:
-        async with asyncio.timeout(connect_s):
+        async with time_limit(connect_s):
             reader, writer = await asyncio.open_connection(
                 address, port, ssl=tls_context(), limit=FRAME_BYTES_MAX, ssl_shutdown_timeout=connect_s
             )
@@ -47,7 +48,7 @@ async def open_line(
         shown = fingerprint_of(writer.get_extra_info("ssl_object").getpeercert(binary_form=True) or b"")
         if not hmac.compare_digest(shown, expected):
             raise mismatch(where, expected, shown)
-        async with asyncio.timeout(deadline_s):
+        async with time_limit(deadline_s):
             await _upgrade(reader, writer, f"[{address}]" if ":" in address else address, port, path, headers)
             line = _WebSocketLine(reader, writer)
             refusal = msgspec.json.decode(await line.read())

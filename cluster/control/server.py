@@ -20,6 +20,7 @@ from pathlib import Path
 from cluster.control import protocol
 from cluster.control.conversation import Admission, Conversation, Handler, Handlers, LineHandler, StreamHandler
 from cluster.control.requests import Request
+from cluster.deadline import time_limit
 from cluster.errors import Busy, Conflict, Forbidden, QuireError, Unavailable
 
 __all__ = ["ControlServer", "Handler", "StreamHandler"]
@@ -176,7 +177,7 @@ def _user_of(writer: asyncio.StreamWriter) -> int:
 async def _turn_away(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, error: QuireError) -> None:
     """Say why, then wait a moment for the other side to read it: closing at once could overtake the words."""
     with contextlib.suppress(OSError, TimeoutError):
-        async with asyncio.timeout(LINGER_S):
+        async with time_limit(LINGER_S):
             writer.write(protocol.error_frame(protocol.CONNECTION, error))
             writer.write_eof()
             while await reader.read(1 << 16):

@@ -16,6 +16,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from cluster.core import quorum as votequorum
+from cluster.deadline import time_limit
 from cluster.engine import wire_frames as frames
 from cluster.engine.base import (
     MESSAGE_SIZE_MAX,
@@ -114,7 +115,7 @@ class LoopbackEngine:
         self._reloads.append(done)
         line.put(frames.encode(frames.Reload(version)))
         try:
-            async with asyncio.timeout(RELOAD_TIMEOUT_S):
+            async with time_limit(RELOAD_TIMEOUT_S):
                 await done
         except TimeoutError:
             raise Unavailable("The wire did not pass on that the configuration changed.") from None

@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Callable
 from pathlib import Path
 
+from cluster.deadline import time_limit
 from cluster.engine import wire_frames as frames
 from cluster.errors import InvalidInput, QuireError, Unavailable
 
@@ -114,7 +115,7 @@ async def open_line(path: Path, hello: frames.Hello, timeout_s: float) -> tuple[
 
     Raises `Unavailable`."""
     try:
-        async with asyncio.timeout(timeout_s):
+        async with time_limit(timeout_s):
             while True:
                 opened = await _try_open(path, hello)
                 if opened is not None:
@@ -161,7 +162,7 @@ async def _start_wire(path: Path) -> None:
         start_new_session=True,
     )
     try:
-        async with asyncio.timeout(SPAWN_TIMEOUT_S):
+        async with time_limit(SPAWN_TIMEOUT_S):
             _, said = await starter.communicate()
     except TimeoutError:
         raise Unavailable("The wire could not be started in time.") from None
@@ -177,5 +178,5 @@ async def _start_wire(path: Path) -> None:
 async def _close(writer: asyncio.StreamWriter) -> None:
     writer.transport.abort()
     with contextlib.suppress(OSError, TimeoutError):
-        async with asyncio.timeout(CLOSE_TIMEOUT_S):
+        async with time_limit(CLOSE_TIMEOUT_S):
             await writer.wait_closed()

@@ -13,7 +13,7 @@ import signal
 from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass
 
-from cluster.deadline import within
+from cluster.deadline import time_limit, within
 from cluster.errors import Unavailable
 
 SILENT = "It does not answer."
@@ -75,7 +75,7 @@ class Subprocesses:
         process: asyncio.subprocess.Process | None = None
         has_place = False
         try:
-            async with asyncio.timeout(timeout_s):
+            async with time_limit(timeout_s):
                 has_place = await self._places.acquire()
                 process = self._wake(command) or await asyncio.create_subprocess_exec(
                     *command, env=environment, stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,

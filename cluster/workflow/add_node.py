@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from cluster.corosync import conf, names
+from cluster.deadline import time_limit
 from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, NoQuorum, NotInCluster, QuireError, Unavailable
 from cluster.model import Link, Node
 from cluster.workflow import waiting, witness_rule
@@ -153,7 +154,7 @@ class Additions:
     async def in_turn(self) -> AsyncIterator[None]:
         """One change of the members at a time. Raises Busy."""
         try:
-            async with asyncio.timeout(TURN_S):
+            async with time_limit(TURN_S):
                 await self._turn.acquire()
         except TimeoutError:
             raise Busy("Another node is being added or removed right now. Try again in a moment.") from None

@@ -6,10 +6,10 @@ running them means is `steps.py`.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from cluster.deadline import time_limit
 from cluster.errors import QuireError
 from cluster.workflow.steps import Run, Step, Workflow
 
@@ -64,7 +64,7 @@ async def foretell(workflow: Workflow, user: str) -> Foretold:
 
 async def _look(step: Step, listener: _Listener) -> str:
     try:
-        async with asyncio.timeout(step.deadline_s):
+        async with time_limit(step.deadline_s):
             await step.do(listener)
     except QuireError as error:
         return error.message

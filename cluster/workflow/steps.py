@@ -14,6 +14,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol, TypeVar
 
+from cluster.deadline import time_limit
 from cluster.errors import QuireError, TaskFailed, Unavailable
 from cluster.workflow.journal import Journal, Record
 
@@ -150,7 +151,7 @@ async def take_back(undo: Mapping[str, UndoStep], record: Record, journal: Journ
         if step is None:
             continue
         try:
-            async with asyncio.timeout(UNDO_DEADLINE_S):
+            async with time_limit(UNDO_DEADLINE_S):
                 remark = await step.do(record.facts)
         except Exception as error:
             lines.append(f"{step.title}: failed: {_reason(error, UNDO_DEADLINE_S)}")
@@ -185,7 +186,7 @@ async def _perform(step: Step, this: Run, account: Account, fraction: float) -> 
     """One step, one line: written when it is done, because only then is it known how it went."""
     account.step(step.title, fraction)
     this.last_said = ""
-    async with asyncio.timeout(step.deadline_s):
+    async with time_limit(step.deadline_s):
         remark = await step.do(this)
     account.log(f"{step.title}: {remark or 'OK'}")
 

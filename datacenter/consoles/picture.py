@@ -7,6 +7,7 @@ import struct
 import zlib
 
 from cluster.control.line import Line
+from cluster.deadline import time_limit
 from cluster.errors import Unavailable
 
 WIDTH_MAX = 960  # of the picture; of a wider screen every second or third pixel is taken
@@ -21,7 +22,7 @@ _ENCODINGS = struct.pack(">BxHii", 2, 2, RAW, RRE)
 async def picture(line: Line) -> bytes:
     """Closes the line. Raises Unavailable."""
     try:
-        async with asyncio.timeout(TIMEOUT_S):
+        async with time_limit(TIMEOUT_S):
             frame = await _Viewer(line).frame()
     except (TimeoutError, OSError):
         raise Unavailable(NO_PICTURE) from None

@@ -21,6 +21,7 @@ from django.utils import translation
 
 from cluster.control.check_requests import CheckState
 from cluster.control.requests import TaskLog
+from cluster.deadline import time_limit
 from cluster.errors import Forbidden, NotFound, QuireError, Unauthenticated
 from cluster.secret import Secret
 from datacenter import gateway
@@ -144,7 +145,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
     async def _send_for_ever(self, outlet: SendQueue) -> None:
         while True:
             try:
-                async with asyncio.timeout(PULSE_S):
+                async with time_limit(PULSE_S):
                     item = await outlet.take()
             except TimeoutError:
                 await self._send_each((render.pulse(),))

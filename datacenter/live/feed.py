@@ -22,6 +22,7 @@ from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy, override
 
 from cluster.control.requests import Status
+from cluster.deadline import time_limit
 from cluster.errors import QuireError
 from cluster.model import Change
 from datacenter import gateway
@@ -241,7 +242,7 @@ async def _receive(layer: Any, channel: str, arrived: asyncio.Queue[Any]) -> Non
 async def _next(arrived: asyncio.Queue[Any], timeout_s: float) -> Any:
     """The next message; None when there is none in time. (`wait_for` may lose a cancellation on Python 3.11.)"""
     try:
-        async with asyncio.timeout(timeout_s):
+        async with time_limit(timeout_s):
             return await arrived.get()
     except TimeoutError:
         return None

@@ -13,6 +13,7 @@ import logging
 from collections import deque
 from typing import Any
 
+from cluster.deadline import time_limit
 from cluster.model import Change
 
 logger = logging.getLogger(__name__)
@@ -70,7 +71,7 @@ class Forwarder:
         message = {"type": "live.change", "change": change, "source": self.source}
         try:
             # Not wait_for, which in Python 3.11 can swallow a cancellation that comes just as the layer is done.
-            async with asyncio.timeout(SEND_SECONDS_MAX):
+            async with time_limit(SEND_SECONDS_MAX):
                 await self.layer.group_send(GROUP, message)
         except Exception as error:  # a layer raises what its transport raises
             if not self._failing:

@@ -6,8 +6,9 @@ does not answer is no matter of this one: `forward.py` and the feed of pages try
 
 from __future__ import annotations
 
-import asyncio
 import logging
+
+from cluster.deadline import time_limit
 
 logger = logging.getLogger(__name__)
 
@@ -25,7 +26,7 @@ async def runs_scripts(url: str) -> bool | None:
 
     client = Redis.from_url(url)
     try:
-        async with asyncio.timeout(WITHIN_S):
+        async with time_limit(WITHIN_S):
             await client.execute_command("EVAL", "return 1", 0)
     except NoPermissionError:
         return False

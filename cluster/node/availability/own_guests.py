@@ -12,6 +12,7 @@ from typing import Any
 from cluster.availability.agent import awaited
 from cluster.availability.files import Files
 from cluster.availability.resources import guest_of
+from cluster.deadline import time_limit
 from cluster.errors import QuireError
 from cluster.guests import unfinished
 from cluster.guests.config import Values
@@ -117,7 +118,7 @@ class OwnGuests:
             return True
         for address in (await self._addresses(guest_id))[:ADDRESSES_MAX]:
             with contextlib.suppress(OSError):
-                async with asyncio.timeout(CONNECT_S):
+                async with time_limit(CONNECT_S):
                     (await asyncio.open_connection(address, port))[1].close()
                 return True
         return False

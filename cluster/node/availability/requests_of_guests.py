@@ -15,6 +15,7 @@ from cluster.control.conversation import Handler
 from cluster.control.migration_requests import MigrateGuest
 from cluster.control.plan_requests import Rename
 from cluster.control.requests import RemoveNode, Request
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, TaskFailed
 from cluster.node.availability.changes import Changes
 from cluster.node.context import NodeContext
@@ -118,7 +119,7 @@ class ProtectedGuests:
         async def work(task: Task, wanted: str = self._files.resources[sid].state) -> None:
             task.log(f"High availability is asked to do this with {sid}.")
             try:
-                async with asyncio.timeout(WAIT_S):
+                async with time_limit(WAIT_S):
                     while not has_ended(wanted):  # noqa: ASYNC110 - the tree has no event for it
                         await asyncio.sleep(LOOK_S)
             except TimeoutError:

@@ -17,6 +17,7 @@ from cluster import watchdog
 from cluster.availability.effects import Guard
 from cluster.availability.timing import WATCHDOG_S
 from cluster.corosync.service import SYSTEMD
+from cluster.deadline import time_limit
 from cluster.errors import QuireError, Unavailable
 from cluster.storage.subprocesses import Subprocesses
 
@@ -56,7 +57,7 @@ class HostWatchdog:
                     if order.until_s is None:
                         return 0.0
                     await self._start(line)
-                async with asyncio.timeout(ANSWER_S):
+                async with time_limit(ANSWER_S):
                     await loop.sock_sendall(line, data)
                     answer = json.loads(await loop.sock_recv(line, 4096))
         except OSError as error:
@@ -78,7 +79,7 @@ class HostWatchdog:
                 await Subprocesses().run("modprobe", "softdog", timeout_s=START_S, environment=ENVIRONMENT)
         apart = UNIT if SYSTEMD.is_dir() else ("setsid", "--fork")
         quiet = subprocess.DEVNULL
-        async with asyncio.timeout(START_S):
+        async with time_limit(START_S):
             started = await asyncio.create_subprocess_exec(
                 *apart, *PROGRAM, str(self._path), self._device, env=ENVIRONMENT, cwd="/", stdin=quiet, stdout=quiet
             )

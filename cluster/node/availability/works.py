@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable
 from cluster.access.names import ROOT
 from cluster.availability.effects import Work
 from cluster.availability.resources import guest_of
+from cluster.deadline import time_limit
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind, is_drive
@@ -73,7 +74,7 @@ class Works:
     async def _is_up(self, sid: str) -> bool:
         """After a boot libvirtd may come later than the daemon."""
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(HYPERVISOR_S if self._guests.hypervisor.opens_disks else 0):
+            async with time_limit(HYPERVISOR_S if self._guests.hypervisor.opens_disks else 0):
                 while kind_of(sid) is Kind.MACHINE and (await self._guests.hypervisor.abilities()).problem:  # noqa: ASYNC110
                     await asyncio.sleep(LOOK_S)
         return await self._power(sid).is_up(guest_of(sid))

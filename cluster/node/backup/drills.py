@@ -22,6 +22,7 @@ from cluster.backup.contents import Restored
 from cluster.backup.pictures import png_of
 from cluster.backup.record import ANSWERED, FAILED, RUNNING, STILL, Drill
 from cluster.control.backup_requests import DrillBackup
+from cluster.deadline import time_limit
 from cluster.errors import Busy, NotFound, QuireError, TaskFailed
 from cluster.guests.domain import domain_xml
 from cluster.guests.keys import Kind
@@ -169,7 +170,7 @@ class Drills:
             ):
                 with contextlib.suppress(TimeoutError, OSError):
                     await line.write(b"\r")
-                    async with asyncio.timeout(LOOK_S):
+                    async with time_limit(LOOK_S):
                         while piece := await line.read():
                             text = (text + _ESCAPES.sub("", piece.decode(errors="replace")))[-TEXT_MAX:].lstrip("\n")
                         await asyncio.sleep(LOOK_S)

@@ -14,6 +14,7 @@ from typing import Any
 from cluster.backup import contents, retention
 from cluster.backup.options import BackupOptions, notes_of
 from cluster.backup.record import FAILED, Failure, Good
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, QuireError, TaskFailed
 from cluster.guests import unfinished
 from cluster.guests.keys import Kind
@@ -101,7 +102,7 @@ class Runs:
         if self._turn.locked():
             task.log("Waiting for another backup on this node.")
         try:
-            async with asyncio.timeout(options.lock_wait_s):
+            async with time_limit(options.lock_wait_s):
                 await self._turn.acquire()
         except TimeoutError:
             raise TaskFailed("Another backup on this node has not ended in time.") from None

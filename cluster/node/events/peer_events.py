@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
+from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError
 from cluster.events.recorded import Recorded, is_sound
 from cluster.model import NodeState
@@ -89,7 +90,7 @@ class PeerEvents:
         fellow = self.of(node.name)
         fellow.asked_at_s = self._mono_s()
         try:
-            async with asyncio.timeout(ASK_S):
+            async with time_limit(ASK_S):
                 answer = await self._get(node.node_id, fellow.newest)
                 if answer.newest < fellow.newest:  # it lost what it had, and counts anew
                     fellow.events.clear()

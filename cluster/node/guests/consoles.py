@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.control.line import Line
+from cluster.deadline import time_limit
 from cluster.errors import Busy, Conflict, NotFound, NotRunning, TaskFailed
 from cluster.guests.console import screen_of, serial_of
 from cluster.guests.keys import Kind
@@ -67,7 +68,7 @@ class Consoles:
 
         async def wait(_task: Any) -> None:
             try:
-                async with asyncio.timeout(WAIT_S):
+                async with time_limit(WAIT_S):
                     await offer.taken.wait()
             except TimeoutError:
                 raise TaskFailed(f"nobody came for the console within {WAIT_S:g} s") from None

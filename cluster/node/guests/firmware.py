@@ -11,6 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from weakref import WeakValueDictionary
 
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, QuireError, TaskFailed
 from cluster.guests import adoption, creation, snapshots
 from cluster.guests.config import Values
@@ -121,7 +122,7 @@ class FirmwareState:
             with contextlib.suppress(QuireError):  # the node's status reports a hypervisor that does not answer
                 await self.save_all()
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(SAVE_EVERY_S):
+                async with time_limit(SAVE_EVERY_S):
                     await changed.wait()
 
     async def save_all(self) -> None:

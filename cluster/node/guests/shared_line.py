@@ -10,6 +10,7 @@ import asyncio
 from collections.abc import Callable
 
 from cluster.control.line import Line
+from cluster.deadline import time_limit
 
 WAITING_MAX = 64  # blocks for one viewer
 STALL_S = 5.0
@@ -56,7 +57,7 @@ class _Viewer:
 
     async def hear(self, data: bytes) -> None:
         try:
-            async with asyncio.timeout(STALL_S):
+            async with time_limit(STALL_S):
                 await self._heard.put(data)
         except TimeoutError:
             self.close()

@@ -23,6 +23,7 @@ from cluster.core.machine import CONFIGURATION
 from cluster.core.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.core.tree import AnyOperation
 from cluster.corosync import conf
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, NotFound, Unavailable
 from cluster.node.certificates import first_start
 from cluster.node.handlers.store_access import checked, clean, may_change, may_see, propose, sees
@@ -116,7 +117,7 @@ async def _read(node: Parts, work: Callable[[History], T]) -> T:
         written = asyncio.Event()
         node.local_store.disk.write_out(written.set)  # what committed changes did otherwise waits for company
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(CATCH_UP_S):
+            async with time_limit(CATCH_UP_S):
                 await written.wait()
         done, result = await asyncio.to_thread(once)
     if not done:

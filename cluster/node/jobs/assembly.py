@@ -14,6 +14,7 @@ from cluster.backup.job_file import STORE, Job
 from cluster.backup.options import PARAMETERS
 from cluster.control.backup_requests import DrillBackup
 from cluster.control.line import Line
+from cluster.deadline import time_limit
 from cluster.errors import NoQuorum, NotFound, QuireError
 from cluster.model import TaskState
 from cluster.node.backup.assembly import Backups
@@ -63,7 +64,7 @@ class Jobs:
                     except QuireError as error:
                         log.warning("How the backup jobs went cannot be told yet: %s", error.message)
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(LOOK_S - time.time() % LOOK_S):
+                    async with time_limit(LOOK_S - time.time() % LOOK_S):
                         await self._news.wait()
         finally:
             await self._work.copies.close()

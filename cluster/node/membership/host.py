@@ -19,6 +19,7 @@ from cluster.core.operations import AnyOperation, Expect, Write, digest_of
 from cluster.core.releases import is_before
 from cluster.corosync import conf as corosync_conf
 from cluster.corosync.names import is_literal
+from cluster.deadline import time_limit
 from cluster.engine.base import EngineStatus
 from cluster.errors import Conflict, InvalidInput, StoreRefusal
 from cluster.formats.addresses import resolved
@@ -86,7 +87,7 @@ class NodeHost:
             return (self.address,)
         loop = asyncio.get_running_loop()
         try:
-            async with asyncio.timeout(RESOLVE_TIMEOUT_S):
+            async with time_limit(RESOLVE_TIMEOUT_S):
                 found = await loop.getaddrinfo(host_name, None, type=socket.SOCK_STREAM)
         except (OSError, TimeoutError, UnicodeError):
             return ()

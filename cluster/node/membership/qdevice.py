@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
+from cluster.deadline import time_limit
 from cluster.errors import Unavailable
 
 SOCKET = Path("/var/run/corosync-qdevice/corosync-qdevice.sock")
@@ -18,7 +19,7 @@ async def status(socket: Path = SOCKET) -> dict[str, str]:
     if not socket.exists():
         return {}
     try:
-        async with asyncio.timeout(DEADLINE_S):
+        async with time_limit(DEADLINE_S):
             reader, writer = await asyncio.open_unix_connection(socket)
             try:
                 writer.write(b"status verbose\n")

@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 from collections.abc import Iterable
 
+from cluster.deadline import time_limit
 from cluster.model import Node
 from cluster.node.options import Options
 from cluster.node.status.board import Board
@@ -36,7 +37,7 @@ async def _probe(node: Node, board: Board, options: Options) -> tuple[str, ...]:
 async def answers(address: str, port: int, *, refusal: bool = False) -> bool:
     """Whether anything listens there, within two seconds. With `refusal` one counts too: a living host made it."""
     try:
-        async with asyncio.timeout(PROBE_S):
+        async with time_limit(PROBE_S):
             _, writer = await asyncio.open_connection(address, port)
     except ConnectionRefusedError:
         return refusal

@@ -13,6 +13,7 @@ from typing import Any
 import msgspec
 
 from cluster.control import failures
+from cluster.deadline import time_limit
 from cluster.errors import PeerError, QuireError
 from cluster.node.peer_lines import OpenLine, Wanted
 
@@ -26,7 +27,7 @@ async def call(open_line: OpenLine, node: str, asked: Wanted) -> Any:
     with contextlib.closing(await open_line(node, asked)) as line:
         while not heard.endswith(b"\n"):
             try:
-                async with asyncio.timeout(SILENT_S):
+                async with time_limit(SILENT_S):
                     piece = await line.read()
             except TimeoutError:
                 raise PeerError(f"{node} has been silent for {SILENT_S:g} s.") from None

@@ -14,6 +14,7 @@ from typing import Protocol
 import msgspec
 
 from cluster.core.operations import Mkdir, Remove, Write
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, Forbidden, QuireError, TaskFailed
 from cluster.guests import placement
 from cluster.guests.keys import Kind
@@ -149,7 +150,7 @@ class Maintenance:
 
         count = min(workers or whole(self._planning.option("max_workers"), WORKERS) or WORKERS, AT_ONCE)
         try:
-            async with asyncio.timeout(deadline_s), asyncio.TaskGroup() as group:
+            async with time_limit(deadline_s), asyncio.TaskGroup() as group:
                 for _ in range(count):
                     group.create_task(work())
         except TimeoutError:

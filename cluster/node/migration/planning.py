@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 import msgspec
 
 from cluster.control.line import BULK_BYTES
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, PeerError, QuireError
 from cluster.formats.key_values import read_key_values
 from cluster.guests.container import mounted
@@ -137,7 +138,7 @@ class Planning:
 
     async def _host(self, name: str, asked: Survey) -> Host:
         try:
-            async with asyncio.timeout(SURVEY_S):
+            async with time_limit(SURVEY_S):
                 return msgspec.convert(await call(self._open_line, name, asked), Host)
         except (PeerError, TimeoutError):
             return Host(name, f"{name} does not answer.")
@@ -149,7 +150,7 @@ class Planning:
         if node not in self._rates or time.monotonic() - self._rates[node][0] > RATE_HOLDS_S:
             with contextlib.closing(await self._open_line(node, Probe())) as line, contextlib.suppress(TimeoutError):
                 began_s, size = time.monotonic(), 0
-                async with asyncio.timeout(PROBE_S):
+                async with time_limit(PROBE_S):
                     while size < PROBE_BYTES and (piece := await line.read()):
                         size += len(piece)
             if not size:

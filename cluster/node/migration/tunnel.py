@@ -12,6 +12,7 @@ from collections.abc import Coroutine
 from typing import Any, TypeVar
 
 from cluster.control.line import Line
+from cluster.deadline import time_limit
 from cluster.errors import TaskFailed
 
 T = TypeVar("T")
@@ -89,7 +90,7 @@ class _Offered:
             await self._closed.wait()  # a socket that is closed from here drops what a slow receiver has not taken
         elif self._tunnel is not None and (wait_s := self._tunnel.count(len(data))) > 0:
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(wait_s):
+                async with time_limit(wait_s):
                     await self._closed.wait()
         return b"" if self._closed.is_set() else data
 

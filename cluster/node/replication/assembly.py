@@ -12,6 +12,7 @@ from collections.abc import Callable
 
 from cluster.alerts.condition import Condition
 from cluster.control.line import Line
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, QuireError
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
@@ -83,7 +84,7 @@ class Replication:
                         if sweeping is None or sweeping.done():  # a storage that hangs holds up no job
                             sweeping = group.create_task(self._keeper.sweep(self._is_held))
                     with contextlib.suppress(TimeoutError):
-                        async with asyncio.timeout(LOOK_EVERY_S):
+                        async with time_limit(LOOK_EVERY_S):
                             await self._wake.wait()
         finally:
             await self.runs.close()

@@ -13,6 +13,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from pathlib import Path
 from typing import TypeVar
 
+from cluster.deadline import time_limit
 from cluster.errors import Changed, NotFound, QuireError, TaskFailed
 from cluster.guests.agent import may_freeze
 from cluster.hypervisor.backups import Export
@@ -92,7 +93,7 @@ class Moments:
         """→ what makes it stand still, and lets it go on when it is called again."""
         guest_id, since_s = found.guest_id, 0.0
         async with contextlib.AsyncExitStack() as still:
-            limit = asyncio.timeout(None)
+            limit = time_limit(None)
 
             async def serve(_asked: str) -> None:
                 nonlocal since_s

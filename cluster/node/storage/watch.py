@@ -14,6 +14,7 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Protocol
 
+from cluster.deadline import time_limit
 from cluster.errors import NotFound, Unavailable
 from cluster.model import StorageState
 from cluster.node.status.messages import Stored
@@ -109,7 +110,7 @@ class StorageWatch:
                 self._changed.clear()
                 await self._begin()
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(until_beat_s(BEAT_S, time.time())):
+                    async with time_limit(until_beat_s(BEAT_S, time.time())):
                         await self._changed.wait()
         finally:
             for name in list(self._looks):

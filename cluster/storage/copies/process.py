@@ -15,7 +15,7 @@ import msgspec
 
 from cluster.control.failures import from_wire
 from cluster.control.line import BULK_BYTES, Line, StreamLine
-from cluster.deadline import within
+from cluster.deadline import time_limit, within
 from cluster.errors import Unavailable
 from cluster.storage.subprocesses import END_S, SILENT
 from cluster.storage.worker_calls import ROOT
@@ -57,7 +57,7 @@ class Worker:
 async def ask(name: str, *, timeout_s: float = ACT_S, **given: Any) -> Any:
     """One act that needs no stream."""
     try:
-        async with asyncio.timeout(timeout_s), started(name, **given) as worker:
+        async with time_limit(timeout_s), started(name, **given) as worker:
             return await worker.answer()
     except TimeoutError:
         raise Unavailable(f"The storage was asked about a copy. {SILENT}") from None
