@@ -22,6 +22,10 @@ CLUSTERS_OWN, ALWAYS = "The cluster's own ports are always open.", "The network 
 _NEIGHBOURS, _NO_SENDERS = service("icmpv6", "130:136,143"), written("224.0.0.0/4,255.255.255.255,ff00::/8")
 _NOISE = (Match(dest=_NO_SENDERS), service("udp", "135,137:139,445,1900"), service("tcp", "135,139,445"))
 _ERRORS = (service("icmp", "3/4"), service("icmp", "11"), service("icmpv6", "2:3"))
+_NAT_SERVICES = {
+    "in": (service("udp", "53,67,547"), service("tcp", "53")),
+    "out": (service("udp", "68", "67"), service("udp", "546", "547")),
+}
 
 
 class Step(NamedTuple):
@@ -37,7 +41,7 @@ class Step(NamedTuple):
 @dataclass(frozen=True, slots=True)
 class Network:
     """`local` is the network of a node's address, `nodes` the addresses of all nodes, `corosync` its UDP ports and
-    `links` the nodes' addresses on corosync's links."""
+    `links` the nodes' addresses on corosync's links. On its `nat_bridges` it serves DHCP and DNS to guests."""
 
     local: str
     nodes: tuple[str, ...]
@@ -45,6 +49,7 @@ class Network:
     corosync: str
     has_witness: bool = False
     links: tuple[str, ...] = ()
+    nat_bridges: tuple[str, ...] = ()
 
 
 def is_on(cluster: FirewallFile, now_s: float) -> bool:
@@ -79,7 +84,7 @@ class Filters:
         return [
             *first, *self._rules(self._own.rules, way, "the node", self._context),
             *self._rules(self._cluster.rules, way, "the data center", self._context), *self._administration(way),
-            *_policy(self.options, way),
+            *self._nat_services(way), *_policy(self.options, way),
         ]  # fmt: skip
 
     def of_guest(self, file: FirewallFile, cards: tuple[Card, ...], way: str) -> list[Step]:
@@ -135,6 +140,12 @@ class Filters:
             ports = f"{self._network.port},{ADMIN_PORTS}" + f",{TRANSFER_PORTS}" * (way == "in")
             match = _of_others(service("tcp", ports), self._names.own_set("management"), way)
             yield Step(match, "ACCEPT", "This port is open for the local network and the set management.")
+
+    def _nat_services(self, way: str) -> Iterator[Step]:
+        """DHCP replies need a rule of their own: they are not tracked as answers to a broadcast."""
+        for bridge in self._network.nat_bridges:
+            for match in _NAT_SERVICES.get(way, ()):
+                yield Step(match._replace(iface=bridge), "ACCEPT", "The node serves DHCP and DNS on its NAT bridges.")
 
     def _rules(self, rules: list[Row], way: str, whose: str, context: Context) -> Iterator[Step]:
         entered = set()

@@ -32,11 +32,13 @@ class NewBridge(OfBridge, kw_only=True):
 
 
 class BridgeRow(Row, kw_only=True):
-    """An `own` one is kept by Quire; one with `until` is on trial up to that moment."""
+    """An `own` one is kept by Quire; one with `until` is on trial up to that moment. A `nat` one is private
+    to its node."""
 
     bridge: str
     ports: list[str]
     own: Flag
+    nat: Flag | UnsetType = UNSET
     until: int | UnsetType = UNSET
 
 

@@ -79,7 +79,7 @@ class NodeStatus(Row):
 
 class Interface(Row):
     """`advice` is a sentence where a cluster link on it would share a network with other heavy traffic. `exists`: it is
-    a card; `autostart` is there where the host's own files tell it."""
+    a card; `autostart` is there where the host's own files tell it. A `nat` bridge is private to the node."""
 
     iface: str
     type: str
@@ -95,6 +95,7 @@ class Interface(Row):
     bridge_ports: str | UnsetType = UNSET
     bridge_stp: str | UnsetType = UNSET
     bridge_vlan_aware: Flag | UnsetType = UNSET
+    nat: Flag | UnsetType = UNSET
     slaves: str | UnsetType = UNSET
     bond_mode: str | UnsetType = UNSET
     vlan_id: str | UnsetType = field(default=UNSET, name="vlan-id")

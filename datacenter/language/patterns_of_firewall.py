@@ -8,6 +8,7 @@ OF_FIREWALL = (
     _("The cluster's own ports are always open."),
     _("The network needs such packets."),
     _("DHCP is allowed."),
+    _("The node serves DHCP and DNS on its NAT bridges."),
     _("The guest may not act as a router."),
     _("That is not the card's address."),
     _("A node always reaches itself."),

@@ -17,7 +17,7 @@ WHY = _("This needs Sys.Modify on the node.")
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
-    return [{"until": "", **row} for row in await ask_nodes(request, PATH)]
+    return [{"until": "", "nat": 0, **row} for row in await ask_nodes(request, PATH)]
 
 
 async def _choices(request: Any) -> dict[str, Choices]:
@@ -49,7 +49,8 @@ BRIDGES = Sheet(
     "bridges", _("Bridges"), "cluster",
     (
         Column("bridge", _("Bridge"), "name"), Column("node", _("Node"), "name"),
-        Column("ports", _("Interfaces"), "tags"), Column("until", _("Goes again at"), "moment"),
+        Column("ports", _("Interfaces"), "tags"), Column("nat", _("NAT"), "flag"),
+        Column("until", _("Goes again at"), "moment"),
     ),
     _rows,
     (_("No node has a bridge"), _("Without one a machine reaches out through its node, and nobody reaches it.")),

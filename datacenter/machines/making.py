@@ -7,7 +7,8 @@ Everything else has a value that is good for most, and much of it stands behind 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping
+import re
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
@@ -30,6 +31,7 @@ CLOUD_IMAGES: Choices = (
 COMMON_CPU = "x86-64-v2-AES"  # that nearly every host has, so that machines move between them
 OWN_NETWORK = "nat"
 GIB = 1 << 30
+_DOCKER_BRIDGE = re.compile(r"(docker|podman|cni-podman)[0-9]+|br-[0-9a-f]{12}")  # without DHCP
 
 
 async def choices(request: Any) -> dict[str, Choices]:
@@ -68,18 +70,26 @@ def _node_words(node: Mapping[str, Any]) -> str:
 
 
 async def _bridges(request: Any, nodes: Iterable[str]) -> Choices:
-    """Those that every node has: whichever is chosen, the machine finds it."""
-
-    async def of(node: str) -> set[str]:
+    async def of(node: str) -> list[Values]:
         try:
             asked = {"node": node, "type": "bridge"}
-            return {each["iface"] for each in await internal_call.ask(request, "GET", "/nodes/{node}/network", asked)}
+            return list(await internal_call.ask(request, "GET", "/nodes/{node}/network", asked))
         except QuireError:
-            return set()
+            return []
 
-    found = await asyncio.gather(*map(of, nodes))
-    common = set.intersection(*found) if found else set()
-    return tuple((name, name) for name in sorted(common, key=lambda name: (not name.startswith("vmbr"), name)))
+    return bridge_choices(await asyncio.gather(*map(of, nodes)))
+
+
+def bridge_choices(by_node: Sequence[Sequence[Values]]) -> Choices:
+    """The bridges that every node has. The first is preselected, so those that are private to a node come last."""
+    common = set.intersection(*({each["iface"] for each in rows} for rows in by_node)) if by_node else set()
+    nat = {each["iface"] for rows in by_node for each in rows if each.get("nat")}
+
+    def order(name: str) -> tuple[bool, bool, bool, str]:
+        return bool(_DOCKER_BRIDGE.fullmatch(name)), name in nat, not name.startswith("vmbr"), name
+
+    label = gettext("%(bridge)s (NAT, private to the node)")
+    return tuple((name, label % {"bridge": name} if name in nat else name) for name in sorted(common, key=order))
 
 
 def made(values: dict[str, Any]) -> dict[str, Any]:

@@ -14,10 +14,12 @@ import psutil
 from cluster.core.survey import UDP_PORT, UDP_PORTS
 from cluster.firewall.filters import Network
 from cluster.model import ClusterState
+from cluster.node.bridges.nat import nat_bridges
 
 
 def network_of(name: str, state: ClusterState | None, own_address: str, port: int, corosync_conf: bytes) -> Network:
-    """Another node's local network is known only where this one is in it too."""
+    """Another node's local network is known only where this one is in it too, and its NAT bridges are taken to be
+    like this one's."""
     nodes = state.nodes if state else ()
     address = next((each.address for each in nodes if each.name == name and each.address), own_address)
     links = sorted({link.address for each in nodes for link in each.links if is_address(link.address)})
@@ -27,7 +29,7 @@ def network_of(name: str, state: ClusterState | None, own_address: str, port: in
         each.decode() for each in re.findall(rb"mcastport\s*:\s*([0-9]{1,5})", corosync_conf) if int(each) < 65536
     ]
     has_witness = bool(re.search(rb"(?m)^\s*device\s*{", corosync_conf))
-    return Network(attached(address)[1], tuple(every), port, ",".join(ports), has_witness, tuple(links))
+    return Network(attached(address)[1], tuple(every), port, ",".join(ports), has_witness, tuple(links), nat_bridges())
 
 
 def is_address(text: str) -> bool:
