@@ -11,12 +11,14 @@ from cluster.guests.config import Values
 from cluster.guests.container import series
 from cluster.guests.keys import Kind
 from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.vlans import vlans_of
 
 _MAC = re.compile(r"(?i)\b[0-9a-f]{2}(?::[0-9a-f]{2}){5}\b")
 
 
 class Card(NamedTuple):
-    """`device` is its end on the node; `addresses` are those that its settings give it."""
+    """`device` is its end on the node; `addresses` are those that its settings give it. `vlan_bridge` is empty
+    unless it is tagged."""
 
     key: str
     device: str
@@ -24,6 +26,7 @@ class Card(NamedTuple):
     mac: str
     filtered: bool
     addresses: tuple[str, ...]
+    vlan_bridge: str = ""
 
     @property
     def link_local(self) -> str:
@@ -33,7 +36,7 @@ class Card(NamedTuple):
 
 
 def cards_of(guest_id: int, kind: Kind, values: Values) -> tuple[Card, ...]:
-    found = []
+    found, vlan_bridges = [], {key: vlan.bridge for key, vlan in vlans_of(values).items()}
     for number, card in series(values, "net").items():
         given, addresses = card | parse_properties(values.get(f"ipconfig{number}", "")), []
         for key in ("ip", "ip6"):
@@ -42,5 +45,6 @@ def cards_of(guest_id: int, kind: Kind, values: Values) -> tuple[Card, ...]:
         mac = next((text.lower() for text in card.values() if _MAC.fullmatch(text)), "")
         bridge = card.get("bridge", "")
         filtered = is_true(card.get("firewall")) and bool(bridge)
-        found.append(Card(f"net{number}", kind.device(guest_id, number), bridge, mac, filtered, tuple(addresses)))
+        key, device = f"net{number}", kind.device(guest_id, number)
+        found.append(Card(key, device, bridge, mac, filtered, tuple(addresses), vlan_bridges.get(key, "")))
     return tuple(found)

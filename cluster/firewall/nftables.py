@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import ipaddress
 import itertools
+import re
 from collections.abc import Iterable, Iterator, Mapping
 
 from cluster.firewall.addresses import Ranges
@@ -19,10 +20,12 @@ from cluster.firewall.protocols import ICMP, ICMP6
 from cluster.guests.properties import parse_properties
 
 TABLE, LOG_GROUP = "quire_firewall", 8006
+VLAN_ZONE = 8006
 NOTHING = "".join(f"table {family} {TABLE}\ndelete table {family} {TABLE}\n" for family in ("inet", "bridge"))
 # Where bridges have no connection tracking, that of IP writes into these bits of a packet's mark.
 _MARKS = {"known": 0x100000, "invalid": 0x200000}
 _STATES = {"known": "ct state established,related", "invalid": "ct state invalid"}
+_INTERFACE = re.compile(r"[A-Za-z0-9_.-]+")
 _HOOKS = {"in": "input", "out": "output", "forward": "forward"}
 _REFUSAL = (
     "meta pkttype { broadcast, multicast } drop", "meta l4proto tcp reject with tcp reset",
@@ -47,7 +50,18 @@ def ruleset(filters: Filters, guests: Guests, *, bridges_track: bool, on_trial: 
         lines += [f"{_STATES[state]} meta mark set meta mark | {bit:#x}" for state, bit in _MARKS.items()]
         for hook in ("prerouting", "output"):
             node.chain(f"state_{hook}", lines, f"{hook} priority -149")
+    _add_vlan_zone(node, bridge if bridges_track else None, guests)
     return NOTHING + node.text() + bridge.text()
+
+
+def _add_vlan_zone(node: _Table, bridge: _Table | None, guests: Guests) -> None:
+    """A tagged guest's packets cross two bridges. Tracked twice in one zone, the second pass would be misjudged: a
+    reset that refuses a connection would be invalid."""
+    filtered = (cards for file, cards in guests.values() if options_of(file, "guest")["enable"] == "1")
+    names = {each.vlan_bridge for cards in filtered for each in cards if each.filtered}
+    if quoted := ", ".join(f'"{name}"' for name in sorted(names) if _INTERFACE.fullmatch(name)):
+        table, field = (bridge, "meta ibrname") if bridge else (node, "iifname")
+        table.chain("vlan_zone", [f"{field} {{ {quoted} }} ct zone set {VLAN_ZONE}"], "prerouting priority -300")
 
 
 def _add_guests(table: _Table, filters: Filters, guests: Guests) -> bool:

@@ -151,4 +151,16 @@ def _boots(disk: ET.Element) -> tuple[int, bool]:
 def _card(card: ET.Element) -> str:
     """Of a network of libvirt's the bridge is known only while the machine runs."""
     bridge, address = _first(card, "source").get("bridge"), _first(card, "mac").get("address", "").upper()
-    return f"{_first(card, 'model').get('type', 'rtl8139')}={address}" + (f",bridge={bridge}" if bridge else "")
+    nic = f"{_first(card, 'model').get('type', 'rtl8139')}={address}"
+    return ",".join([nic, f"bridge={bridge}", *_vlan_options(_first(card, "vlan"))]) if bridge else nic
+
+
+def _vlan_options(vlan: ET.Element) -> Iterator[str]:
+    """Without them, a converted VM would start in the untagged network."""
+    ids = [tag.get("id", "") for tag in vlan.iterfind("tag")]
+    is_trunk = vlan.get("trunk") == "yes" or len(ids) > 1
+    untagged = _first(vlan, "tag[@nativeMode]" if is_trunk else "tag").get("id")
+    if untagged:
+        yield f"tag={untagged}"
+    if tagged := [each for each in ids if each != untagged]:
+        yield f"trunks={';'.join(tagged)}"

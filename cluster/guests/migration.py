@@ -21,6 +21,7 @@ from cluster.guests.keys import Kind, is_drive, is_mount, series_of
 from cluster.guests.processors import OLDEST, Processor, common_model
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.snapshots import STATE_KEYS
+from cluster.guests.vlans import vlans_of
 
 _STORAGE = r"[A-Za-z][A-Za-z0-9_.-]*"
 LOCAL = "local"  # where files of an adopted machine go
@@ -54,6 +55,7 @@ class Host:
     volumes: dict[str, int] = field(default_factory=dict)
     lacks: dict[Kind, str] = field(default_factory=dict)  # why it runs none of a kind
     loads_tpm: bool = False  # from tpmstate0; release 0.2.0 does not, and omits this field
+    tags_nics: bool = False  # likewise: release 0.2.0 may put a tagged guest into the untagged network
 
     def shares(self, volume: str) -> bool:
         return self.storages.get(storage_of(volume), Space()).shared
@@ -250,6 +252,8 @@ def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
     config = migrant.config
     if TPM_DISK in config.main and not target.loads_tpm and not is_true(config.main.get("template")):
         yield Hindrance(f"{target.name} runs a release that cannot use the TPM state.", "Update that node first.")
+    if not target.tags_nics and not is_true(config.main.get("template")) and vlans_of(config.main):
+        yield Hindrance(f"{target.name} runs a release that cannot apply VLAN tags.", "Update that node first.")
     if lock := config.main.get("lock"):
         way_out = "Resume it first." if lock == "suspended" else "Wait until that work has ended."
         yield Hindrance(f"{config.kind.title} is locked ({lock}).", way_out)

@@ -12,6 +12,7 @@ from cluster.guests.machine_type import MachineType
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.slots import Slot, slot_of
 from cluster.guests.values import Warn, whole
+from cluster.guests.vlans import bridge_of
 
 # Each model, with its BIOS-only boot ROM.
 _MODELS = {
@@ -36,6 +37,8 @@ _BRIDGE_MTU = 1  # the value of `mtu` that means "the same as the bridge"
 
 @dataclass(frozen=True, slots=True)
 class Network:
+    """`bridge` is the one that the tap is attached to: for a tagged NIC, its VLAN bridge."""
+
     key: str
     model: str
     mac: str
@@ -45,7 +48,6 @@ class Network:
     queues: int = 0
     mtu: int = 0
     rate_mib_s: float = 0.0
-    vlan: int = 0
     link_down: bool = False
     rom: str = ""
 
@@ -59,7 +61,7 @@ def describe_nic(
     model = model or given.get("model", "virtio")
     bridge, mtu = given.get("bridge", ""), whole(key, given.get("mtu", "0"))
     queues = whole(key, given.get("queues", "0"))
-    if not bridge and (ignored := [name for name in ("mtu", "rate", "tag") if given.get(name, "0") != "0"]):
+    if not bridge and (ignored := [name for name in ("mtu", "rate", "tag", "trunks") if given.get(name, "0") != "0"]):
         warn(f"{key}: {', '.join(ignored)} ignored because the NIC has no bridge.")
     if queues > 1 and model != "virtio":
         warn(f"{key}: queues is ignored because the model is not virtio.")
@@ -67,13 +69,12 @@ def describe_nic(
         key=key,
         model=model,
         mac=mac,
-        bridge=bridge,
+        bridge=bridge_of(key, given),
         tap=Kind.MACHINE.device(guest_id, int(key[3:])),
         slot=slot_of(key, type_.q35),
         queues=queues if model == "virtio" else 0,
         mtu=mtu_of(bridge) if mtu == _BRIDGE_MTU else mtu,
         rate_mib_s=float(given.get("rate", "0")),
-        vlan=whole(key, given.get("tag", "0")),
         link_down=is_true(given.get("link_down")),
         rom=_MODELS.get(model, "") if type_.legacy_pxe else "",
     )
@@ -83,8 +84,8 @@ def updates_in_place(before: str, after: str) -> bool:
     """Whether a running VM's NIC can take this change without being unplugged."""
     old, new = parse_properties(before, "model"), parse_properties(after, "model")
     live = {"firewall", "link_down", "rate"}
-    if "bridge" in old and "bridge" in new and "tag" not in old:  # a tag belongs to the port of the old bridge
-        live.add("bridge")
+    if "bridge" in old and "bridge" in new:
+        live |= {"bridge", "tag", "trunks"}
     return all(old.get(name) == new.get(name) for name in {*old, *new} - live)
 
 
@@ -110,8 +111,6 @@ def add_nic(devices: ET.Element, network: Network, order: str | None) -> None:
 
 def _add_port(element: ET.Element, network: Network) -> None:
     add(element, "source", bridge=network.bridge)
-    if network.vlan:  # a libvirt that cannot tag refuses the VM, which must not end up in another network
-        add(add(element, "vlan"), "tag", id=str(network.vlan))
     add(element, "target", dev=network.tap)
     if network.rate_mib_s:
         bandwidth, rate = add(element, "bandwidth"), str(round(network.rate_mib_s * 1024))

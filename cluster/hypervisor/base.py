@@ -130,6 +130,10 @@ class Hypervisor(Protocol):
 
     async def change(self, guest_id: int, device_xml: str) -> None: ...
 
+    async def move_nics(self, guest_id: int, bridges: Mapping[str, str]) -> None:
+        """Attach each of these taps to its bridge, unless it is there already."""
+        ...
+
     async def set_balloon(self, guest_id: int, size: int) -> None:
         """Request that the guest's balloon driver leave it `size` bytes. Returns before the guest has done so."""
         ...

@@ -7,7 +7,7 @@ import contextlib
 import json
 import logging
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 from socket import socket as Socket
@@ -135,6 +135,17 @@ class LibvirtHypervisor:
 
     async def change(self, guest_id: int, device_xml: str) -> None:
         await self._device(guest_id, "virDomainUpdateDeviceFlags", device_xml)
+
+    async def move_nics(self, guest_id: int, bridges: Mapping[str, str]) -> None:
+        """Through libvirt, which after its own restart puts every tap back on the bridge that it has recorded."""
+        for nic in (await self._libvirt.on(guest_id, description)).iterfind("devices/interface[@type='bridge']"):
+            source, target = nic.find("source"), nic.find("target")
+            bridge = bridges.get(target.get("dev", "")) if target is not None else None
+            if source is not None and bridge not in (None, source.get("bridge")):
+                source.set("bridge", str(bridge))
+                for vlan in nic.findall("vlan"):
+                    nic.remove(vlan)
+                await self.change(guest_id, ET.tostring(nic, encoding="unicode"))
 
     async def set_balloon(self, guest_id: int, size: int) -> None:
         await self._libvirt.on(

@@ -5,7 +5,7 @@ A machine runs at once, ends when it is asked to, and uses what its number makes
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -101,6 +101,9 @@ class SimulatedHypervisor:
 
     async def change(self, guest_id: int, device_xml: str) -> None:
         self._note(guest_id, "change", device_xml)
+
+    async def move_nics(self, guest_id: int, bridges: Mapping[str, str]) -> None:
+        self._note(guest_id, "move NICs", dict(bridges))
 
     async def set_balloon(self, guest_id: int, size: int) -> None:
         self._note(guest_id, "set balloon", size)

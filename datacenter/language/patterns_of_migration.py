@@ -69,4 +69,5 @@ OF_MIGRATION = (
     _("Shut these machines down first, for the cluster has their ids and they get others: {who}."),
     _("Virtual machines → Maintenance and balance empties a node."),
     _("{name} runs a release that cannot use the TPM state."),
+    _("{name} runs a release that cannot apply VLAN tags."),
 )

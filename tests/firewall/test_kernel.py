@@ -1,16 +1,21 @@
 """Rules in the real kernel, tried with real packets between namespaces."""
 
 import random
+import socket
 from collections import Counter
+from dataclasses import replace
 
 import pytest
 
+from cluster.firewall.cards import cards_of
+from cluster.firewall.file import parse
 from cluster.firewall.nftables import NOTHING
 from cluster.firewall.options import ACTIONS
 from cluster.firewall.protocols import ICMP, ICMP6, MACROS, MESSAGES, TCP, UDP
 from cluster.firewall.verdicts import Packet
-from lab.wires import HOST
-from tests.firewall.world import MANAGED_AT, ON, OWN, OWN6, World, wired
+from cluster.guests.keys import Kind
+from lab.wires import HOST, Namespace
+from tests.firewall.world import MANAGED_AT, NETWORK, ON, OWN, OWN6, World, wired
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow]
 
@@ -112,3 +117,39 @@ def test_no_rule_of_one_guest_keeps_those_of_the_others_from_loading(wires) -> N
     lines = "".join(f"IN REJECT {each} -source {end} -log emerg\n" for each in services for end in ends)
     World({"100.fw": f"{ON}[IPSET none]\n[RULES]\n{lines}", "host.fw": f"[RULES]\n{lines}", "201.fw": ON}).load(wires)
     assert wires.send("outside", "tap201i0", "10.0.0.1", "10.0.0.2", TCP, 80) == "DROP"
+
+
+@pytest.mark.parametrize(("bridge", "verdict"), [(HOST, "ACCEPT"), ("lxcbr0", "DROP")])
+def test_the_node_serves_dhcp_and_dns_only_on_its_nat_bridges(wires, bridge, verdict) -> None:
+    World({"cluster.fw": ON, "200.fw": ON}, replace(NETWORK, nat_bridges=(bridge,))).load(wires)
+    for service in ((UDP, 67), (UDP, 53), (TCP, 53)):
+        assert wires.send("tap200i0", HOST, "10.0.3.7", OWN, *service) == verdict
+    assert wires.send("tap200i0", HOST, "10.0.3.7", OWN, TCP, 22) == "DROP"
+
+
+def test_a_rule_can_close_dns_on_a_nat_bridge(wires) -> None:
+    World({"cluster.fw": f"{ON}[RULES]\nIN DNS(DROP)\n"}, replace(NETWORK, nat_bridges=(HOST,))).load(wires)
+    assert wires.send("tap200i0", HOST, "10.0.3.7", OWN, UDP, 53) == "DROP"
+
+
+def test_a_filtered_guest_behind_a_vlan_bridge_sees_a_refused_connection_as_refused(wires) -> None:
+    world, mac = World({"cluster.fw": ON}), "02:00:00:00:30:00"
+    world.guests[300] = (
+        parse(ON.encode()),
+        cards_of(300, Kind.MACHINE, {"net0": f"virtio={mac},bridge=br,tag=20,firewall=1"}),
+    )
+    world.load(wires)
+    with Namespace() as guest, Namespace() as server:
+        wires.host.ip(
+            "link add name br up type bridge",
+            "link add name brv20 up type bridge",
+            "link add name uplink master brv20 type veth peer name parent",
+            f"link add name tap300i0 up master brv20 type veth peer name eth0 address {mac} netns {guest.thread}",
+            f"link add name wire up master br type veth peer name eth0 netns {server.thread}",
+            "link set dev parent master br up",
+            "link set dev uplink up",
+        )
+        for number, end in enumerate((guest, server), 1):
+            end.ip(f"address add 10.20.0.{number}/24 dev eth0", "link set dev eth0 up")
+        with pytest.raises(ConnectionRefusedError):
+            guest.call(socket.create_connection, ("10.20.0.2", 80), 10)

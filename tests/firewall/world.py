@@ -31,9 +31,9 @@ def wired() -> Wires:
 
 
 class World:
-    def __init__(self, files: dict[str, str]) -> None:
+    def __init__(self, files: dict[str, str], network: Network = NETWORK) -> None:
         read = {name: parse(files.get(f"{name}.fw", "").encode()) for name in ("cluster", "host", *CARDS)}
-        self.filters = Filters(read["cluster"], read["host"], NETWORK, {"ssh": 22})
+        self.filters = Filters(read["cluster"], read["host"], network, {"ssh": 22})
         self.guests = {guest: (read[guest], cards) for guest, cards in CARDS.items()}
 
     def load(self, wires: Wires) -> None:

@@ -42,6 +42,7 @@ def planned(text: str, running: bool = True, **beta: object) -> Plan:
         ("", {"kvm": False}, "no KVM", True),
         ("", {"memory_free": 100 * MIB}, "needs 512 MiB of memory, and beta has 100 MiB", True),
         ("net0: virtio,bridge=vmbr1", {}, "beta has no bridge vmbr1", False),
+        ("net0: virtio,bridge=vmbr0,tag=20", {"bridges": None}, "cannot apply VLAN tags", False),
         ("usb0: host=1-2", {}, "usb0 is a device", False),
         ("lock: suspended", {}, "Resume it first", False),
         ("scsi0: /dev/sdb", {}, "/dev/sdb is a device", False),

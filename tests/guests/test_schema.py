@@ -184,15 +184,16 @@ def test_warnings_name_the_key_and_the_option() -> None:
     values = {
         "bios": "uefi",
         "hotplug": "disk,memory",
-        "net0": "virtio,trunks=1-5,vlan=2",
+        "agent": "1,type=isa",
+        "net0": "virtio,vlan=2",
         "usb0": "spice",
         "vga": "qxl2",
     }
     assert schema.warnings(Kind.MACHINE, values) == [
+        "agent: option type is not supported.",
         "Invalid bios: must be seabios or ovmf (did you mean ovmf?).",
         "hotplug: value memory is not supported.",
         "Invalid net0: has no option vlan (did you mean tag?).",
-        "net0: option trunks is not supported.",
         "usb0 is not supported and has no effect.",
         "vga: value qxl2 of option type is not supported.",
     ]

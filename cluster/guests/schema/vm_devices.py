@@ -10,6 +10,7 @@ _NIC_MODELS = (
     "virtio e1000 e1000e rtl8139 vmxnet3 e1000-82540em e1000-82544gc e1000-82545em i82551 i82557b i82559er ne2k_isa "
     "ne2k_pci pcnet"
 )
+_VLAN_ID = "0{0,3}(409[0-4]|40[0-8][0-9]|[1-3][0-9]{3}|[1-9][0-9]{0,2})"  # 1 to 4094
 _NIC = {
     "model": Setting(Choice(_NIC_MODELS), "NIC model. MODEL=MAC sets the model and the address.", "virtio"),
     "macaddr": Setting(MacAddress(), "MAC address; generated if omitted."),
@@ -20,8 +21,9 @@ _NIC = {
     "queues": Setting(Integer(0, 64), "Number of packet queues (VirtIO)."),
     "rate": Setting(Number(), "Rate limit in MiB/s."),
     "tag": VLAN_TAG,
-    "trunks": unsupported(
-        Setting(ListOf(Text("a VLAN ID or a range like 10-20", "[0-9]{1,4}(-[0-9]{1,4})?")), "VLANs to pass tagged.")
+    "trunks": Setting(
+        ListOf(Text("a VLAN ID or a range like 10-20", f"{_VLAN_ID}(-{_VLAN_ID})?")),
+        "VLANs to pass tagged. Needs a VLAN-aware bridge.",
     ),
 }
 _NIC_HINTS = {"vlan": "tag", "vlanid": "tag", "vid": "tag", "mac": "macaddr", "hwaddr": "macaddr", "type": "model"}

@@ -1,8 +1,9 @@
-"""This host's network, read and changed by ip(8)."""
+"""This host's network, read and changed by ip(8) and bridge(8)."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
@@ -19,10 +20,17 @@ KEEPERS = {
 
 async def ip(*words: str) -> Any:
     """→ what it tells, if anything. Raises Unavailable with its reason."""
-    ran = await Subprocesses().run("ip", "-json", "-details", *words, timeout_s=TIMEOUT_S)
-    if ran.status:
-        raise Unavailable(f"ip {' '.join(words)}: {ran.trouble}")
-    return json.loads(ran.output) if ran.output.strip() else []
+    return await _run("ip", ("-json", "-details"), words)
+
+
+async def batch(program: str, commands: Iterable[str]) -> None:
+    """Run commands of `ip` or `bridge` in one process, up to the first that fails. Raises Unavailable."""
+    if script := "".join(f"{command}\n" for command in commands):
+        await _run(program, ("-batch", "-"), (), script)
+
+
+async def port_vlans() -> list[dict[str, Any]]:
+    return list(await _run("bridge", ("-json", "-compressvlans"), ("vlan", "show")))
 
 
 async def links() -> dict[str, dict[str, Any]]:
@@ -39,3 +47,10 @@ def keeper(index: int) -> str:
         if (path := Path(folder, str(index))).is_file() and words in path.read_text(errors="replace"):
             return name
     return ""
+
+
+async def _run(program: str, options: tuple[str, ...], words: tuple[str, ...], script: str = "") -> Any:
+    ran = await Subprocesses().run(program, *options, *words, given=script.encode(), timeout_s=TIMEOUT_S)
+    if ran.status:
+        raise Unavailable(f"{' '.join((program, *words))}: {' '.join(ran.trouble.split())}")
+    return json.loads(ran.output) if ran.output.strip() else []

@@ -10,7 +10,7 @@ from cluster.firewall.nftables import TABLE
 from cluster.storage.subprocesses import Subprocesses
 
 LOAD_S = 60.0
-_TRACKING = f"table bridge {TABLE}_probe {{ chain probe {{ ct state new; }}; }}"
+_TRACKING = f"table bridge {TABLE}_probe {{ chain probe {{ ct state new meta ibrname probe; }}; }}"
 
 
 class Kernel(Protocol):

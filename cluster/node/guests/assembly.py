@@ -18,6 +18,7 @@ from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.hypervisor.simulated import SimulatedHypervisor
+from cluster.node.bridges.vlans import VlanBridges
 from cluster.node.containers.assembly import Containers
 from cluster.node.guests.adoption import Adoption
 from cluster.node.guests.agent import GuestAgent
@@ -84,8 +85,9 @@ class Guests:
             downloads, volumes, lambda: (one for one in storages.all() if storages.room(one.name)), peer_images
         )
         live_copies = LiveCopies(self.files, hypervisor, self.disks)
-        self.power = PowerControl(self.files, self.tasks, hypervisor, self.disks, folder, room, guard)
-        self.settings = Settings(self.files, hypervisor, self.disks, os.urandom)
+        self.vlans = VlanBridges(is_real=is_real)
+        self.power = PowerControl(self.files, self.tasks, hypervisor, self.disks, folder, room, guard, self.vlans)
+        self.settings = Settings(self.files, hypervisor, self.disks, os.urandom, self.vlans)
         self.snapshots = GuestSnapshots(self.files, self.tasks, self.power, hypervisor, self.disks)
         self.consoles = Consoles(self.files, tasks, hypervisor, container_host, folder, open_line)
         self.deleted = DeletedGuests(self.files, ApiDoor(local_store), self.tasks, self.disks)
@@ -132,6 +134,7 @@ class Guests:
             group.create_task(self.migration.watch(self._is_ready))
             group.create_task(self.migration.balance.watch())
             group.create_task(self.deleted.watch())
+            group.create_task(self.vlans.watch(self.files, self._is_ready))
             group.create_task(self.watcher.watch())
             group.create_task(self.usage.watch())
             group.create_task(self.power.firmware.watch())

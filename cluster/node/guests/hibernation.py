@@ -15,6 +15,7 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Task
 from cluster.node.guests.ownership import settings_of
+from cluster.node.guests.tagged_nics import move_to_vlans, restore_paused
 
 SUSPENDING, SUSPENDED = "suspending", "suspended"
 
@@ -61,10 +62,13 @@ class Hibernation:
         await self._files.change(guest_id, done, task.user)
 
     async def leave(self, task: Task, guest_id: int) -> None:
-        if guest_id not in await self._hypervisor.running():
+        config = self._files.here(guest_id).config
+        if guest_id in await self._hypervisor.running():
+            await move_to_vlans(self._hypervisor, guest_id, config)
+        else:
             task.step("memory", 0.1)
             try:
-                await self._hypervisor.restore(guest_id, await self._path(guest_id))
+                await restore_paused(self._hypervisor, guest_id, config, await self._path(guest_id))
             except (NotFound, TaskFailed) as error:
                 raise TaskFailed(f"The memory cannot be read: {error.message}. Stop gives it up.") from None
         await self.discard(task, guest_id)

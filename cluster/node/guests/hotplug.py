@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from functools import partial
 
 from cluster.errors import QuireError
@@ -15,6 +16,7 @@ from cluster.guests.machine import Machine, describe
 from cluster.guests.properties import parse_properties
 from cluster.guests.source import Source
 from cluster.hypervisor.base import Hypervisor
+from cluster.node.bridges.vlans import VlanBridges
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.host import this_node
@@ -22,8 +24,8 @@ from cluster.node.guests.power import undo_all
 
 
 class Hotplug:
-    def __init__(self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks) -> None:
-        self._files, self._hypervisor, self._disks = files, hypervisor, disks
+    def __init__(self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks, vlans: VlanBridges) -> None:
+        self._files, self._hypervisor, self._disks, self._vlans = files, hypervisor, disks, vlans
 
     async def apply(self, guest_id: int, before: GuestConfig, plan: Plan, say: Callable[[str], None]) -> list[str]:
         """Return the keys that could not be applied."""
@@ -36,8 +38,9 @@ class Hotplug:
         for key, (was, becomes) in plan.live.items():
             undo: list[Callable[[], Awaitable[None]]] = []
             try:
+                await self._vlans.prepare(after, lambda warning: say(f"WARN: {warning}"), key)
                 if was is not None and becomes is not None and (is_drive(key) or nics.updates_in_place(was, becomes)):
-                    await self._update(guest_id, key, new)
+                    await self._update(guest_id, key, old, new)
                 else:
                     await self._replug(guest_id, key, old, new, undo)
             except QuireError as error:
@@ -46,12 +49,16 @@ class Hotplug:
                 await undo_all(undo, say)
         return refused
 
-    async def _update(self, guest_id: int, key: str, new: Machine) -> None:
+    async def _update(self, guest_id: int, key: str, old: Machine, new: Machine) -> None:
         """libvirt requires the device's current boot index, which differs from the config's once another is gone."""
         index = None
         if key in new.boot:
             index = await self._hypervisor.monitor(guest_id, "qom-get", {"path": f"ua-{key}", "property": "bootindex"})
         order = {key: str(index)} if isinstance(index, int) and index > 0 else {}
+        bridges = {network.bridge for network in (*old.networks, *new.networks) if network.key == key}
+        if len(bridges) > 1:  # the link goes down and up, so that the guest requests an address in the new network
+            down = replace(new, networks=tuple(replace(network, link_down=True) for network in new.networks))
+            await self._hypervisor.change(guest_id, device_xml(down, key, order)[-1])
         await self._hypervisor.change(guest_id, device_xml(new, key, order)[-1])
 
     async def _replug(

@@ -23,6 +23,7 @@ from cluster.guests.keys import is_drive
 from cluster.guests.machine import describe
 from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Happening, Hypervisor, Run
+from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests.cloud_init import write_disc
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
@@ -31,6 +32,7 @@ from cluster.node.guests.hibernation import SUSPENDED, Hibernation
 from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.host import this_node
 from cluster.node.guests.room import ANY_ROOM, Room
+from cluster.node.guests.tagged_nics import restore_paused
 
 SHUTDOWN_S, START_S = 60, 30
 GONE_S = 15.0  # from pulling the plug until the machine is gone
@@ -58,9 +60,10 @@ class PowerControl:
         folder: Path,
         room: Room = ANY_ROOM,
         guard: Guard = unguarded,
+        vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         self._files, self._tasks, self._hypervisor, self._disks = files, tasks, hypervisor, disks
-        self._folder, self._room, self.guard = folder, room, guard
+        self._folder, self._room, self.guard, self.vlans = folder, room, guard, vlans
         self.hibernation = Hibernation(files, hypervisor, disks)
         self._starting: set[int] = set()
         self.firmware = FirmwareState(files, hypervisor, disks, self._starting.__contains__)
@@ -143,6 +146,7 @@ class PowerControl:
         folder = self.make_folder(guest_id)
         if self.hibernation.holds(guest_id):
             await self.guard(guest_id)
+            await self.vlans.prepare(self._files.here(guest_id).config, task.warn)
             if guest_id not in await self._hypervisor.running():
                 await self.firmware.load(task, guest_id, Firmware())
             await self.hibernation.leave(task, guest_id)
@@ -168,6 +172,7 @@ class PowerControl:
             raise TaskFailed(abilities.problem)
         await self.guard(guest_id)
         config = self._files.here(guest_id).config  # a copy of its disks may have taken their place
+        await self.vlans.prepare(config, task.warn)
         task.step("finding the disks", 0.2)
         await write_disc(self._disks, config.main, guest_id)
         sources = {volume: await self._disks.source(volume) for volume in opened_volumes(config)}
@@ -176,7 +181,7 @@ class PowerControl:
         self._room.check_memory(machine.memory_mib)
         machine = replace(machine, firmware=await self.firmware.load(task, guest_id, machine.firmware))
         if memory:
-            await self._hypervisor.restore(guest_id, (await self._disks.source(memory)).path)
+            await restore_paused(self._hypervisor, guest_id, config, (await self._disks.source(memory)).path)
             await self._hypervisor.resume(guest_id)
             return
         if adoption.is_adopted(config):

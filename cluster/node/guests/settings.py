@@ -16,6 +16,7 @@ from cluster.guests.drives import Wish, grown, read_wish, volume_in
 from cluster.guests.keys import is_drive, series_of
 from cluster.guests.properties import parse_properties, render_properties, size_bytes, size_text
 from cluster.hypervisor.base import Hypervisor, has_disks_open, nodes_of
+from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests import removal
 from cluster.node.guests.cloud_init import kept
 from cluster.node.guests.disks import Disks, Undo
@@ -41,9 +42,16 @@ def changed_values(given: Mapping[str, str], stored: Mapping[str, str]) -> Value
 
 
 class Settings:
-    def __init__(self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks, random: Callable[[int], bytes]) -> None:
+    def __init__(
+        self,
+        files: GuestFiles,
+        hypervisor: Hypervisor,
+        disks: Disks,
+        random: Callable[[int], bytes],
+        vlans: VlanBridges = SIMULATED_VLANS,
+    ) -> None:
         self._files, self._hypervisor, self._disks, self._random = files, hypervisor, disks, random
-        self._hotplug = Hotplug(files, hypervisor, disks)
+        self._hotplug = Hotplug(files, hypervisor, disks, vlans)
         self._changing: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
     async def change(self, guest_id: int, wanted: Wanted, user: str, say: Callable[[str], None]) -> list[str]:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 from collections.abc import Awaitable, Callable
 
 from cluster.control.line import join
-from cluster.errors import Conflict, QuireError
+from cluster.errors import Conflict, NotFound, QuireError
 from cluster.guests import cloud_init, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
@@ -18,6 +19,7 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.holders import Account, Task
 from cluster.node.guests.power import PowerControl, opened_volumes
+from cluster.node.guests.tagged_nics import move_to_vlans
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.messages import Connect, Expect, Fetch, Holds, OfMigration, Prepare, Pull
 from cluster.node.migration.restart import run_again
@@ -25,6 +27,8 @@ from cluster.node.peer_lines import OpenLine
 from cluster.storage import streams
 
 BEHIND_S = 10.0  # that this node's tree may be behind the source's
+
+log = logging.getLogger(__name__)
 
 
 class Arrival:
@@ -64,6 +68,7 @@ class Arrival:
             if not unfinished.said(config, unfinished.RUN):
                 return {}
             await self._power.guard(guest_id)
+            await self._power.vlans.prepare(config, log.warning)
             self._power.make_folder(guest_id)
             await self._hypervisor.migrator.expect(guest_id)
             rename_volumes(config, unfinished.copies(config))
@@ -101,6 +106,8 @@ class Arrival:
                 await run_again(self._containers, task, guest_id, run)
                 await self._files.change(guest_id, unfinished.end, task.user)
                 return
+            with contextlib.suppress(NotFound):  # it has ended, and is started below
+                await move_to_vlans(self._hypervisor, guest_id, config)
             is_there = await go_on(self._hypervisor, guest_id, run)
             await self._files.change(guest_id, unfinished.end, task.user)
         if run == Run.RUNNING.value and not is_there:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster.control.line import Line
-from cluster.errors import NotFound
+from cluster.errors import NotFound, TaskFailed
 from cluster.guests.keys import Kind
 from cluster.guests.migration import Host
 from cluster.hypervisor.base import Hypervisor
@@ -48,6 +48,7 @@ class Migration:
         may: Callable[[str, int], bool],
     ) -> None:  # fmt: skip
         self._files, self._hypervisor, lines = files, hypervisor, peers.open_line
+        self._vlans = power.vlans
         self.leftovers = Leftovers(files, store, hypervisor, disks)
         self.planning = Planning(files, store, hypervisor, surveyor, lines, peers.names, containers.host)
         self.departure = Departure(
@@ -103,4 +104,9 @@ class Migration:
         host, noted = await self.planning.surveyor.as_target(asked), self.maintenance.noted()
         if asked.guest_id and not host.lacks.get(Kind.MACHINE) and asked.guest_id in await self._hypervisor.running():
             return replace(host, problem=f"{host.name} runs a machine of this id already.")  # a failure would end it
+        if asked.guest_id in self._files.ids():
+            try:
+                await self._vlans.check(self._files.find(asked.guest_id).config)
+            except TaskFailed as error:
+                return replace(host, problem=f"{host.name}: {error.message}")
         return host if noted is None or noted.ending else replace(host, problem=f"{host.name} is in maintenance.")

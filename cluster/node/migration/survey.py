@@ -41,7 +41,7 @@ async def this_host(name: str, hypervisor: Hypervisor, containers: ContainerHost
     host = Host(
         name, "", abilities.kvm,
         tuple(int(part) for part in abilities.version.split(".") if part), read_processor(_cpuinfo(), abilities.lacked),
-        memory.total, memory.available, storages=spaces, lacks=lacks, loads_tpm=True,
+        memory.total, memory.available, storages=spaces, lacks=lacks, loads_tpm=True, tags_nics=True,
     )  # fmt: skip
     if not hypervisor.opens_disks:  # pretended machines take pretended memory
         return replace(host, memory_free=memory.total - sum(each.memory_host for each in await hypervisor.usage()))

@@ -12,11 +12,13 @@ from pathlib import Path
 import pytest
 
 from cluster.core.operations import Mkdir, Write
+from cluster.errors import TaskFailed
 from cluster.guests.config import parse
 from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.node.guests import cloud_init
 from cluster.node.guests.ballooning import Ballooning
 from cluster.node.guests.settings import Wanted
+from cluster.node.guests.tagged_nics import restore_paused
 from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
 from lab.cloud_image import cloud_image
@@ -80,7 +82,7 @@ class Host:
 @pytest.fixture(scope="module")
 def daemon():
     with libvirtd(own_network=True) as (address, folder):
-        for name in ("vmbr0", "vmbr1"):
+        for name in ("vmbr0", "vmbr1", "vmbr0v20", "vmbr0v30"):
             run_beside(folder, "ip", "link", "add", name, "type", "bridge")
         yield address, folder
 
@@ -212,6 +214,25 @@ async def test_link_and_bridge_change_without_unplugging_the_nic(host):
     assert "master vmbr1" in host.run("ip", "link", "show", "tap100i0")
     assert await host.set(net0=f"{NIC},bridge=missing") == ["net0"]
     assert "master vmbr1" in host.run("ip", "link", "show", "tap100i0")
+
+
+async def test_a_tagged_nic_joins_its_vlan_bridge_and_changes_its_tag_without_unplugging(host):
+    await host.start(f"net0: {NIC},bridge=vmbr0,tag=20\nhotplug: 0\n")
+    assert "master vmbr0v20 " in host.run("ip", "link", "show", "tap100i0")
+    for tag, bridge in ((30, "vmbr0v30"), (0, "vmbr0"), (20, "vmbr0v20")):
+        assert await host.set(net0=f"{NIC},bridge=vmbr0,tag={tag}") == []
+        assert f"master {bridge} " in host.run("ip", "link", "show", "tap100i0")
+        assert await host.has_link()
+
+
+async def test_a_vm_that_was_saved_on_the_untagged_bridge_is_restored_into_its_vlan_or_not_at_all(host):
+    await host.start(f"memory: 32\nnet0: {NIC},bridge=vmbr0\n")
+    await host.hypervisor.save(100, path := str(host.folder / "untagged"))
+    with pytest.raises(TaskFailed, match="vmbr0v40"):
+        await restore_paused(host.hypervisor, 100, parse(f"net0: {NIC},bridge=vmbr0,tag=40".encode()), path)
+    assert await host.hypervisor.running() == {}
+    await restore_paused(host.hypervisor, 100, parse(f"net0: {NIC},bridge=vmbr0,tag=20".encode()), path)
+    assert "master vmbr0v20 " in host.run("ip", "link", "show", "tap100i0")
 
 
 async def test_disks_get_io_threads_at_the_start_and_when_hotplugged(host, monkeypatch):

@@ -1,0 +1,94 @@
+"""The VLANs that a guest's NICs ask for, and the names of the interfaces that provide them. Pure.
+
+A NIC with `tag` or `trunks` is never attached to the bridge that its config names, but to a VLAN bridge linked to it.
+The names depend only on the config, so they are the same on every node (docs/decisions/0152).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import re
+from dataclasses import dataclass
+
+from cluster.errors import InvalidInput
+from cluster.guests.config import Values
+from cluster.guests.keys import Kind, series_of
+from cluster.guests.properties import Properties, parse_properties
+
+ID_MAX, NAME_MAX = 4094, 15
+_RANGE = re.compile(r"([0-9]{1,9})(?:-([0-9]{1,9}))?")
+
+
+@dataclass(frozen=True, slots=True)
+class Vlan:
+    """`tag` is 0 for a NIC that has only `trunks`, which are ranges of IDs with both ends included."""
+
+    parent: str
+    tag: int
+    trunks: tuple[tuple[int, int], ...] = ()
+
+    @property
+    def bridge(self) -> str:
+        """The bridge that the NIC is attached to."""
+        readable = f"{self.parent}v{self.tag}"
+        return readable if len(readable) <= NAME_MAX and not self.trunks else f"qvb{self._digest}"
+
+    @property
+    def parent_port(self) -> str:
+        """The end of the veth pair that is in the parent."""
+        return f"qvp{self._digest}"
+
+    @property
+    def uplink(self) -> str:
+        """The end of the veth pair that is in the VLAN bridge."""
+        return f"qvu{self._digest}"
+
+    @property
+    def _digest(self) -> str:
+        ranges = ";".join(f"{first}-{last}" for first, last in self.trunks)
+        return hashlib.sha256(f"{self.parent}/{self.tag}/{ranges}".encode()).hexdigest()[:12]
+
+
+def vlan_of(key: str, nic: Properties) -> Vlan | None:
+    """None for an untagged NIC, or one without a bridge. Raises InvalidInput."""
+    if "bridge" not in nic:
+        return None
+    tag = nic.get("tag", "0")
+    if not re.fullmatch("[0-9]{1,9}", tag) or int(tag) > ID_MAX:
+        raise _invalid(key, f"tag must be a whole number from 0 to {ID_MAX}")
+    trunks = {_range(key, item.strip()) for item in nic.get("trunks", "").split(";") if item.strip()}
+    return Vlan(nic["bridge"], int(tag), tuple(sorted(trunks))) if int(tag) or trunks else None
+
+
+def bridge_of(key: str, nic: Properties) -> str:
+    """The bridge that a NIC is attached to; empty if it has none. Raises InvalidInput."""
+    vlan = vlan_of(key, nic)
+    return vlan.bridge if vlan else nic.get("bridge", "")
+
+
+def vlans_of(values: Values) -> dict[str, Vlan]:
+    """By config key. Invalid NICs are left out: `bridge_of` refuses them when the guest starts."""
+    found = {}
+    for key, value in values.items():
+        with contextlib.suppress(InvalidInput):
+            if (series_of(key) or ("",))[0] == "net" and (vlan := vlan_of(key, parse_properties(value))):
+                found[key] = vlan
+    return found
+
+
+def bridges_by_tap(guest_id: int, values: Values) -> dict[str, str]:
+    """The VLAN bridge of each tagged NIC of a VM."""
+    return {Kind.MACHINE.device(guest_id, int(key[3:])): vlan.bridge for key, vlan in vlans_of(values).items()}
+
+
+def _range(key: str, text: str) -> tuple[int, int]:
+    match = _RANGE.fullmatch(text)
+    first, last = sorted((int(match[1]), int(match[2] or match[1]))) if match else (0, 0)
+    if first < 1 or last > ID_MAX:
+        raise _invalid(key, f"trunks must be VLAN IDs from 1 to {ID_MAX}, like 10;20-29")
+    return first, last
+
+
+def _invalid(key: str, reason: str) -> InvalidInput:
+    return InvalidInput(f"{key}: {reason}.", fields={key: reason})

@@ -1,0 +1,165 @@
+"""Check and plan a VLAN bridge, as commands of ip(8) and bridge(8). Pure.
+
+    tap100i0 ── vmbr0v20 ── uplink ═(veth, tagged)═ parent port ── vmbr0 ── eth0
+
+The VLAN bridge filters, and its default VLAN is the tag. So whatever attaches a port to it (libvirt, LXC) puts that
+port into the VLAN at once. With `trunks` the VLAN bridge passes all frames, and the parent filters instead.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from cluster.errors import TaskFailed
+from cluster.guests.vlans import ID_MAX, Vlan
+
+GROUP = "8006"  # the device group of Quire's VLAN interfaces; no others are changed or deleted
+# A bridge without an address of its own takes the lowest one of its ports.
+_HIGHEST_MAC = "fe:ff:ff:ff:ff:ff"
+_INTERNAL_PORT = re.compile(r"(tap|veth|vnet|qvp).*")
+
+Link = Mapping[str, Any]
+Links = Mapping[str, Link]
+
+
+def check(key: str, vlan: Vlan, links: Links) -> None:
+    """Raises TaskFailed if the VLAN cannot be provided on this node."""
+    if vlan.parent not in links:
+        raise TaskFailed(f"{key}: This node has no bridge {vlan.parent}. Add it at Virtual machines → Bridges.")
+    if kind_of(links[vlan.parent]) != "bridge":
+        raise TaskFailed(f"{key}: {vlan.parent} is not a Linux bridge, so VLANs cannot be applied. Use another bridge.")
+    if vlan.trunks and not filters(links[vlan.parent]):
+        raise TaskFailed(
+            f"{key}: trunks needs a VLAN-aware bridge. Enable vlan_filtering on {vlan.parent}, or remove trunks."
+        )
+    if interface := _host_vlans(vlan.parent, links).get(vlan.tag):
+        raise TaskFailed(f"{key}: {_taken(vlan.tag, interface, vlan.parent, links)}")
+    for name in (vlan.bridge, vlan.uplink, vlan.parent_port):
+        if name in links and not is_ours(links[name]):
+            raise TaskFailed(
+                f"{key}: The interface {name} was not created by Quire. Rename it, or use it without a tag."
+            )
+
+
+def warnings(key: str, vlan: Vlan, links: Links, port_vlans: Iterable[Link]) -> Iterator[str]:
+    """Why a correctly tagged guest may not reach the network. `port_vlans` is the output of `bridge vlan show`."""
+    for number, interface in _host_vlans(vlan.parent, links).items():
+        if any(first <= number <= last for first, last in vlan.trunks):
+            yield f"{key}: {_taken(number, interface, vlan.parent, links)}"
+    ports = [name for name in ports_of(links, vlan.parent) if not _INTERNAL_PORT.fullmatch(name)]
+    carried = (each for port in port_vlans if port["ifname"] in ports for each in port["vlans"])
+    is_carried = any(each["vlan"] <= vlan.tag <= each.get("vlanEnd", each["vlan"]) for each in carried)
+    if vlan.tag and ports and filters(links[vlan.parent]) and not is_carried:
+        yield (
+            f"{key}: No port of {vlan.parent} carries VLAN {vlan.tag}, so the guest cannot reach other hosts. "
+            f"Add it with: bridge vlan add dev {ports[0]} vid {vlan.tag}"
+        )
+
+
+def is_connected(vlan: Vlan, links: Links) -> bool:
+    """`connecting` is the last step, so this also shows that the VLANs of both ports are set."""
+    masters = {vlan.bridge: None, vlan.uplink: vlan.bridge, vlan.parent_port: vlan.parent}
+    return all(
+        name in links and "UP" in links[name]["flags"] and links[name].get("master") == master
+        for name, master in masters.items()
+    )
+
+
+def creating(vlan: Vlan, links: Links) -> Iterator[str]:
+    """For ip(8). The veth pair is always new, and stays down. An existing VLAN bridge keeps its guests."""
+    parent = links[vlan.parent]
+    if vlan.bridge not in links:
+        protocol = parent["linkinfo"]["info_data"]["vlan_protocol"] if filters(parent) else "802.1Q"
+        filtering = "" if vlan.trunks else f" vlan_filtering 1 vlan_default_pvid {vlan.tag} vlan_protocol {protocol}"
+        # Once its MTU has been changed, a bridge no longer follows the smallest one of its ports.
+        yield f"link add name {vlan.bridge} group {GROUP} mtu {parent['mtu'] - 1} arp off type bridge{filtering}"
+    if vlan.parent_port in links:
+        yield f"link delete dev {vlan.parent_port}"
+    end = f"group {GROUP} address {_HIGHEST_MAC} mtu {parent['mtu']}"
+    yield f"link add name {vlan.parent_port} {end} type veth peer name {vlan.uplink} {end}"
+    yield f"link set dev {vlan.bridge} mtu {parent['mtu']}"
+    yield f"link set dev {vlan.uplink} master {vlan.bridge}"
+    yield f"link set dev {vlan.parent_port} master {vlan.parent}"
+
+
+def tagging(vlan: Vlan, links: Links) -> Iterator[str]:
+    """For bridge(8). A parent that does not filter ignores its port's VLANs until filtering is enabled."""
+    if vlan.tag:
+        yield f"vlan del dev {vlan.parent_port} vid 1-{ID_MAX}"
+    if not vlan.trunks:
+        yield f"vlan add dev {vlan.parent_port} vid {vlan.tag}"
+        yield f"vlan del dev {vlan.uplink} vid {vlan.tag}"
+        yield f"vlan add dev {vlan.uplink} vid {vlan.tag}"
+        yield f"vlan del dev {vlan.bridge} vid {vlan.tag} self"  # the host is no member of the guests' VLAN
+        return
+    for first, last in vlan.trunks:
+        yield f"vlan add dev {vlan.parent_port} vid {first if first == last else f'{first}-{last}'}"
+    if untagged := vlan.tag or links[vlan.parent]["linkinfo"]["info_data"]["vlan_default_pvid"]:
+        yield f"vlan add dev {vlan.parent_port} vid {untagged} pvid untagged"
+
+
+def connecting(vlan: Vlan) -> list[str]:
+    return [f"link set dev {name} up" for name in (vlan.bridge, vlan.uplink, vlan.parent_port)]
+
+
+def resizing(vlan: Vlan, links: Links) -> list[str]:
+    """Follow a change of the parent's MTU."""
+    mtu, names = links[vlan.parent]["mtu"], (vlan.parent_port, vlan.uplink, vlan.bridge)
+    return [f"link set dev {name} mtu {mtu}" for name in names if links[name]["mtu"] != mtu]
+
+
+def unused(links: Links) -> list[str]:
+    """The VLAN bridges to which no guest is attached."""
+    bridges = (name for name, link in links.items() if is_ours(link) and kind_of(link) == "bridge")
+    return [name for name in bridges if not guest_ports(links, name)]
+
+
+def deleting(bridge: str, links: Links) -> list[str]:
+    return [f"link delete dev {name}" for name in (*ports_of(links, bridge), bridge)]
+
+
+def guest_ports(links: Links, bridge: str) -> list[str]:
+    """The ports of a bridge, with those of its VLAN bridges in place of Quire's own."""
+    found = []
+    for name in ports_of(links, bridge):
+        if not is_ours(links[name]):
+            found.append(name)
+        elif not is_ours(links[bridge]) and (below := links.get(links[name].get("link", ""), {}).get("master")):
+            found += guest_ports(links, below)
+    return found
+
+
+def ports_of(links: Links, bridge: str) -> list[str]:
+    return sorted(name for name, link in links.items() if link.get("master") == bridge)
+
+
+def is_ours(link: Link) -> bool:
+    return link.get("group") == GROUP
+
+
+def kind_of(link: Link) -> str:
+    return str(link.get("linkinfo", {}).get("info_kind", ""))
+
+
+def filters(bridge: Link) -> bool:
+    return bool(bridge["linkinfo"]["info_data"].get("vlan_filtering"))
+
+
+def _host_vlans(bridge: str, links: Links) -> dict[int, str]:
+    """VLAN interfaces on a bridge's ports, by ID. The kernel hands them their frames before the bridge sees any."""
+    ports = ports_of(links, bridge)
+    return {
+        link["linkinfo"]["info_data"]["id"]: name
+        for name, link in links.items()
+        if kind_of(link) == "vlan" and link.get("link") in ports and link["linkinfo"]["info_data"]["id"]
+    }
+
+
+def _taken(number: int, interface: str, bridge: str, links: Links) -> str:
+    other = links[interface].get("master")
+    fix = (
+        f"Use the bridge {other} without a tag." if other else f"Add a bridge on {interface} and use it without a tag."
+    )
+    return f"VLAN {number} does not reach {bridge}, because the host's interface {interface} receives it. {fix}"

@@ -1,0 +1,25 @@
+"""Correct the tagged NICs of a VM that release 0.2.0 started, which are attached to the untagged bridge."""
+
+from __future__ import annotations
+
+from cluster.errors import QuireError
+from cluster.guests import adoption
+from cluster.guests.config import GuestConfig
+from cluster.guests.vlans import bridges_by_tap
+from cluster.hypervisor.base import Hypervisor
+
+
+async def move_to_vlans(hypervisor: Hypervisor, guest_id: int, config: GuestConfig) -> None:
+    """Call while the VM is paused, after it was restored or has migrated here. Its VLAN bridges must exist."""
+    if (bridges := bridges_by_tap(guest_id, config.main)) and not adoption.is_adopted(config):
+        await hypervisor.move_nics(guest_id, bridges)
+
+
+async def restore_paused(hypervisor: Hypervisor, guest_id: int, config: GuestConfig, path: str) -> None:
+    """Restore a saved VM. If its NICs cannot be corrected it is stopped again, so that nobody resumes it."""
+    await hypervisor.restore(guest_id, path)
+    try:
+        await move_to_vlans(hypervisor, guest_id, config)
+    except QuireError:
+        await hypervisor.stop(guest_id)
+        raise
