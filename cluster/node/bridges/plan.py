@@ -18,6 +18,7 @@ NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,14}")
 _OF_A_ROUTE = {"gateway": "via", "prefsrc": "src", "metric": "metric", "table": "table", "scope": "scope"}
 
 Command = tuple[str, ...]
+Routes = Mapping[str, Iterable[Mapping[str, Any]]]
 
 
 class Bridge(msgspec.Struct, frozen=True):
@@ -31,7 +32,7 @@ class Bridge(msgspec.Struct, frozen=True):
     routes: tuple[Command, ...]
 
 
-def plan(name: str, link: Mapping[str, Any], routes: Mapping[str, Iterable[Mapping[str, Any]]]) -> Bridge:
+def plan(name: str, link: Mapping[str, Any], routes: Routes) -> Bridge:
     """`link` and `routes` (by `-4` and `-6`) are what `ip -json` tells of the interface. Raises InvalidInput."""
     if not NAME.fullmatch(name):
         raise refused("bridge", "must be a letter and up to 14 letters or digits, like vmbr0")
@@ -42,19 +43,31 @@ def plan(name: str, link: Mapping[str, Any], routes: Mapping[str, Iterable[Mappi
     held = [each for each in link.get("addr_info", ()) if each["scope"] != "link"]
     if any(each.get("dynamic") and each["family"] == "inet" for each in held):
         raise refused("port", "has its address by DHCP, which would end on a bridge: give it a fixed one first")
-    addresses = tuple(f"{each['local']}/{each['prefixlen']}" for each in held if not each.get("dynamic"))
-    given = [
-        (family, each) for family in routes for each in routes[family] if each.get("protocol") not in ("kernel", "ra")
-    ]
-    if any("nexthops" in each or "via" in each or "nhid" in each for _, each in given):
+    if any("nexthops" in each or "via" in each or "nhid" in each for _, each in _static_routes(routes)):
         raise refused("port", "has routes that cannot be moved: make the bridge on the host")
-    given.sort(key=lambda one: "gateway" in one[1])  # the way to a gateway comes before the ways through it
-    return Bridge(name, link["ifname"], link["address"], link["mtu"], addresses, tuple(_route(*one) for one in given))
+    return holding(Bridge(name, link["ifname"], link["address"], link["mtu"], (), ()), link, routes)
+
+
+def holding(bridge: Bridge, link: Mapping[str, Any], routes: Routes) -> Bridge:
+    """The bridge with the static addresses and routes that this interface has now."""
+    static = (each for each in link.get("addr_info", ()) if each["scope"] != "link" and not each.get("dynamic"))
+    return msgspec.structs.replace(
+        bridge,
+        addresses=tuple(f"{each['local']}/{each['prefixlen']}" for each in static),
+        routes=tuple(_route(*each) for each in _static_routes(routes)),
+    )
 
 
 def making(bridge: Bridge) -> list[Command]:
     return [
         ("link", "add", "name", bridge.name, "address", bridge.mac, "mtu", str(bridge.mtu), "up", "type", "bridge"),
+        *attaching(bridge),
+    ]
+
+
+def attaching(bridge: Bridge) -> list[Command]:
+    """Add the port to the bridge, and move its addresses and routes there."""
+    return [
         ("link", "set", "dev", bridge.port, "master", bridge.name, "up"),
         *(_address(each, bridge.name) for each in bridge.addresses),
         *(("address", "delete", each, "dev", bridge.port) for each in reversed(bridge.addresses)),
@@ -71,8 +84,25 @@ def unmaking(bridge: Bridge) -> list[Command]:
     ]
 
 
+def releasing(bridge: Bridge) -> list[Command]:
+    """Give the port its addresses and routes back. The bridge stays, with its guests and no uplink."""
+    return [
+        ("link", "set", "dev", bridge.port, "nomaster"),
+        *(_address(each, bridge.port) for each in bridge.addresses),
+        *(("address", "delete", each, "dev", bridge.name) for each in reversed(bridge.addresses)),
+        *((*route, "dev", bridge.port) for route in bridge.routes),
+    ]
+
+
 def refused(field: str, reason: str) -> InvalidInput:
     return InvalidInput(f"The {field} {reason}.", fields={field: reason})
+
+
+def _static_routes(routes: Routes) -> list[tuple[str, Mapping[str, Any]]]:
+    """With their family. The route to a gateway comes before the routes through it."""
+    found = [(family, each) for family in routes for each in routes[family]]
+    static = (one for one in found if one[1].get("protocol") not in ("kernel", "ra"))
+    return sorted(static, key=lambda one: "gateway" in one[1])
 
 
 def _address(address: str, device: str) -> Command:

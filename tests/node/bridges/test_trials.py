@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 import time
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -9,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from cluster.errors import Conflict, InvalidInput
-from cluster.node.bridges import iproute
+from cluster.node.bridges import iproute, trials
 from cluster.node.bridges.trials import Bridges
 from cluster.node.tasks.task_runner import TaskRunner
 
@@ -97,3 +99,59 @@ async def test_what_cannot_be_bridged_is_refused_with_the_reason(tmp_path, tasks
     with pytest.raises(InvalidInput, match=reason):
         await (await started(tmp_path, tasks)).begin(name, port, 60, "root@pam")
     assert await network_of("card0") == WHOLE
+
+
+@pytest.fixture
+async def confirmed(tmp_path, tasks, monkeypatch):
+    monkeypatch.setattr(trials, "SETTLE_S", 0.01)
+    bridges = await started(tmp_path, tasks)
+    await bridges.begin("vmbr0", "card0", 60, "root@pam")
+    await bridges.confirm("vmbr0")
+    return bridges
+
+
+async def watch_until(bridges: Bridges, expected: dict[str, tuple[set, set]], master: str | None, change) -> None:
+    async def state():
+        return {name: await network_of(name) for name in expected}, (await iproute.links())["card0"].get("master")
+
+    watching = asyncio.create_task(bridges.watch())
+    try:
+        await change
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(20):
+                while await state() != (expected, master):  # noqa: ASYNC110 - the kernel's state is polled
+                    await asyncio.sleep(0.02)
+        assert await state() == (expected, master)
+    finally:
+        watching.cancel()
+        await asyncio.gather(watching, return_exceptions=True)
+
+
+ON_THE_BRIDGE = {"vmbr0": WHOLE, "card0": (set(), set())}
+
+
+async def test_addresses_that_the_port_gets_after_the_start_move_to_the_bridge(tmp_path, tasks, confirmed) -> None:
+    await power_off()
+    await iproute.batch("ip", BOOT[:2])
+    bridges = await started(tmp_path, tasks)
+    await watch_until(bridges, ON_THE_BRIDGE, "vmbr0", iproute.batch("ip", BOOT[2:]))
+    await bridges.remove("vmbr0")
+    assert await network_of("card0") == WHOLE
+
+
+async def test_a_port_that_is_recreated_while_the_daemon_is_down_is_attached_again(tmp_path, tasks, confirmed) -> None:
+    """As a bond or a VLAN interface is when the network service restarts."""
+    await iproute.batch("ip", ["link delete card0", "route flush dev vmbr0 proto boot"])
+    await iproute.ip("-6", "route", "flush", "dev", "vmbr0", "proto", "boot")
+    await iproute.batch("ip", [*BOOT[:-1], f"{BOOT[-1]} dev card0"])
+    await started(tmp_path, tasks)
+    assert {name: await network_of(name) for name in ON_THE_BRIDGE} == ON_THE_BRIDGE
+    assert (await iproute.links())["card0"]["master"] == "vmbr0"
+
+
+async def test_a_port_that_gets_a_dhcp_lease_leaves_the_bridge_and_the_log_says_why(confirmed, caplog) -> None:
+    lease = iproute.ip("address", "add", "203.0.113.7/24", "dev", "card0", "valid_lft", "600", "preferred_lft", "600")
+    on_the_port = {"vmbr0": (set(), set()), "card0": (WHOLE[0] | {"203.0.113.7"}, WHOLE[1])}
+    await watch_until(confirmed, on_the_port, None, lease)
+    await confirmed.restore()
+    assert "Detaching card0 from the bridge vmbr0" in caplog.text and caplog.text.count("by DHCP") == 1
