@@ -15,6 +15,7 @@ from typing import Any
 from xml.etree import ElementTree as ET
 
 from cluster.control.line import Line, StreamLine
+from cluster.deadline import time_limit
 from cluster.errors import NotFound, QuireError, TaskFailed, Unavailable
 from cluster.hypervisor import kvm
 from cluster.hypervisor import library as c
@@ -169,7 +170,7 @@ class LibvirtHypervisor:
                 domain, name, xml, lib.ffi.NULL, 0, c.COPY_TO_WHAT_IS_THERE
             ),
         )
-        async with asyncio.timeout(MIRROR_S):
+        async with time_limit(MIRROR_S):
             while True:  # libvirt's event of a mirror that is ready comes through another door than its failure
                 if await self._libvirt.on(guest_id, lambda lib, domain: _is_mirrored(lib, domain, name)):
                     return
@@ -216,7 +217,7 @@ class LibvirtHypervisor:
             if guest_id in self._libvirt.adopted():
                 for port in (await self._libvirt.on(guest_id, description)).iterfind("devices/serial/source[@path]"):
                     return await open_terminal(port.attrib["path"])
-            async with asyncio.timeout(CALL_TIMEOUT_S):
+            async with time_limit(CALL_TIMEOUT_S):
                 return StreamLine(*await asyncio.open_unix_connection(socket))
         except (OSError, TimeoutError):
             raise Unavailable(

@@ -7,6 +7,8 @@ import contextlib
 import socket
 from collections.abc import Iterator
 
+from cluster.deadline import time_limit
+
 # RTMGRP_LINK, and RTMGRP_*_IFADDR and RTMGRP_*_ROUTE of IPv4 and IPv6
 _GROUPS = 0x1 | 0x10 | 0x40 | 0x100 | 0x400
 _DRAIN_MAX = 10_000
@@ -22,7 +24,7 @@ def subscription() -> Iterator[socket.socket]:
 async def next_change(events: socket.socket, timeout_s: float, settle_s: float) -> None:
     """Return `settle_s` after the next change, or after the timeout. Changes in between are merged into it."""
     with contextlib.suppress(OSError):  # the timeout, or ENOBUFS: too many changes
-        async with asyncio.timeout(timeout_s):
+        async with time_limit(timeout_s):
             await asyncio.get_running_loop().sock_recv(events, 1)
     await asyncio.sleep(settle_s)
     with contextlib.suppress(OSError):

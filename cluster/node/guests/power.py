@@ -14,6 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests import adoption, changes, cloud_init, machine_type, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig
@@ -224,7 +225,7 @@ class PowerControl:
 
     async def _until_gone(self, guest_id: int, ended: asyncio.Future[None], wait_s: float, ask: bool = False) -> None:
         try:
-            async with asyncio.timeout(wait_s):
+            async with time_limit(wait_s):
                 if ask:
                     await self._hypervisor.shut_down(guest_id)
                 await asyncio.shield(ended)

@@ -8,6 +8,7 @@ import logging
 from collections.abc import Awaitable, Callable
 
 from cluster.control.line import join
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, NotFound, QuireError
 from cluster.guests import cloud_init, unfinished
 from cluster.guests.config import GuestConfig
@@ -115,7 +116,7 @@ class Arrival:
 
     async def _coming(self, asked: OfMigration) -> Found:
         try:
-            async with asyncio.timeout(BEHIND_S):
+            async with time_limit(BEHIND_S):
                 while (found := self._leftovers.coming(asked.guest_id, asked.task)) is None:
                     await self._committed.wait()
         except TimeoutError:

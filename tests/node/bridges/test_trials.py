@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster.deadline import time_limit
 from cluster.errors import Conflict, InvalidInput
 from cluster.node.bridges import iproute, trials
 from cluster.node.bridges.trials import Bridges
@@ -118,7 +119,7 @@ async def watch_until(bridges: Bridges, expected: dict[str, tuple[set, set]], ma
     try:
         await change
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(20):
+            async with time_limit(20):
                 while await state() != (expected, master):  # noqa: ASYNC110 - the kernel's state is polled
                     await asyncio.sleep(0.02)
         assert await state() == (expected, master)
