@@ -109,7 +109,7 @@ _DEVICE = _guarded(
     }
 )
 _FEATURES = {
-    "nesting": flag("Allow nested containers and systemd's sandboxes."),
+    "nesting": flag("Allow nested containers. An explicit 0 also denies the mounts that systemd needs."),
     "keyctl": informational(flag("Quire never blocks the keyctl system call.")),
     "fuse": flag("Provide /dev/fuse."),
     "force_rw_sys": flag("Mount /sys read-write in an unprivileged container."),

@@ -30,7 +30,10 @@ from cluster.storage.file_systems import run
 
 SCRATCH = Path("/run/quire-unpacking")
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
-NEEDS_NESTING = "systemd services may fail because AppArmor denies their mounts. Set the feature nesting=1."
+NEEDS_NESTING = (
+    "systemd services may fail because AppArmor denies their mounts. "
+    "Set the feature nesting=1; in a privileged container this weakens the isolation."
+)
 
 
 def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
