@@ -168,6 +168,15 @@ def test_what_a_guest_is_and_may_is_decided_without_one(room: str) -> None:
     assert offenders(below(f"cluster/{room}"), forbidden) == []
 
 
+def test_host_checks_are_pure() -> None:
+    def forbidden(module: str) -> bool:
+        if top(module) == "cluster":
+            return not module.startswith(("cluster.health", "cluster.core.findings"))
+        return top(module) in IMPURE or top(module) not in sys.stdlib_module_names
+
+    assert offenders(below("cluster/health"), forbidden) == []
+
+
 def test_what_the_event_recorder_decides_is_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":

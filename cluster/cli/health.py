@@ -79,7 +79,8 @@ def _finding(each: dict[str, Any]) -> list[str]:
     if each["severity"] not in ("warning", "error"):
         return [row]
     more = " ".join(filter(None, (each.get("why", ""), each.get("advice", ""))))
-    return [row, f"{'':<31} {printable(more)}"] if more else [row]
+    command = f"Run on {each['node']}: {each['command']}" if each.get("command") else ""
+    return [row, *(f"{'':<31} {printable(line)}" for line in (more, command) if line)]
 
 
 def _compared(said: dict[str, Any]) -> Iterator[str]:
@@ -127,7 +128,7 @@ COMMANDS = (
     ),
     Command(
         "check",
-        "Look whether this node is in order, or fit to become a member; of a member, the others too.",
+        "Check this node and its host, and in a cluster the other nodes too. Each problem is listed with its fix.",
         check,
         options=(FORMAT,),
         failed=NOT_WELL,

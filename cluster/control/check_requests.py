@@ -10,6 +10,12 @@ from cluster.control.request import Request
 from cluster.secret import Secret
 
 
+class CheckHost(Request, tag="check.host"):
+    """Run the host checks of any node. → [finding with `command`]. Raises NotFound, PeerError, Busy."""
+
+    node: str
+
+
 class CheckCreate(Request, tag="check.create"):
     """Look whether this node can found a cluster with these links. → {id}. Raises InvalidInput, Busy."""
 

@@ -7,8 +7,11 @@ from __future__ import annotations
 
 from typing import Any
 
+from msgspec import UNSET, UnsetType
+
 from cluster.control.check_requests import (
     CheckCreate,
+    CheckHost,
     CheckJoin,
     CheckState,
     MembersPreflight,
@@ -22,7 +25,8 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
 from datacenter.api.membership import LinkParameters
-from datacenter.api.permission import AUDIT, PUBLIC, ROOT
+from datacenter.api.nodes import NodeParameters
+from datacenter.api.permission import AUDIT, NODE_AUDIT, PUBLIC, ROOT
 from datacenter.api.types import Address, Count, Filter, Fingerprint, Host, NodeId, NodeName, Password, Time, Token
 
 LOOK_S = 25.0  # members answer within 12 s, or are told of as silent
@@ -59,7 +63,8 @@ class TokenMemberParameters(MemberParameters, kw_only=True):
 
 class FindingRow(Row):
     """`severity` is ok, info, warning or error; `fix` names what can be done by a program: remove-leftovers (DELETE
-    /cluster/config/leftovers), choose-address, or empty."""
+    /cluster/config/leftovers), choose-address, or empty. Host checks add `command`, a shell command that applies the
+    advice on `node`, or empty."""
 
     code: str
     severity: str
@@ -69,6 +74,7 @@ class FindingRow(Row):
     why: str
     advice: str
     fix: str
+    command: str | UnsetType = UNSET
 
 
 class Begun(Row):
@@ -106,6 +112,10 @@ class LookedAt(Row):
 
 async def check(_call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
     return await gateway.call(CheckNode(), timeout_s=LOOK_S)
+
+
+async def check_host(_call: Call, asked: NodeParameters) -> list[dict[str, Any]]:
+    return await gateway.call(CheckHost(asked.node), timeout_s=LOOK_S)
 
 
 async def begin(call: Call, asked: CheckParameters) -> dict[str, Any]:
@@ -156,6 +166,9 @@ CONFIG = "/cluster/config"
 ENDPOINTS = (
     Endpoint("GET", f"{CONFIG}/check", "Whether this node is in order, or fit to be a member.", check, AUDIT,
              returns=list[FindingRow]),
+    # Not forwarded: the daemon queries all nodes, to compare them.
+    Endpoint("GET", "/nodes/{node}/checks", "Run the host checks of a node.", check_host, NODE_AUDIT, NodeParameters,
+             list[FindingRow]),
     Endpoint("POST", f"{CONFIG}/check", "Look whether this node can create a cluster, or join one.", begin, ROOT,
              CheckParameters, Begun),
     Endpoint("GET", f"{CONFIG}/check/{{id}}", "What such a look has found; with `after`, when there is more.", follow,

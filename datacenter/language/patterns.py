@@ -9,6 +9,7 @@ from datacenter.language.patterns_of_backup import OF_BACKUP
 from datacenter.language.patterns_of_checks import OF_CHECKS
 from datacenter.language.patterns_of_configuration import OF_CONFIGURATION
 from datacenter.language.patterns_of_firewall import OF_FIREWALL
+from datacenter.language.patterns_of_host_checks import OF_HOST_CHECKS
 from datacenter.language.patterns_of_jobs import OF_JOBS
 from datacenter.language.patterns_of_migration import OF_MIGRATION
 from datacenter.language.patterns_of_refusals import REFUSALS
@@ -311,6 +312,7 @@ PATTERNS = (
     *OF_STORAGE,
     *OF_MIGRATION,
     *OF_FIREWALL,
+    *OF_HOST_CHECKS,
     *OF_AVAILABILITY,
     *OF_REPLICATION,
     *OF_JOBS,

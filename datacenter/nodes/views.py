@@ -11,7 +11,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
-from cluster.errors import NotFound, QuireError
+from cluster.errors import Busy, NotFound, PeerError, QuireError
 from datacenter.api import internal_call
 from datacenter.api.permission import perm
 from datacenter.nodes.tabs import TABS, NodeTab, listed, named
@@ -51,6 +51,21 @@ async def node_tab(request: Any, name: str, tab: str) -> HttpResponse:
     if request.GET.get("part"):
         return fragment(request, "nodes/_tab_content.html", **context)
     return await show(request, "nodes/tab.html", picture, **context)
+
+
+@require_GET
+@page
+@needs(perm("/nodes/{name}", "Sys.Audit"))
+async def host_checks(request: Any, name: str) -> HttpResponse:
+    """The content of the summary's panel. It loads separately, so that a slow node does not delay the page."""
+    try:
+        findings = await internal_call.ask(request, "GET", "/nodes/{node}/checks", {"node": name})
+    except (Busy, PeerError) as error:
+        return fragment(request, "nodes/_check_results.html", problem=error.message)
+    by_severity = {
+        severity: [each for each in findings if each["severity"] == severity] for severity in ("warning", "info", "ok")
+    }
+    return fragment(request, "nodes/_check_results.html", findings=by_severity, now_s=time.time())
 
 
 async def _asked(request: Any, tab: NodeTab, name: str) -> dict[str, Any]:

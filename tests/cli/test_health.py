@@ -29,6 +29,14 @@ async def test_check_tells_all_and_fails_only_on_errors(tmp_path: Path) -> None:
     assert ran.code == 1 and "The cluster has no quorum." in ran.out
 
 
+async def test_a_host_warning_prints_its_command_and_does_not_fail(tmp_path: Path) -> None:
+    row = WARNED | {"node": "beta", "advice": "Install ovmf with apt.", "command": "apt install ovmf"}
+    async with node(tmp_path, {r.CheckNode: answering([row])}) as socket:
+        ran = await pvecm("check", socket=socket)
+    lines = [line.strip() for line in ran.out.splitlines()]
+    assert (ran.code, lines[1:]) == (0, ["Install ovmf with apt.", "Run on beta: apt install ovmf"])
+
+
 async def test_check_as_json_is_the_daemon_s_answer(tmp_path: Path) -> None:
     async with node(tmp_path, {r.CheckNode: answering([FINE])}) as socket:
         ran = await pvecm("check", "--output-format", "json", socket=socket)

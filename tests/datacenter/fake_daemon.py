@@ -35,6 +35,7 @@ from cluster.control.requests import as_plain
 from cluster.control.server import ControlServer
 from cluster.core.networks import in_their_networks
 from cluster.errors import Conflict, InvalidInput, NotFound, NotInCluster, QuireError, Unauthenticated
+from cluster.health.host import check_simulated
 from cluster.model import (
     Change,
     ClusterState,
@@ -200,6 +201,7 @@ class FakeDaemon:
             access_ask.RealmList: lambda request: REALMS,
             guest_ask.Guests: lambda request: [],
             node_ask.LocateNode: lambda request: {"name": request.node, "local": request.node == "alpha"},
+            looking.CheckHost: lambda request: as_plain(check_simulated(request.node)),
             node_ask.HostServices: lambda request: [SERVICE],
             node_ask.HostJournal: lambda request: JOURNAL,
             ask.ClusterLog: lambda request: self.logged[: request.max],

@@ -30,7 +30,7 @@ DATACENTER = (
     "permissions/tokens", "permissions/two-factor", "permissions/realms", "permissions/rights?userid=root@pam", "tasks",
     "log", "events", "alerts", "alerts/history", "alerts/rules", "alerts/targets", "alerts/silences", "config",
 )  # fmt: skip
-NODE = ("", "/network", "/time", "/services", "/certificates", "/updates", "/tasks")
+NODE = ("", "/checks", "/network", "/time", "/services", "/certificates", "/updates", "/tasks")
 PAGES = [f"/datacenter/{name}" for name in DATACENTER] + [f"/nodes/alpha{tab}" for tab in NODE] + ["/account"]
 VOID = {"input", "meta", "link", "br", "hr", "img", "use", "wbr"}
 SAID = ("title", "aria-label", "placeholder", "alt", "data-label")

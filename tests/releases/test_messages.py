@@ -23,7 +23,7 @@ SENT = {
     "history": ("cluster.node.store.catch_up:History", "cluster.node.store.catch_up:History"),
 }
 # Messages that the previous release does not know, by channel. docs/upgrades.md has the rules for sending them.
-NEW: dict[str, set[str]] = {"status": {"IdReserved"}}
+NEW: dict[str, set[str]] = {"status": {"IdReserved", "HostChecksRequest", "HostReport"}}
 
 
 def shapes(checkout: Path, names: Sequence[str]) -> list[Any]:

@@ -381,7 +381,7 @@ OPEN: frozenset[type[Request]] = frozenset({
     paths.PlanLinks, paths.LinkTrial, paths.PlanExpected, witnessing.WitnessTold,
     base.Version, base.Status, base.Subscribe, base.ClusterLog, base.EngineReport, base.NodeFacts, base.Interfaces,
     base.ClusterConfig, base.JoinInfo, base.DecodeInvitation, base.UndoAddNode, base.RemovalPlan, base.CheckNode,
-    base.RemovedNodes, former.FormerStores,
+    base.RemovedNodes, former.FormerStores, looking.CheckHost,
     base.VerifyCluster, base.TaskList, base.Login, base.CheckTicket,
     base.CheckCsrf, base.ClusterMark, base.RenewAfterJoin, base.WebFiles, base.StoreVerify, base.StoreHealth,
     base.StorePoint, base.StoreOutcome,

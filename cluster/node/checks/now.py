@@ -1,6 +1,7 @@
 """`pvecm check` at any time: this node by itself, and for a member the others and the ways to them as they are now.
 
-Looks, asks and hands over; what it means is `cluster/core/preflight.py` and `cluster/workflow/preflight.py`.
+Looks, asks and hands over; what it means is `cluster/core/preflight.py` and `cluster/workflow/preflight.py`. The
+host checks of `host_checks.py` follow those findings.
 """
 
 from __future__ import annotations
@@ -13,7 +14,9 @@ from cluster.core import preflight as judge
 from cluster.core.findings import Finding, finding
 from cluster.core.survey import UDP_PORT, NodeFacts, Way
 from cluster.errors import Busy, Unavailable
+from cluster.health.findings import merge
 from cluster.node.checks import disk
+from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.surveys import Surveys
 from cluster.workflow.check_together import alone, ways_to_sites
 from cluster.workflow.preflight import inspect_now
@@ -24,7 +27,11 @@ if TYPE_CHECKING:
 WITHIN_S = 6.0  # members have nothing to measure; whoever asks waits ten seconds
 
 
-async def check_now(node: Parts, surveys: Surveys) -> list[Finding]:
+async def check_now(node: Parts, surveys: Surveys, host_checks: HostChecks) -> list[Finding]:
+    return merge(*await asyncio.gather(_survey(node, surveys), host_checks.of_cluster()))
+
+
+async def _survey(node: Parts, surveys: Surveys) -> list[Finding]:
     found = await inspect_now(node.host)
     found += await asyncio.to_thread(disk.findings, node.options.store, node.health.trouble)
     if node.document() is None:

@@ -57,7 +57,7 @@ class NodeSurveyor:
             asyncio.to_thread(read_facts), self.corosync_version(), self._corosync_package(),
             self.reach(self._options.address, SSH_PORT), self._resolved(names[:NAMES_MAX]),
         )  # fmt: skip
-        keeper, found = await asyncio.to_thread(lambda: (_time_source(), link_facts(links, self._near)))
+        keeper, found = await asyncio.to_thread(lambda: (time_source(), link_facts(links, self._near)))
         processor = host["cpuinfo"]
         return NodeFacts(
             self._options.name, time.time(), keeper, synchronised(), version.VERSION, corosync, processor["vendor"],
@@ -85,6 +85,9 @@ class NodeSurveyor:
             return ""
         state, _, version_ = said.strip().partition(" ")
         return version_ if status == 0 and state == "installed" else ""
+
+    async def resolve(self, name: str) -> tuple[str, ...]:
+        return (await self._resolved([name]))[name]
 
     async def _resolved(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
         loop = asyncio.get_running_loop()
@@ -143,7 +146,7 @@ def _resolve(name: str) -> tuple[str, ...]:
     return resolved(found)[:8]
 
 
-def _time_source() -> str:
+def time_source() -> str:
     running = {process.info["name"] for process in psutil.process_iter(["name"])}
     return next((shown for program, shown in KEEPERS.items() if program in running), "")
 

@@ -29,7 +29,7 @@ from cluster.node.status.replies import Replies
 if TYPE_CHECKING:
     from cluster.node.parts import Parts
 
-ANSWER_S, POLL_S = 2.0, 0.05
+ANSWER_S, POLL_S = 5.0, 0.05
 LOOKS, LOOK_AGAIN_S = 5, 0.3
 SERVED_S = 30.0  # after a certificate was written its node serves it, a grace delay included
 Answered = Callable[[str, "Heard"], None]

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control.check_requests import (
     CheckCreate,
+    CheckHost,
     CheckJoin,
     CheckMembers,
     CheckState,
@@ -18,6 +19,7 @@ from cluster.control.requests import CheckNode, Request, VerifyCluster, as_plain
 from cluster.core.findings import Finding
 from cluster.corosync import names
 from cluster.errors import Conflict, InvalidInput, NotInCluster
+from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.now import check_now
 from cluster.node.checks.running import Checks, Tell
 from cluster.node.checks.surveys import Surveys
@@ -33,12 +35,16 @@ if TYPE_CHECKING:
 
 def handlers(node: Parts) -> dict[type[Request], Handler]:
     surveys = Surveys(node)
+    host_checks = HostChecks(node, surveys.surveyor)
     verification = Verification(node, surveys.surveyor.corosync_version)
     checks = Checks(lambda state: node.publisher.publish("check", state), node.background.run)
     workflows, port = node.workflows, node.options.port
 
     async def check(request: CheckNode) -> Any:
-        return as_plain(await check_now(node, surveys))
+        return as_plain(await check_now(node, surveys, host_checks))
+
+    async def check_host(request: CheckHost) -> Any:
+        return as_plain(await host_checks.of_node(request.node))
 
     async def create(request: CheckCreate) -> Any:
         links = workflows.checked_create_links(request.links)
@@ -97,6 +103,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     return {
         CheckNode: check,
+        CheckHost: check_host,
         CheckCreate: create,
         CheckJoin: join,
         CheckMembers: members,

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 
 from cluster.engine.base import Delivered, GroupChanged
 from cluster.model import LinkState, MachineState, Sample, StorageState, TotemState, WitnessSeen, runs
+from cluster.node.checks.host_messages import HostChecksRequest, HostReport
 from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
 from cluster.node.status.messages import (
     AlertsSaid,
@@ -70,6 +71,7 @@ class Board:
     measured: Callable[[], None] = lambda: None
     standing: Callable[[int, StandingAsked | Standing], None] = lambda node_id, message: None
     surveyed: Callable[[int, SurveyAsked | Surveyed], None] = lambda node_id, message: None
+    host_checks: Callable[[int, HostChecksRequest | HostReport], None] = lambda node_id, message: None
     compared: Callable[[int, Compared], None] = lambda node_id, message: None
     failed_sign_in: Callable[[int, tuple[str, ...]], None] = lambda node_id, keys: None
     working: Callable[[int, Working], None] = lambda node_id, message: None
@@ -130,6 +132,8 @@ class Board:
                 self.standing(node_id, message)
             case SurveyAsked() | Surveyed():
                 self.surveyed(node_id, message)
+            case HostChecksRequest() | HostReport():
+                self.host_checks(node_id, message)
             case Working():
                 self.working(node_id, message)
             case AlertsSaid():

@@ -14,6 +14,7 @@ import msgspec
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Mark
 from cluster.model import LinkState, MachineState, StorageState, TotemState, WitnessSeen
+from cluster.node.checks.host_messages import HostChecksRequest, HostReport
 from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
 
 GROUP = "status"
@@ -186,6 +187,8 @@ AnyMessage = (
     | Stored
     | Machines
     | IdReserved
+    | HostChecksRequest
+    | HostReport
     | Together
 )
 

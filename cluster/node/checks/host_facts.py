@@ -1,0 +1,230 @@
+"""Collect the facts for host checks, on request only. Nothing is changed, and every wait is bounded.
+
+The watchdog device is never opened, because opening arms it. `cluster/health/` evaluates the facts.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import re
+import stat
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from cluster.deadline import within
+from cluster.errors import Unavailable
+from cluster.guests.firmware import OVMF
+from cluster.health.facts import FilterTable, GuestSupport, HostFacts, Kvm, Platform, Watchdog, WatchdogDevice
+from cluster.hypervisor.base import Abilities, Hypervisor
+from cluster.node.availability.watchdog import ENVIRONMENT, STANDARD
+from cluster.node.checks.surveyor import time_source
+from cluster.node.host.clock import synchronised
+from cluster.node.host.facts import read_facts
+from cluster.node.options import Options
+from cluster.storage.definition import Storage
+from cluster.storage.measuring import MOUNTED, Mount, mounts
+from cluster.storage.nfs import on_nfs3
+from cluster.storage.subprocesses import Subprocesses
+
+STEP_S = 4.0  # the steps run concurrently
+# A package counts as installed if one of its files exists. A name without a slash is a program.
+PACKAGE_FILES = {
+    "libvirt-daemon-system": ("libvirtd", "virtqemud"),
+    "qemu-system-x86": ("qemu-system-x86_64",),
+    "qemu-utils": ("qemu-img",),
+    "ovmf": (f"{OVMF}/OVMF_CODE_4M.fd",),
+    "swtpm": ("swtpm",),
+    "swtpm-tools": ("swtpm_setup",),
+    "lxc": ("lxc-start",),
+    "lxcfs": ("lxcfs",),
+}
+TIME_UNITS = {"chrony": "chronyd", "systemd-timesyncd": "/lib/systemd/systemd-timesyncd"}
+_CONTAINER_ENGINE_BRIDGE = re.compile(r"docker.*|br-[0-9a-f]{12}|cni.*|podman\d+")
+
+
+@dataclass(frozen=True, slots=True)
+class HostFiles:
+    """The facts that files provide. All methods block."""
+
+    root: Path = Path("/")
+
+    def missing_packages(self) -> frozenset[str]:
+        return frozenset(package for package, files in PACKAGE_FILES.items() if not any(map(self._has, files)))
+
+    def installed_time_unit(self) -> str:
+        return next((unit for unit, file in TIME_UNITS.items() if self._has(file)), "")
+
+    def mounts(self) -> list[Mount]:
+        return mounts(self._read(str(MOUNTED)))
+
+    def hosts_entries(self, name: str) -> tuple[str, ...]:
+        lines = (line.partition("#")[0].lower().split() for line in self._read("/etc/hosts").splitlines())
+        return tuple(words[0] for words in lines if name.lower() in words[1:])
+
+    def kvm(self, cpu_flags: Sequence[str]) -> Kvm:
+        extension = next((flag for flag in ("vmx", "svm") if flag in cpu_flags), "")
+        return Kvm(extension, in_vm="hypervisor" in cpu_flags, has_device=self._has("/dev/kvm"), works=None)
+
+    def watchdog(self, path: str) -> WatchdogDevice:
+        """`busy` also covers a device that Quire itself has open."""
+        if not path:
+            return "unset"
+        try:
+            device = self._path(path).resolve(strict=True)
+            mode = device.stat().st_mode
+        except (OSError, RuntimeError):
+            return "missing"
+        if stat.S_ISFIFO(mode):
+            return "usable"
+        if not stat.S_ISCHR(mode) or not device.name.startswith("watchdog"):
+            return "invalid"
+        names = {"watchdog", "watchdog0"} if device.name in ("watchdog", "watchdog0") else {device.name}
+        state = self._read(f"/sys/class/watchdog/{max(names)}/state")  # older drivers, such as IPMI's, have none
+        if not state and self._read("/sys/module/ipmi_watchdog/parameters/action") == "none":
+            return "passive"
+        return "busy" if state == "active" or {f"/dev/{each}" for each in names} & self._opened_by_init() else "usable"
+
+    def filtered_bridges(self, family: str) -> tuple[str, ...]:
+        """The bridges whose traffic br_netfilter passes to `family`, which is iptables or ip6tables."""
+        for_all = self._read(f"/proc/sys/net/bridge/bridge-nf-call-{family}")
+        if not for_all:  # the module is not loaded
+            return ()
+        bridges = sorted(each.parent.name for each in self._path("/sys/class/net").glob("*/bridge"))
+        return tuple(
+            name
+            for name in bridges
+            if not _CONTAINER_ENGINE_BRIDGE.fullmatch(name)
+            and "1" in (for_all, self._read(f"/sys/class/net/{name}/bridge/nf_call_{family}"))
+        )
+
+    def filter_programs(self, family: str) -> list[str]:
+        """Running the legacy variant would load its kernel modules, so it is listed only if its table exists."""
+        legacy_tables = self._read(f"/proc/net/{family.removesuffix('tables')}_tables_names").split()
+        variants = ["nft", "legacy"] if "filter" in legacy_tables else ["nft"]
+        return [f"{family}-{each}" for each in variants if self._has(f"{family}-{each}-save")]
+
+    def _opened_by_init(self) -> set[str]:
+        targets = set()
+        with contextlib.suppress(OSError):
+            for each in self._path("/proc/1/fd").iterdir():
+                with contextlib.suppress(OSError):  # closed since it was listed
+                    targets.add(os.readlink(each))
+        return targets
+
+    def _has(self, file: str) -> bool:
+        candidates = [file] if "/" in file else [f"{folder}/{file}" for folder in ENVIRONMENT["PATH"].split(":")]
+        return any(os.path.exists(self._path(each)) for each in candidates)
+
+    def _read(self, path: str) -> str:
+        try:
+            return self._path(path).read_text(encoding="utf-8", errors="replace").strip()
+        except OSError:
+            return ""
+
+    def _path(self, path: str) -> Path:
+        return self.root / path.lstrip("/")
+
+
+async def read_filter_tables(files: HostFiles) -> tuple[FilterTable, ...]:
+    """Runs no program unless br_netfilter passes the traffic of a guest bridge to iptables."""
+
+    def list_tables() -> list[tuple[str, tuple[str, ...]]]:
+        return [
+            (program, bridges)
+            for family in ("iptables", "ip6tables")
+            if (bridges := files.filtered_bridges(family))
+            for program in files.filter_programs(family)
+        ]
+
+    async def read(program: str, bridges: tuple[str, ...]) -> FilterTable:
+        saved = await _output(f"{program}-save", "-t", "filter")
+        # iptables-nft-save prints only a comment for a table that has native nftables rules.
+        return FilterTable(program, None if saved is None or "' is incompatible" in saved else saved, bridges)
+
+    return tuple(await asyncio.gather(*(read(*each) for each in await asyncio.to_thread(list_tables))))
+
+
+async def _output(*command: str) -> str | None:
+    try:
+        ran = await Subprocesses().run(*command, timeout_s=STEP_S, environment=ENVIRONMENT)
+    except Unavailable:
+        return None
+    return None if ran.status else ran.output.decode(errors="replace")
+
+
+class HostCollector:
+    """`resolve` returns the addresses of a name. `watchdog_problem` returns HA's last error with the watchdog."""
+
+    def __init__(
+        self,
+        options: Options,
+        hypervisor: Hypervisor,
+        resolve: Callable[[str], Awaitable[tuple[str, ...]]],
+        watchdog_problem: Callable[[], str],
+        storages: Callable[[], Sequence[Storage]],
+        files: HostFiles,
+    ) -> None:
+        self._options, self._hypervisor, self._files = options, hypervisor, files
+        self._resolve, self._watchdog_problem, self._storages = resolve, watchdog_problem, storages
+
+    async def platform(self) -> Platform:
+        host, abilities = await asyncio.gather(asyncio.to_thread(read_facts), self._abilities())
+        vendor = host["cpuinfo"]["vendor"]
+        return Platform("" if vendor == "unknown" else vendor, abilities.version)
+
+    async def facts(self) -> HostFacts:
+        name = self._options.name
+        resolved, guests = await asyncio.gather(self._resolve(name), self._guest_support())
+        return await asyncio.to_thread(
+            lambda: HostFacts(
+                name,
+                self._options.address,
+                resolved,
+                in_hosts_file=self._files.hosts_entries(name),
+                time_service=time_source(),
+                installed_time_unit=self._files.installed_time_unit(),
+                synchronized=synchronised(),
+                guests=guests,
+            )
+        )
+
+    async def _guest_support(self) -> GuestSupport | None:
+        if self._options.machines_by == "none":
+            return None
+        files = self._files
+        abilities, watchdog, tables, mounted = await asyncio.gather(
+            self._abilities(), self._watchdog(), read_filter_tables(files), asyncio.to_thread(files.mounts)
+        )
+        storages = [each for each in self._storages() if each.is_for(self._options.name)]
+        works = None if abilities.problem else abilities.kvm
+        return await asyncio.to_thread(
+            lambda: GuestSupport(
+                missing_packages=files.missing_packages(),
+                libvirt_responds=not abilities.problem,
+                lxcfs_mounted=any(each.type == "fuse.lxcfs" for each in mounted),
+                kvm=replace(files.kvm(read_facts()["cpuinfo"]["flags"].split()), works=works),
+                watchdog=watchdog,
+                filter_tables=tables,
+                nfs3_storages=tuple(each.name for each in on_nfs3(storages, mounted)),
+            )
+        )
+
+    async def _abilities(self) -> Abilities:
+        try:
+            return await within(self._hypervisor.abilities(), STEP_S)
+        except TimeoutError:
+            return Abilities(problem="libvirt does not respond.")
+
+    async def _watchdog(self) -> Watchdog:
+        path = self._options.watchdog
+        device = await asyncio.to_thread(self._files.watchdog, path)
+        if await asyncio.to_thread(self._options.machines_dir.with_name("watchdog.sock").exists):
+            # HA has tried to open the device, and its result is more reliable than any guess.
+            problem = self._watchdog_problem()
+            return Watchdog(path, "usable" if device == "busy" and not problem else device, problem)
+        if device == "missing" and path == STANDARD and await _output("modprobe", "--dry-run", "softdog") is not None:
+            return Watchdog(path, "softdog")
+        return Watchdog(path, device)

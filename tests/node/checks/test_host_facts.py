@@ -1,0 +1,141 @@
+"""Facts are collected from real files in a temporary root, and from real iptables in a namespace."""
+
+import asyncio
+import json
+import os
+import stat
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from cluster.health.facts import Kvm, Watchdog
+from cluster.health.host import check_host
+from cluster.hypervisor.simulated import SimulatedHypervisor
+from cluster.node.checks import host_facts
+from cluster.node.checks.host_facts import PACKAGE_FILES, HostCollector, HostFiles
+from cluster.node.options import Options
+from cluster.storage.definition import storages
+from demo.visitor import ROOT
+
+NAS = "dir: {0}\n\tpath /mnt/nas/{0}\n\tcontent images\n\tshared 1\n\tnodes {1}\n\n"
+STORAGES = storages((NAS.format("here", "alpha") + NAS.format("elsewhere", "beta")).encode())
+MOUNTS = """40 1 0:40 / /var/lib/lxcfs rw,nosuid shared:1 - fuse.lxcfs lxcfs rw,user_id=0
+41 1 0:41 / /mnt/nas rw shared:2 - nfs nas:/export rw,vers=3,local_lock=none
+"""
+
+
+def write(root, path, text=""):
+    file = root / path
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(text)
+    return file
+
+
+def collector(root, hypervisor=None, problem=""):
+    """The node's name resolves through the root's /etc/hosts."""
+    files = HostFiles(root)
+
+    async def resolve(name):
+        return files.hosts_entries(name)
+
+    options = Options("alpha", root, "10.0.0.1", engine="loopback", hypervisor="libvirt", watchdog="/run/pipe")
+    return HostCollector(
+        options, hypervisor or SimulatedHypervisor(lambda: 0.0), resolve, lambda: problem, lambda: STORAGES, files
+    )
+
+
+def test_packages_are_recognized_by_their_files(tmp_path):
+    files = HostFiles(tmp_path)
+    assert files.missing_packages() == PACKAGE_FILES.keys() and files.installed_time_unit() == ""
+    for path in ("usr/sbin/virtqemud", "usr/bin/swtpm", "usr/share/OVMF/OVMF_CODE_4M.fd", "usr/sbin/chronyd"):
+        write(tmp_path, path)
+    assert PACKAGE_FILES.keys() - files.missing_packages() == {"libvirt-daemon-system", "swtpm", "ovmf"}
+    assert files.installed_time_unit() == "chrony"
+
+
+def test_kvm_is_read(tmp_path):
+    files = HostFiles(tmp_path)
+    assert files.kvm(["fpu", "hypervisor"]) == Kvm("", True, False, None)
+    write(tmp_path, "dev/kvm")
+    assert files.kvm(["svm"]) == Kvm("svm", False, True, None)
+
+
+async def test_lxcfs_and_this_nodes_nfs3_storages_are_found_among_the_mounts(tmp_path):
+    before = (await collector(tmp_path).facts()).guests
+    write(tmp_path, "proc/self/mountinfo", MOUNTS)
+    after = (await collector(tmp_path).facts()).guests
+    assert [(each.lxcfs_mounted, each.nfs3_storages) for each in (before, after)] == [(False, ()), (True, ("here",))]
+
+
+@pytest.mark.corosync  # mknod needs root
+def test_the_watchdog_is_classified_without_opening_it(tmp_path):
+    files = HostFiles(tmp_path)
+    state = write(tmp_path, "sys/class/watchdog/watchdog0/state", "inactive\n")
+    write(tmp_path, "dev/file")
+    assert [files.watchdog(path) for path in ("", "/dev/watchdog", "/dev/file")] == ["unset", "missing", "invalid"]
+    os.mknod(tmp_path / "dev/watchdog", stat.S_IFCHR, os.makedev(0, 1))  # has no driver, so opening it would fail
+    assert files.watchdog("/dev/watchdog") == "usable"
+    state.write_text("active\n")
+    assert files.watchdog("/dev/watchdog") == "busy"
+    state.unlink()
+    (tmp_path / "proc/1/fd").mkdir(parents=True)
+    (tmp_path / "proc/1/fd/9").symlink_to("/dev/watchdog0")
+    assert files.watchdog("/dev/watchdog") == "busy"
+    write(tmp_path, "sys/module/ipmi_watchdog/parameters/action", "none\n")
+    assert files.watchdog("/dev/watchdog") == "passive"
+
+
+async def test_an_error_of_ha_with_the_watchdog_counts_only_while_its_process_runs(tmp_path):
+    (tmp_path / "run").mkdir()
+    os.mkfifo(tmp_path / "run/pipe")
+    assert (await collector(tmp_path, problem="Refused.").facts()).guests.watchdog == Watchdog("/run/pipe")
+    write(tmp_path, "watchdog.sock")
+    assert (await collector(tmp_path, problem="Refused.").facts()).guests.watchdog.problem == "Refused."
+
+
+async def test_the_fix_for_the_host_name_changes_only_the_installers_line(tmp_path):
+    lines = "127.0.0.1\tlocalhost\n# 10.9.9.9 alpha\n{}\talpha.example.org Alpha # here\n127.0.1.10 other\n"
+    hosts = write(tmp_path, "etc/hosts", lines.format("127.0.1.1"))
+    found = check_host(await collector(tmp_path).facts())[-1]
+    fix = await asyncio.create_subprocess_exec("sh", "-c", found.command.replace("/etc/hosts", str(hosts)))
+    assert await fix.wait() == 0 and hosts.read_text() == lines.format("10.0.0.1")
+    assert check_host(await collector(tmp_path).facts())[-1].severity == "ok"
+
+
+async def test_a_hanging_libvirt_is_reported_and_does_not_delay_the_other_facts(tmp_path, monkeypatch):
+    class Hanging:
+        async def abilities(self):
+            await asyncio.Event().wait()
+
+    monkeypatch.setattr(host_facts, "STEP_S", 0.01)
+    guests = (await collector(tmp_path, Hanging()).facts()).guests
+    assert (guests.libvirt_responds, guests.kvm.works) == (False, None) and "ovmf" in guests.missing_packages
+
+
+def test_the_legacy_variant_is_not_run_unless_its_table_exists(tmp_path):
+    files = HostFiles(tmp_path)
+    for variant in ("nft", "legacy"):
+        write(tmp_path, f"usr/sbin/ip6tables-{variant}-save")
+    assert files.filter_programs("ip6tables") == ["ip6tables-nft"]
+    write(tmp_path, "proc/net/ip6_tables_names", "nat\nfilter\n")
+    assert files.filter_programs("ip6tables") == ["ip6tables-nft", "ip6tables-legacy"]
+
+
+@pytest.mark.corosync
+@pytest.mark.skipif(not Path("/proc/sys/net/bridge").exists(), reason="br_netfilter is not loaded")
+def test_dropped_bridge_traffic_is_reported_and_the_printed_fix_restores_it():
+    command = ["unshare", "--net", "--mount", sys.executable, "-m", "tests.node.checks.bridged_host"]
+    ran = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=180)
+    assert ran.returncode == 0, ran.stderr
+    rule = "-I FORWARD -i vmbr+ -m physdev --physdev-is-bridged -j ACCEPT"
+    assert json.loads(ran.stdout) == {
+        "clean": ["", True],
+        "iptables-nft": [f"iptables-nft {rule}", False],
+        "iptables-nft fixed": ["", True],
+        "iptables-legacy": [f"iptables-legacy {rule}", False],
+        "iptables-legacy fixed": ["", True],
+        "not filtered": ["", True],
+        "filtered on this bridge": [f"iptables-nft {rule}", False],
+    }
