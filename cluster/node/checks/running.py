@@ -14,6 +14,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cluster.core.findings import Finding
+from cluster.deadline import time_limit
 from cluster.errors import Busy, NotFound, QuireError
 
 KEPT_MAX, RUNNING_MAX, FINDINGS_MAX = 8, 3, 400
@@ -71,7 +72,7 @@ class Checks:
             if state.done or len(state.findings) > after or left_s <= 0:
                 return state
             try:
-                async with asyncio.timeout(left_s):
+                async with time_limit(left_s):
                     await self._moved.wait()
             except TimeoutError:
                 continue
@@ -83,7 +84,7 @@ class Checks:
             self._tell(state)
 
         try:
-            async with asyncio.timeout(CHECK_S):
+            async with time_limit(CHECK_S):
                 await work(tell)
         except TimeoutError:
             tell([Finding("check", "error", f"The check did not end within {CHECK_S:g} s.")])
