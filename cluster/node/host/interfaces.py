@@ -17,6 +17,8 @@ from typing import Any
 
 import psutil
 
+from cluster.node.bridges import vlan_plan
+from cluster.node.bridges.nat import is_nat
 from cluster.node.host import ifupdown
 from cluster.node.host.interface_settings import default_gateways, settings_of
 from cluster.node.host.leased_addresses import loaned_addresses
@@ -56,6 +58,7 @@ def list_interfaces(own_loopback_address: str = "") -> list[dict[str, Any]]:
         kind, speed = _kind(name), states[name].speed if name in states else 0
         advice = _advice(name, kind, active, speed, usable, traffic) if usable else ""
         settings = settings_of(SYSFS_NET / name, PROC_NET / "vlan", usable, gateways, loaned, asked.get(name))
+        settings |= {"nat": 1} if is_nat(name, SYSFS_NET) else {}
         rows += (settings | _row(name, kind, active, pair, _comment(name, speed), advice) for pair in _pairs(usable))
     return rows
 
@@ -119,6 +122,8 @@ def _interface(found: Any) -> _Address | None:
 
 def _makes_a_network(name: str) -> bool:
     """Not what comes and goes with a container or a virtual machine."""
+    if _lines(SYSFS_NET / name / "netdev_group") == [vlan_plan.GROUP]:
+        return False
     return (SYSFS_NET / name / "device").exists() or _kind(name) in ("bridge", "bond", "vlan")
 
 
