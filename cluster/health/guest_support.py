@@ -43,7 +43,7 @@ def _software(name: str, facts: GuestSupport) -> Iterator[HostFinding]:
                 f"{title} is missing or incomplete on {name}.",
                 why=why,
                 advice=f"Install {' and '.join(missing)} with apt.",
-                command=f"apt install --no-install-recommends {' '.join(missing)}",
+                command=f"apt install {' '.join(missing)}",
             )
         elif code == "libvirt" and not facts.libvirt_responds and "qemu-system-x86" not in facts.missing_packages:
             yield warning(

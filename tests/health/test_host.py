@@ -13,7 +13,7 @@ from datacenter.language.sentences import is_known, said
 
 HEALTHY = HostFacts("alpha", "10.0.0.1", ("10.0.0.1",))
 DROP = ":FORWARD DROP [0:0]\n"
-INSTALL = "apt install --no-install-recommends"
+INSTALL = "apt install"
 ACCEPT = "-m physdev --physdev-is-bridged -j ACCEPT"
 INTEL, AMD = Platform("GenuineIntel", "7.2.15"), Platform("AuthenticAMD", "10.0.2")
 
