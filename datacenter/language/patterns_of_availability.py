@@ -11,6 +11,8 @@ OF_AVAILABILITY = (
     _("Somebody confirmed that {name} is off."),
     _("{name} was removed from the cluster, and its lease ran out."),
     _("{name} is silent."),
+    _("Waiting for the storage server to release the disk locks of {name}."),
+    _("NFSv4 releases them after about 90 seconds, NFSv3 only when that node has restarted."),
     _("{name} is restarting."),
     _("{name} is in maintenance."),
     _("High availability is disarmed."),
