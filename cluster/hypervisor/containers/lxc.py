@@ -20,6 +20,7 @@ from typing import Any
 import psutil
 
 from cluster.control.line import Line
+from cluster.deadline import time_limit
 from cluster.errors import NotFound, TaskFailed
 from cluster.guests.config import GuestConfig, Values, render
 from cluster.guests.lxc_file import MARK, limits
@@ -112,7 +113,7 @@ class LxcContainers:
     async def ended(self, guest_id: int, timeout_s: float) -> bool:
         name = self._name(guest_id)
         try:
-            async with asyncio.timeout(timeout_s):
+            async with time_limit(timeout_s):
                 while self._is_monitored(name) or name in _listening():  # noqa: ASYNC110 - it is no child of ours
                     await asyncio.sleep(LOOK_S)
         except TimeoutError:
