@@ -10,6 +10,7 @@ from cluster.guests.container import MEMORY_MIB, SWAP_MIB, series
 from cluster.guests.id_maps import id_map
 from cluster.guests.keys import Kind
 from cluster.guests.properties import Properties, is_true, parse_properties
+from cluster.guests.vlans import bridge_of
 
 MARK = "# Written by Quire at every start. Change the guest's settings, not this file."
 PERIOD_US, PROCESSES_MAX = 100_000, 32_768
@@ -139,10 +140,7 @@ def _card(guest_id: int, number: int, card: Properties, host: Surroundings) -> L
     yield "flags", "up"
     yield from ((name, card[name]) for name in ("name", "hwaddr", "mtu") if card.get(name, "0") != "0")
     if "bridge" in card and not is_true(card.get("link_down")):
-        yield "link", card["bridge"]
-        if card.get("tag", "0") != "0":
-            yield "veth.vlan.id", card["tag"]
-        yield from (("veth.vlan.tagged.id", each) for each in card.get("trunks", "").split(";") if each)
+        yield "link", bridge_of(f"net{number}", card)
     if not host.sets_addresses or is_true(card.get("host-managed")):
         for family, address, gateway in (("ipv4", "ip", "gw"), ("ipv6", "ip6", "gw6")):
             if "/" in card.get(address, ""):

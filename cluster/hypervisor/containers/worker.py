@@ -190,9 +190,6 @@ def _check_bridges(values: Values) -> None:
     for card in series(values, "net").values():
         if (bridge := card.get("bridge")) and not os.path.exists(f"/sys/class/net/{bridge}"):
             raise TaskFailed(f"This node has no bridge {bridge}. Add it at Virtual machines → Bridges.")
-        is_tagged = card.get("tag", "0") != "0" or "trunks" in card
-        if bridge and is_tagged and _text(f"/sys/class/net/{bridge}/bridge/vlan_filtering").strip() != "1":
-            raise TaskFailed(f"The bridge {bridge} does not filter VLANs, so the tag would do nothing.")
 
 
 def _allow(ranges: list[IdRange]) -> None:

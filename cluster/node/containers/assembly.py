@@ -9,6 +9,7 @@ from cluster.hypervisor.absent import REASON
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.hypervisor.containers.lxc import LxcContainers
 from cluster.hypervisor.containers.simulated import SimulatedContainers
+from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.containers.adoption import ContainerAdoption
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.provisioning import ContainerProvisioning
@@ -35,8 +36,9 @@ class Containers:
     def __init__(
         self, files: GuestFiles, tasks: Tasks, host: ContainerHost, disks: Disks, guests: Provisioning,
         deleted: DeletedGuests, room: Room, bring: Callable[[Task, str], Awaitable[None]], guard: Guard = unguarded,
+        vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:  # fmt: skip
-        self.host, self.power = host, ContainerPower(files, tasks, host, disks, guard)
+        self.host, self.power = host, ContainerPower(files, tasks, host, disks, guard, vlans)
         self.volumes = ContainerVolumes(files, tasks, self.power, disks)
         parts = (files, tasks, self.power, self.volumes, disks)
         self.settings, self.snapshots = ContainerSettings(*parts), ContainerSnapshots(*parts)

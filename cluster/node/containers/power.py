@@ -9,6 +9,7 @@ from cluster.guests import adoption, changes, container, schema, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import ContainerHost
+from cluster.node.bridges.vlans import VlanBridges
 from cluster.node.guests.disks import Disks, Work
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Task, Tasks
@@ -16,9 +17,11 @@ from cluster.node.guests.power import GONE_S, Guard, down_s
 
 
 class ContainerPower:
-    def __init__(self, files: GuestFiles, tasks: Tasks, host: ContainerHost, disks: Disks, guard: Guard) -> None:
+    def __init__(
+        self, files: GuestFiles, tasks: Tasks, host: ContainerHost, disks: Disks, guard: Guard, vlans: VlanBridges
+    ) -> None:
         self._files, self._tasks, self.host, self._disks = files, tasks, host, disks
-        self._guard = guard
+        self._guard, self._vlans = guard, vlans
         self._starting: set[int] = set()
 
     # --- what is asked ----------------------------------------------------------------------------------------------
@@ -81,6 +84,7 @@ class ContainerPower:
                 await before()
             await self._guard(guest_id)
             config = self._files.here(guest_id).config
+            await self._vlans.prepare(config, task.warn)
             for note in config.notes:
                 task.log(note)
             for warning in schema.warnings(config.kind, config.main):

@@ -104,7 +104,7 @@ class Guests:
         )
         self.containers = Containers(
             self.files, self.tasks, container_host, self.disks, self.provisioning, self.deleted, room,
-            self.images.from_peers, guard,
+            self.images.from_peers, guard, self.vlans,
         )  # fmt: skip
         host = partial(this_host, name, hypervisor, container_host, storages)
         self.migration = Migration(
