@@ -191,6 +191,7 @@ class NodeState:
     machines: tuple[MachineState, ...] = ()
     no_machines: str = ""  # why this node runs none, in a sentence
     emulates: bool = False  # it has no KVM that works
+    waiting: tuple[tuple[int, str], ...] = ()  # guests that are due to start after a boot, and what each waits for
 
     def storage(self, name: str) -> StorageState | None:
         return next((each for each in self.storages if each.name == name), None)

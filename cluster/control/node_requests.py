@@ -60,6 +60,12 @@ class HostTime(Request, tag="host.time"):
     """→ {time, localtime, timezone}: seconds since 1970, the same plus the zone's offset, and the zone's name."""
 
 
+class HostShutdown(Request, tag="host.shutdown"):
+    """If the host is shutting down, migrate or shut down its guests. → {upid}, which is empty otherwise."""
+
+    user: str = "root@pam"
+
+
 class HostDns(Request, tag="host.dns"):
     """→ {search?, dns1?, dns2?, dns3?}: what resolv.conf says."""
 

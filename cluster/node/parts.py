@@ -61,6 +61,7 @@ from cluster.node.metrics.trends import TrendBoard
 from cluster.node.options import Options
 from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.peer_lines import PeerLines
+from cluster.node.power.assembly import HostPower
 from cluster.node.replication.assembly import Replication
 from cluster.node.simulation.storages import SimulatedLook
 from cluster.node.simulation.world import World
@@ -215,6 +216,7 @@ class Parts:
         self.backups, self.replication = Backups(context), Replication(context)
         self.jobs = Jobs(context, self.backups)
         self.availability = Availability(context, self.replication.take_over, lambda: self.view, self.refresh.soon)
+        self.power = HostPower(context, self.availability, self.task_board.rows)
         self.alerting.sources += [self.jobs.conditions, self.replication.conditions, self.availability.conditions]
         self.workflows = Workflows(self.options, self.host, self.tasks)
         on_loopback = self.options.engine != "corosync"
@@ -242,7 +244,7 @@ class Parts:
         self._closers += [
             self.archive.close, self.timeline.begin(), self.access.sessions.close, self.volumes.close,
             self.guests.close, self._stop_parts,
-            lambda: self.tasks.close(STOP_TIMEOUT_S), self.availability.leave,
+            lambda: self.tasks.close(STOP_TIMEOUT_S), self.power.shutdown.before_exit,
         ]  # fmt: skip
         departing = Departures(self.local_store, self.document, self.host)
         read = self.backend.sample if isinstance(self.backend, World) else None
@@ -251,7 +253,7 @@ class Parts:
             sampling, self.timeline, self.alerting, self.links, self.archive, self.files, self.workflows, self.removed,
             departing, self.local_store, self.health, self.access, self.link_changes, self.expected, self.witness,
             self.renaming, self.storages, self.host_notes, self.firewall, self.guests, self.backups, self.jobs,
-            self.replication, self.availability,
+            self.replication, self.availability, self.power,
         )  # fmt: skip
         for part in (*parts, interpreter):
             self.background.run(part.watch())
@@ -281,6 +283,7 @@ class Parts:
 
     async def _before_start(self, guest_id: int) -> None:
         """Of any guest, by whomever."""
+        self.power.shutdown.check_start()
         await self.replication.take_over(guest_id, self.cluster_log.write)
         await self.firewall.loading.guard(guest_id)
         await self.availability.driver.admit(guest_id)

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster.errors import Unavailable
 from cluster.formats.sections import Section
+from cluster.storage import fstab
 from cluster.storage.definition import Storage
 from cluster.storage.names import folder_of
 from cluster.storage.subprocesses import Ran, Subprocesses
@@ -83,6 +84,9 @@ class Measured:
         """Raises Unavailable with the reason."""
         self._demand_mounted()
         path = self.storage.path
+        if place := await self._missing_mount():
+            self._is_ready = False
+            raise Unavailable(f"{place} is listed in /etc/fstab but is not mounted.")
         if not self._is_ready and self._may_make("create-base-path"):
             await self._make(path)
         ran = await self._run("stat", "-f", "-c", "%S %b %f %a", "--", f"{path}/.")
@@ -94,6 +98,12 @@ class Measured:
         self._is_ready = True
         block, total, free, available = map(int, ran.output.split())
         return Usage(block * total, block * (total - free), block * available)
+
+    async def _missing_mount(self) -> str:
+        """`is_mountpoint` overrides fstab, also when it is switched off."""
+        if "is_mountpoint" in self.storage.properties:
+            return ""
+        return await fstab.missing_mount(self.storage.path, self._apart)
 
     def _demand_mounted(self) -> None:
         if trouble := why_not_mounted(self.storage, mounts(MOUNTED.read_text(errors="replace"))):

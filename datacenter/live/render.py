@@ -307,7 +307,7 @@ def _stored(node: NodeState) -> tuple[Any, ...]:
 
 def _run(node: NodeState) -> tuple[Any, ...]:
     """Which machines run, and how."""
-    return node.name, node.online, node.no_machines, node.emulates, runs(node.machines)
+    return node.name, node.online, node.no_machines, node.emulates, runs(node.machines), node.waiting
 
 
 def _work(picture: Picture) -> list[tuple[str, float | None]]:

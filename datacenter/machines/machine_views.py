@@ -53,6 +53,9 @@ async def machine_page(request: Any, vmid: int, name: str = "summary") -> HttpRe
             raise
         return HttpResponse(status=204, headers={"HX-Redirect": reverse("machines")})  # it went while it was shown
     own, about, tab = await Own.of(request), _about(machine), named(name, machine["type"])
+    picture = await load_picture()
+    node = picture.cluster.node(machine["node"])
+    machine["waiting"] = dict(node.waiting).get(vmid, "") if node else ""
     context: dict[str, Any] = {
         "machine": machine,
         "figures": figures,
@@ -69,7 +72,7 @@ async def machine_page(request: Any, vmid: int, name: str = "summary") -> HttpRe
         return HttpResponse(status=204)
     turns = [views.offered(act, own, machine) for act in LIFE_OF[machine["type"]].of_row if act.applies(machine)]
     context |= {"turns": turns, "life": _place(vmid, LIFE), "mark": mark}
-    return await show(request, "machines/page.html", await load_picture(), **context)
+    return await show(request, "machines/page.html", picture, **context)
 
 
 @require_GET

@@ -53,6 +53,11 @@ async def test_the_summary_says_what_a_machine_is_made_of_and_where_it_is_reache
     assert "bought &lt;b&gt;2026&lt;/b&gt;" in page
 
 
+async def test_the_page_shows_what_a_guest_waits_for_at_boot(node: Alone) -> None:
+    node.daemon.guests.watcher.show_waiting({100: "Waiting for storage nas."})
+    assert "Start at boot: Waiting for storage nas." in await shown(Reader(node, ROOT), "/machines/100", "Waiting")
+
+
 async def test_a_machine_is_started_paused_resumed_and_stopped_on_its_page(node: Alone) -> None:
     root = Reader(node, ROOT)
     for act, becomes in (("start", "Running"), ("suspend", "Paused"), ("resume", "Running"), ("stop", "Stopped")):

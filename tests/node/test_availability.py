@@ -10,7 +10,6 @@ from cluster.control import availability_requests as ask
 from cluster.control import guest_requests as guests
 from cluster.control.requests import StoreRead, TaskStatus
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, TaskFailed
-from cluster.node.availability.assembly import host_doing
 from cluster.node.availability.fence_devices import devices
 from cluster.secret import Secret
 from tests.node.alone import alone
@@ -139,19 +138,6 @@ async def test_a_fence_agent_of_debian_is_asked_and_its_password_is_never_told(n
     await node.ask(ask.ChangeFenceDevice("alpha", "fence_ipmilan"))
     with pytest.raises(TaskFailed, match="fence_ipmilan has failed: .*address"):
         await node.ask(ask.TryFenceDevice("alpha"))
-
-
-@pytest.mark.parametrize(
-    ("jobs", "doing"),
-    [
-        ("JOB UNIT TYPE STATE\n7 quire-node.service restart running\n", "stays"),
-        ("91 shutdown.target start waiting\n90 poweroff.target start waiting\n", "poweroff"),
-        ("91 shutdown.target start waiting\n90 reboot.target   start waiting\n", "reboot"),
-        ("No jobs running.\n", "stays"),
-    ],
-)
-def test_systemds_jobs_say_what_the_host_does(jobs: str, doing: str) -> None:
-    assert host_doing(jobs) == doing
 
 
 async def test_deleting_the_group_of_a_resource_is_accepted(node) -> None:

@@ -312,7 +312,7 @@ NEEDS: dict[type[Request], Need] = {
     machines.CustomCertificateSet: _node_change, machines.CustomCertificateRemove: _node_change,
     machines.BridgeList: known, machines.BridgeMake: known,  # and a privilege on this very node
     machines.BridgeConfirm: known, machines.BridgeRemove: known,
-    machines.HostJournal: known, machines.RootSession: root,
+    machines.HostJournal: known, machines.RootSession: root, machines.HostShutdown: root,
     storing.Storages: known, storing.StorageStates: known, storing.StorageShow: _storage_show,
     storing.StorageAdd: privilege("Datastore.Allocate", "/storage"),
     storing.StorageChange: privilege("Datastore.Allocate", "/storage"),

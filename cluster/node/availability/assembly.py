@@ -11,23 +11,19 @@ from cluster.alerts.condition import Condition
 from cluster.availability.files import Files
 from cluster.core.effects import Committed
 from cluster.core.membership import View
-from cluster.corosync.service import SYSTEMD
-from cluster.errors import Unavailable
 from cluster.model import AvailabilityState
 from cluster.node.availability.changes import Changes
 from cluster.node.availability.driver import Driver
 from cluster.node.availability.membership import Membership
 from cluster.node.availability.report import Report
 from cluster.node.availability.requests_of_guests import ProtectedGuests
-from cluster.node.availability.watchdog import ENVIRONMENT
+from cluster.node.availability.shutdown import ShutdownPolicy
 from cluster.node.availability.works import TakeOver, Works
 from cluster.node.context import NodeContext
 from cluster.node.store.api_door import ApiDoor
-from cluster.storage.subprocesses import Subprocesses
 
-RESTART_S, SHUTDOWN_S, ASK_S = 5.0, 1500.0, 5.0  # the service's unit waits half an hour
+RESTART_S = 5.0
 CONDITIONS_S = 20.0
-REBOOTS, ENDS = {"reboot.target", "kexec.target", "soft-reboot.target"}, {"shutdown.target"}
 
 
 class Availability:
@@ -45,6 +41,7 @@ class Availability:
             self.files, ApiDoor(node.local_store), node.guests.files, self.nodes, self.report.situation
         )
         self.protected = ProtectedGuests(node, self.files, self.changes, membership.online)
+        self.shutdown_policy = ShutdownPolicy(name, self.files, self.driver, membership.online)
         self.shown: AvailabilityState | None = None
         self._conditions: tuple[Condition, ...] = ()
 
@@ -71,10 +68,9 @@ class Availability:
                 self._conditions = () if self.driver.is_idle else (*[each async for each in self.report.conditions()],)
 
     async def leave(self) -> None:
-        """Before the daemon ends, by the shutdown policy where the host ends too."""
+        """Before the daemon exits. Guests that still run are frozen, and need no lease."""
         if not self.driver.is_idle:
-            host = await _what_the_host_does() if self._node.options.engine == "corosync" else "stays"
-            await self.driver.leave(host, RESTART_S if host == "stays" else SHUTDOWN_S)
+            await self.driver.leave(RESTART_S)
         await self.driver.fence_agents.close()
 
     def _stepped(self) -> None:
@@ -84,19 +80,3 @@ class Availability:
         if shown != old:
             self.shown = shown
             self._show()
-
-
-async def _what_the_host_does() -> str:
-    if not SYSTEMD.is_dir():
-        return "stays"
-    try:
-        ran = await Subprocesses().run("systemctl", "--full", "list-jobs", timeout_s=ASK_S, environment=ENVIRONMENT)
-    except Unavailable:
-        return "stays"
-    return host_doing(ran.output.decode(errors="replace"))
-
-
-def host_doing(jobs: str) -> str:
-    """From systemd's list of jobs: stays, reboot or poweroff."""
-    starting = {words[1] for words in map(str.split, jobs.splitlines()) if words[2:3] == ["start"]}
-    return "reboot" if starting & REBOOTS else "poweroff" if starting & ENDS else "stays"

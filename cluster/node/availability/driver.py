@@ -86,10 +86,10 @@ class Driver:
         finally:
             self._admitting -= Counter([sid])
 
-    async def leave(self, host: str, within_s: float) -> None:
-        """Before the daemon ends. `host`: stays, reboot or poweroff. Without a majority there is no waiting for one."""
+    async def leave(self, within_s: float) -> None:
+        """Before the daemon ends; as for a restart, unless the host is shutting down. Needs a majority."""
         agent = self.member.agent
-        agent.leaving = leaving(self._files.settings.shutdown_policy, host)
+        agent.leaving = agent.leaving or leaving(self._files.settings.shutdown_policy, "stays")
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(within_s):
                 while not self.is_idle and not agent.has_left(self.sight()):

@@ -60,7 +60,8 @@ class Works:
             raise TaskFailed(ended.status or "It takes too long.")
 
     async def _start(self, task: Task, work: Work) -> None:
-        if not await self._is_up(work.sid):
+        may_start = await self._guests.boot.wait_for_requirements(task, guest_of(work.sid))
+        if may_start and not await self._is_up(work.sid):
             await self._power(work.sid).bring_up(task, guest_of(work.sid))
 
     async def _stop(self, task: Task, work: Work) -> None:

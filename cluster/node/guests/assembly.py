@@ -23,6 +23,7 @@ from cluster.node.containers.assembly import Containers
 from cluster.node.guests.adoption import Adoption
 from cluster.node.guests.agent import GuestAgent
 from cluster.node.guests.ballooning import Ballooning
+from cluster.node.guests.boot import BootStart
 from cluster.node.guests.consoles import Consoles
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disk_moves import DiskMoves
@@ -34,11 +35,12 @@ from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.power import Guard, PowerControl
 from cluster.node.guests.provisioning import Provisioning
+from cluster.node.guests.readiness import Readiness
 from cluster.node.guests.recovery import Recovery
 from cluster.node.guests.room import Room
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
-from cluster.node.guests.together import GuestsTogether
+from cluster.node.guests.together import GuestsTogether, Power
 from cluster.node.guests.usage_history import UsageHistory
 from cluster.node.guests.watch import GuestWatch
 from cluster.node.migration.assembly import Migration, Peers
@@ -76,7 +78,7 @@ class Guests:
         self.files = GuestFiles(name, ApiDoor(local_store))
         self.usage = UsageHistory(figures, self.files, time.time)
         self.watcher = GuestWatch(hypervisor, container_host, self._tell)
-        self._say, self._folder = say, folder
+        self._say = say
         self._is_ready = lambda: local_store.is_open and local_store.replica.writable
         self.disks = Disks(volumes, storages.one, Ownership(self.files, ApiDoor(local_store), storages.all))
         is_real = isinstance(hypervisor, LibvirtHypervisor)
@@ -115,13 +117,25 @@ class Guests:
         self.adoption = Adoption(self.files, self.tasks, hypervisor, self.disks, self.power, self.provisioning)
         self.agent = GuestAgent(self.files, hypervisor)
         self.disk_moves = DiskMoves(self.files, self.tasks, hypervisor, self.disks, live_copies, self.power.firmware)
+        power: dict[Kind, Power] = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
         self.together = GuestsTogether(
             self.files,
             self.tasks,
-            {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power},
-            hypervisor,
+            power,
             lambda user, guest_id: may("VM.PowerMgmt", user, guest_id) and not is_protected(guest_id),
         )
+        self.boot = BootStart(
+            self.files,
+            self.tasks,
+            power,
+            progress_file=folder.with_suffix(".started"),
+            is_open=lambda: local_store.is_open,
+            has_quorum=self._is_ready,
+            is_protected=is_protected,
+            missing=Readiness(name, hypervisor, storages).missing,
+            publish=self.watcher.show_waiting,
+        )
+        tasks.subscribe(self.boot.on_task)
         self.recovery = Recovery(
             self.files, tasks, self.provisioning, self.snapshots, self.disk_moves, self.power.hibernation,
             self.tasks.is_held, self._is_ready, self.migration.settle, self.containers.volumes.settle,
@@ -139,7 +153,7 @@ class Guests:
             group.create_task(self.usage.watch())
             group.create_task(self.power.firmware.watch())
             group.create_task(Ballooning(self.files, self.hypervisor).watch())
-            group.create_task(self.together.start_with_host(self._folder.with_suffix(".started"), self._is_ready))
+            group.create_task(self.boot.begin())
 
     def _tell(self, said: Machines) -> None:
         self.usage.hear(said.machines)

@@ -62,6 +62,10 @@ class GuestFiles:
     def own_ids(self) -> list[int]:
         return [guest_id for guest_id, (node, _) in self.ids().items() if node == self._node]
 
+    def is_here(self, guest_id: int) -> bool:
+        guest = self._store.tree.guests.get(guest_id)
+        return guest is not None and guest.node == self._node and guest.kind in KINDS
+
     def adopted(self, kind: Kind = Kind.MACHINE) -> dict[int, str]:
         """libvirt's UUID of each adopted machine of the cluster, or LXC's name. Asked with every call of either."""
         tree, head = self._store.tree, f"[special:{adoption.SECTION}]".encode()

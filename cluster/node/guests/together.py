@@ -3,25 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import logging
-import os
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from pathlib import Path
 from typing import Protocol
 
-from cluster.access.names import ROOT
 from cluster.errors import QuireError
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
-from cluster.hypervisor.base import Hypervisor
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Task, Tasks
 
 PAUSE_S_MAX = 600
-READY_LOOK_S, HYPERVISOR_LOOK_S = 0.05, 2.0
-
-log = logging.getLogger(__name__)
 
 
 class Power(Protocol):
@@ -36,10 +28,9 @@ class GuestsTogether:
     """`may` says whether a user has power over a guest: others are passed over, or refused where they are named."""
 
     def __init__(
-        self, files: GuestFiles, tasks: Tasks, power: Mapping[Kind, Power], hypervisor: Hypervisor,
-        may: Callable[[str, int], bool],
-    ) -> None:  # fmt: skip
-        self._files, self._tasks, self._power, self._hypervisor, self._may = files, tasks, power, hypervisor, may
+        self, files: GuestFiles, tasks: Tasks, power: Mapping[Kind, Power], may: Callable[[str, int], bool]
+    ) -> None:
+        self._files, self._tasks, self._power, self._may = files, tasks, power, may
 
     def start(self, wanted: Sequence[int], user: str, force: bool = False) -> str:
         """Without `force` only those that are to start with the node."""
@@ -55,29 +46,9 @@ class GuestsTogether:
                 if not await power.is_up(guest_id):
                     task.step(name, number / len(chosen))
                     if await self._tried(task, name, power.bring_up(task, guest_id)):
-                        await asyncio.sleep(min(_seconds(config, "up"), PAUSE_S_MAX))
+                        await asyncio.sleep(start_delay_s(config))
 
         return self._tasks.start("startall", "", user, work)
-
-    async def start_with_host(self, done: Path, is_ready: Callable[[], bool]) -> None:
-        """Once there is a quorum and a hypervisor. `done` is a file that a restart of the host removes, and one of the
-        daemon does not: what somebody has stopped since stays so."""
-        if os.path.exists(done):
-            return
-        while not is_ready():  # noqa: ASYNC110 - the store has no event for it
-            await asyncio.sleep(READY_LOOK_S)
-        here = self._files.own_ids()
-        wanted = [guest_id for guest_id in here if self._files.settings(guest_id).get("onboot") == "1"]
-        if wanted:  # and none that is made from now on
-            has_machines = Kind.MACHINE in map(self._files.kind, wanted)  # and libvirtd may come later
-            while has_machines and (await self._hypervisor.abilities()).problem:  # noqa: ASYNC110
-                await asyncio.sleep(HYPERVISOR_LOOK_S)
-            self.start(wanted, ROOT)
-        try:
-            done.parent.mkdir(parents=True, exist_ok=True)
-            done.touch(0o600)
-        except OSError as error:
-            log.warning("%s cannot be written: %s", done, error.strerror)
 
     def end(self, wanted: Sequence[int], user: str, timeout_s: int, force: bool) -> str:
         chosen = self._in_order(wanted, user)[::-1]
@@ -87,7 +58,7 @@ class GuestsTogether:
                 power, name = self._power[config.kind], f"{config.kind.title} {guest_id}"
                 if await power.is_up(guest_id):
                     task.step(name, number / len(chosen))
-                    wait_s = _seconds(config, "down") or timeout_s
+                    wait_s = startup_seconds(config, "down") or timeout_s
                     await self._tried(task, name, power.ask_to_end(task, guest_id, wait_s, force))
 
         return self._tasks.start("stopall", "", user, work)
@@ -117,6 +88,11 @@ def start_order(config: GuestConfig) -> int:
     return int(order) if order.isdecimal() else 1 << 31
 
 
-def _seconds(config: GuestConfig, name: str) -> int:
+def start_delay_s(config: GuestConfig) -> int:
+    """The pause after this guest has started, before the next one starts."""
+    return min(startup_seconds(config, "up"), PAUSE_S_MAX)
+
+
+def startup_seconds(config: GuestConfig, name: str) -> int:
     text = parse_properties(config.main.get("startup", "")).get(name, "")
     return int(text) if text.isdecimal() else 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 
@@ -21,13 +21,23 @@ class GuestWatch:
 
     def __init__(self, hypervisor: Hypervisor, containers: ContainerHost, say: Callable[[Machines], None]) -> None:
         self._say, self._said = say, [Machines(()), Machines(())]
+        self._waiting: tuple[tuple[int, str], ...] = ()
         self._watches = (
             MachineWatch(hypervisor, partial(self._hear, 0)),
             MachineWatch(containers, partial(self._hear, 1)),
         )
 
     def tell(self) -> None:
-        self._say(Machines(self._states(), self._said[0].problem, emulated=self._said[0].emulated))
+        self._say(Machines(self._states(), self._said[0].problem, self._said[0].emulated, self._waiting))
+
+    def show_waiting(self, waiting: Mapping[int, str]) -> None:
+        """What guests are waiting for after a boot. It is sent once, however many change in this turn of the loop."""
+        self._waiting = tuple(sorted(waiting.items()))
+        asyncio.get_running_loop().call_soon(self._tell_waiting, self._waiting)
+
+    def _tell_waiting(self, waiting: tuple[tuple[int, str], ...]) -> None:
+        if waiting is self._waiting:
+            self.tell()
 
     def running(self) -> frozenset[int]:
         return frozenset(each.guest_id for each in self._states())

@@ -247,7 +247,13 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
         await node.jobs.forget(request.vmid, request.user, purge=request.purge)
         return begun
 
-    return table | {ask.DestroyGuest: destroy_and_forget}
+    async def end_and_skip(request: ask.EndGuest, ending: Handler = table[ask.EndGuest]) -> Any:
+        """Also when the request is refused because the guest is still waiting to be started at boot."""
+        if request.how in ("stop", "shutdown"):
+            guests.boot.skip(request.vmid)
+        return await ending(request)
+
+    return table | {ask.DestroyGuest: destroy_and_forget, ask.EndGuest: end_and_skip}
 
 
 def _masked(values: Values) -> Values:

@@ -1,4 +1,4 @@
-"""Requests about tasks: list, state, log, stop."""
+"""Requests about tasks: list, state, log, stop; and the task that the host's shutdown starts."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.access.names import split_token
 from cluster.control.conversation import Handler
-from cluster.control.node_requests import ClusterTasks
+from cluster.control.node_requests import ClusterTasks, HostShutdown
 from cluster.control.requests import Request, TaskList, TaskLog, TaskStatus, TaskStop, as_plain
 from cluster.model import TaskState
 
@@ -42,4 +42,14 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
         known(request, "Sys.Modify")
         node.tasks.stop(request.upid)
 
-    return {ClusterTasks: all_nodes, TaskList: listing, TaskStatus: state, TaskLog: lines, TaskStop: stop}
+    async def shut_down(request: HostShutdown) -> Any:
+        return {"upid": await node.power.shutdown.begin()}
+
+    return {
+        ClusterTasks: all_nodes,
+        TaskList: listing,
+        TaskStatus: state,
+        TaskLog: lines,
+        TaskStop: stop,
+        HostShutdown: shut_down,
+    }

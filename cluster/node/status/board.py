@@ -57,6 +57,7 @@ class Card:
     machines: tuple[MachineState, ...] = ()
     no_machines: str = ""
     emulates: bool = False
+    waiting: tuple[tuple[int, str], ...] = ()
 
 
 @dataclass
@@ -112,7 +113,7 @@ class Board:
             if card.online != (node_id in members) or card.since_s is None:
                 card.online, card.since_s = node_id in members, self.now_s()
                 card.link_states, card.totem, card.witness, card.storages = (), None, None, ()
-                card.machines, card.no_machines = (), ""
+                card.machines, card.no_machines, card.waiting = (), "", ()
         self.members_before, self.members = self.members, members
         if arrived:
             self.someone_new()
@@ -149,7 +150,8 @@ class Board:
                 self.measured()
             case Machines():
                 card = self.card(node_id)
-                show = self.measured if runs(card.machines) == runs(message.machines) else self.changed
+                is_same = (runs(card.machines), card.waiting) == (runs(message.machines), message.waiting)
+                show, card.waiting = self.measured if is_same else self.changed, message.waiting
                 card.machines, card.no_machines, card.emulates = message.machines, message.problem, message.emulated
                 show()
             case Linked():

@@ -154,6 +154,7 @@ class Machines(msgspec.Struct, array_like=True, tag=True, frozen=True):
     machines: tuple[MachineState, ...]
     problem: str = ""
     emulated: bool = False
+    waiting: tuple[tuple[int, str], ...] = ()  # guests that are due to start after a boot, and what each waits for
 
 
 class IdReserved(msgspec.Struct, array_like=True, tag=True, frozen=True):

@@ -136,9 +136,7 @@ class Office:
             ANY_ROOM, AsyncMock(),
         )  # fmt: skip
         power = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
-        self.together = GuestsTogether(
-            self.files, self.tasks, power, self.hypervisor, lambda user, guest_id: user == "root@pam"
-        )
+        self.together = GuestsTogether(self.files, self.tasks, power, lambda user, guest_id: user == "root@pam")
 
     async def anew(self) -> Office:
         """Another one, as every test finds it."""

@@ -31,12 +31,3 @@ async def test_those_that_the_caller_has_no_power_over_are_passed_over(office: O
     office.together.start([100], "bob@pve", force=True)
     assert await office.tasks.outcome() == "OK"
     assert not await office.hypervisor.running()
-
-
-async def test_machines_start_with_their_host_and_not_with_every_start_of_the_daemon(office: Office) -> None:
-    await office.files.change(100, lambda config: config.main.update(onboot="1"), "root@pam")
-    await office.together.start_with_host(office.folder / "started", lambda: True)
-    assert await office.tasks.outcome() == "OK" and 100 in await office.hypervisor.running()
-    await office.hypervisor.stop(100)
-    await office.together.start_with_host(office.folder / "started", lambda: True)
-    assert office.tasks.running == []

@@ -1,0 +1,47 @@
+"""The stop command of `quire-guests.service`: has the daemon migrate or shut down the guests, and prints its progress.
+
+The daemon does nothing unless the host is shutting down, so stopping or restarting the unit is harmless.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+
+from cluster.control.blocking import BlockingClient
+from cluster.errors import QuireError
+
+ANSWER_S, POLL_S = 120.0, 0.5
+
+
+def main() -> int:
+    state = os.environ.get("QUIRE_STATE") or "/var/lib/quire"
+    client = BlockingClient(os.environ.get("QUIRE_SOCKET") or os.path.join(state, "control.sock"))
+    try:
+        if upid := client.call({"method": "host.shutdown"}, ANSWER_S)["upid"]:
+            _follow(client, upid)
+        else:
+            print("The host is not shutting down. Guests keep running.")
+    except QuireError as error:
+        print(f"Quire cannot shut down the guests: {error.message}", file=sys.stderr)
+        return 1
+    return 0
+
+
+def _follow(client: BlockingClient, upid: str) -> None:
+    """Until the task has ended; the unit's TimeoutStopSec bounds the wait."""
+    printed = 0
+    while True:
+        has_ended = client.call({"method": "task.status", "upid": upid}, ANSWER_S)["end_time_s"] is not None
+        lines = client.call({"method": "task.log", "upid": upid, "start": printed, "limit": 0}, ANSWER_S)["lines"]
+        for line in lines:
+            print(line["t"], flush=True)
+        printed += len(lines)
+        if has_ended:
+            return
+        time.sleep(POLL_S)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

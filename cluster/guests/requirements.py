@@ -1,0 +1,40 @@
+"""What a guest needs from its node in order to start. Pure."""
+
+from __future__ import annotations
+
+import contextlib
+from dataclasses import dataclass
+
+from cluster.errors import InvalidInput
+from cluster.guests import changes, cloud_init
+from cluster.guests.config import GuestConfig
+from cluster.guests.keys import is_drive, is_mount, series_of
+from cluster.guests.properties import parse_properties
+
+
+@dataclass(frozen=True, slots=True)
+class Requirements:
+    """`paths` are files and directories of the host, outside any storage."""
+
+    storages: tuple[str, ...]
+    paths: tuple[str, ...]
+    bridges: tuple[str, ...]
+
+
+def requirements(config: GuestConfig) -> Requirements:
+    """For the next start, so pending changes count, while unused disks and snapshots do not."""
+    config = config.copy()
+    changes.apply_pending(config)
+    volumes, bridges = [config.main.get("vmstate", "")], []
+    for key, value in config.main.items():
+        if is_drive(key):
+            volumes.append(parse_properties(value, "file").get("file", ""))
+        elif is_mount(key):
+            volumes.append(parse_properties(value, "volume").get("volume", ""))
+        elif (series_of(key) or ("",))[0] == "net":
+            bridges.append(parse_properties(value).get("bridge", ""))
+    with contextlib.suppress(InvalidInput):  # the start reports it
+        volumes += cloud_init.own_documents(config.main).values()
+    paths = {each for each in volumes if each.startswith("/")}
+    storages = {each.partition(":")[0] for each in volumes if ":" in each and each not in paths}
+    return Requirements(tuple(sorted(storages)), tuple(sorted(paths)), tuple(sorted(set(bridges) - {""})))

@@ -1,0 +1,75 @@
+"""HA's part in a host shutdown: applies `shutdown_policy`, and releases the lease once the guests are down."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable
+
+from cluster.availability.agent import Leaving, leaving
+from cluster.availability.files import Files
+from cluster.availability.status import MOVING, Service
+from cluster.node.availability.driver import Driver
+from cluster.node.guests.holders import Task
+
+POLL_S = 0.25
+PLACEMENT_S = 30.0  # for the master to begin a migration; it may have to be elected first
+
+
+class ShutdownPolicy:
+    def __init__(self, node: str, files: Files, driver: Driver, online: Callable[[], frozenset[str]]) -> None:
+        self._node, self._files, self._driver, self._online = node, files, driver, online
+
+    @property
+    def is_in_use(self) -> bool:
+        return not self._driver.is_idle
+
+    def begin_migration(self, action: str) -> bool:
+        """Ask the master to move this node's HA guests away. False if the policy or the cluster rules that out."""
+        if not self.is_in_use or self._files.settings.shutdown_policy != "migrate":
+            return False
+        if self._files.status.disarm or not self._online() - {self._node}:
+            return False
+        self._set(leaving("migrate", action))
+        return True
+
+    async def wait_for_migration(self, task: Task, within_s: float) -> None:
+        """Until the guests are gone, or none has been migrating for a while."""
+        agent, began_s, targets = self._driver.member.agent, time.monotonic(), dict[str, str]()
+        active_s, before = began_s, self._remaining()
+        while before or agent.working:
+            await asyncio.sleep(POLL_S)
+            remaining, now_s = self._remaining(), time.monotonic()
+            for sid in sorted(before.keys() - remaining.keys()):
+                task.log(f"{sid}: now on {self._files.owner(sid)}")
+            for sid, service in remaining.items():
+                if service.state in MOVING and targets.get(sid) != service.uid:
+                    task.log(f"{sid}: migrating to {service.target}")
+                    targets[sid] = service.uid
+            before = remaining
+            if agent.working:
+                active_s = now_s
+            if now_s > min(began_s + within_s, active_s + PLACEMENT_S):
+                break
+        for sid, service in before.items():
+            task.warn(f"{sid} was not migrated and is shut down instead. {service.reason}".strip())
+
+    def begin_stopping(self, action: str) -> None:
+        """From now on, the agent only stops guests, and of those only the ones that no task holds."""
+        if not self.is_in_use:
+            return
+        wanted = leaving(self._files.settings.shutdown_policy, action)
+        if not wanted.stops and (self._remaining() or self._files.status.disarm):
+            wanted = leaving("failover", action)
+        self._set(wanted)
+
+    def _remaining(self) -> dict[str, Service]:
+        return {
+            sid: service
+            for sid, service in self._files.status.service_status.items()
+            if self._files.owner(sid) == self._node and service.state in ("started", *MOVING)
+        }
+
+    def _set(self, wanted: Leaving) -> None:
+        self._driver.member.agent.leaving = wanted
+        self._driver.wake()

@@ -1,0 +1,54 @@
+"""The calls to systemd that boot and shutdown need."""
+
+from __future__ import annotations
+
+import logging
+import os
+
+from cluster.corosync.service import SYSTEMD
+from cluster.errors import Unavailable
+from cluster.storage.subprocesses import Subprocesses
+
+ANSWER_S = 30.0
+ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C"}
+REBOOTS = {"reboot.target", "kexec.target", "soft-reboot.target"}
+STAYS = "stays"
+
+log = logging.getLogger(__name__)
+
+
+def is_running() -> bool:
+    return SYSTEMD.is_dir()
+
+
+async def systemctl(*arguments: str, may_fail: bool = False) -> str:
+    """Returns the output. Raises Unavailable."""
+    ran = await Subprocesses().run("systemctl", *arguments, timeout_s=ANSWER_S, environment=ENVIRONMENT)
+    if ran.status and not may_fail:
+        raise Unavailable(f"systemctl {arguments[0]} failed: {ran.trouble}")
+    return ran.output.decode(errors="replace")
+
+
+async def host_action() -> str:
+    """What the host is doing: stays, reboot or poweroff. In doubt it stays, so that no guest is stopped by mistake."""
+    if not is_running():
+        return STAYS
+    try:
+        return action_of(await systemctl("list-jobs", "--full"))
+    except Unavailable as error:
+        log.warning("Cannot determine whether the host is shutting down: %s", error.message)
+        return STAYS
+
+
+def action_of(jobs: str) -> str:
+    starting = {words[1] for words in map(str.split, jobs.splitlines()) if words[2:3] == ["start"]}
+    return "reboot" if starting & REBOOTS else "poweroff" if "shutdown.target" in starting else STAYS
+
+
+def escape_path(path: str) -> str:
+    """As `systemd-escape --path`, for a normalized path below the root."""
+    name = "".join(
+        "-" if char == "/" else char if char.isascii() and (char.isalnum() or char in ":_.") else f"\\x{ord(char):02x}"
+        for char in map(chr, os.fsencode(path.strip("/")))
+    )
+    return f"\\x2e{name[1:]}" if name.startswith(".") else name
