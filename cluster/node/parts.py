@@ -253,7 +253,7 @@ class Parts:
             sampling, self.timeline, self.alerting, self.links, self.archive, self.files, self.workflows, self.removed,
             departing, self.local_store, self.health, self.access, self.link_changes, self.expected, self.witness,
             self.renaming, self.storages, self.host_notes, self.firewall, self.guests, self.backups, self.jobs,
-            self.replication, self.availability, self.power,
+            self.replication, self.availability, self.power, self.bridges,
         )  # fmt: skip
         for part in (*parts, interpreter):
             self.background.run(part.watch())

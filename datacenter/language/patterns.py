@@ -6,6 +6,7 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.language.patterns_of_availability import OF_AVAILABILITY
 from datacenter.language.patterns_of_backup import OF_BACKUP
+from datacenter.language.patterns_of_boot import OF_BOOT
 from datacenter.language.patterns_of_checks import OF_CHECKS
 from datacenter.language.patterns_of_configuration import OF_CONFIGURATION
 from datacenter.language.patterns_of_firewall import OF_FIREWALL
@@ -315,6 +316,7 @@ PATTERNS = (
     *OF_HOST_CHECKS,
     *OF_AVAILABILITY,
     *OF_REPLICATION,
+    *OF_BOOT,
     *OF_JOBS,
     *OF_BACKUP,
 )

@@ -15,7 +15,7 @@ from cluster.availability.effects import Effect, Ended, Guard, Propose, Renew, S
 from cluster.availability.files import Files
 from cluster.availability.member import Member
 from cluster.availability.resources import guest_of
-from cluster.deadline import within
+from cluster.deadline import time_limit, within
 from cluster.errors import Conflict, NotFound, QuireError
 from cluster.formats.sections import Section
 from cluster.node.availability import fence_devices
@@ -76,7 +76,7 @@ class Driver:
             return
         self._admitting[sid] += 1
         try:
-            async with asyncio.timeout(ADMIT_S):
+            async with time_limit(ADMIT_S):
                 while not self.member.agent.may_start(sid, self.sight()):
                     await self._next_step()
         except TimeoutError:
@@ -91,7 +91,7 @@ class Driver:
         agent = self.member.agent
         agent.leaving = agent.leaving or leaving(self._files.settings.shutdown_policy, "stays")
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(within_s):
+            async with time_limit(within_s):
                 while not self.is_idle and not agent.has_left(self.sight()):
                     await self._next_step()
                     if not self._store.replica.writable and not agent.working:
@@ -135,7 +135,7 @@ class Driver:
             is_calm = not self._files.status.fences and sight.writable
             await asyncio.sleep(HURRY_S / 5 if self._admitting or self.member.agent.leaving else BREATH_S)
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(TICK_S if is_calm else HURRY_S):
+                async with time_limit(TICK_S if is_calm else HURRY_S):
                     await self._woken.wait()
         self._tell_step()
 

@@ -17,6 +17,7 @@ from pathlib import Path
 import msgspec
 
 from cluster.access.names import ROOT
+from cluster.deadline import time_limit
 from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, Unavailable
 from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig
@@ -262,7 +263,7 @@ class BootStart:
     async def _pause(self, seconds: float) -> bool:
         """False if the daemon is exiting."""
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
+            async with time_limit(seconds):
                 await self._suspended.wait()
         return not self._suspended.is_set()
 
