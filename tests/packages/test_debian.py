@@ -66,7 +66,7 @@ def made(folder: Path) -> Iterator[tuple[Path, DebianHost]]:
         making.terminate()
         making.wait()
         host.cut_power()
-        for built in (ROOT / "dist").glob(f"quire_{VERSION}+test*.deb"):
+        for built in (ROOT / "dist").glob(f"quire*_{VERSION}+test*.deb"):
             built.unlink()
 
 
