@@ -13,6 +13,7 @@ from setuptools.command.build_py import build_py
 
 ROOT = Path(__file__).resolve().parent
 PROGRAMS = ("cluster", "datacenter", "demo", "lab", "quire")
+DEVELOPMENT_ONLY = ["demo.bench*", "lab.debian_hosts"]
 FILES = {"templates": ["**/*"], "static": ["**/*", "vendor/.quire"]}
 
 
@@ -29,7 +30,7 @@ class BuildWithPages(build_py):
 
 setup(
     packages=[
-        *find_packages(include=[name for each in PROGRAMS for name in (each, f"{each}.*")], exclude=["demo.bench*"]),
+        *find_packages(include=[name for each in PROGRAMS for name in (each, f"{each}.*")], exclude=DEVELOPMENT_ONLY),
         *(f"datacenter.{name}" for name in FILES),
     ],
     package_dir={f"datacenter.{name}": name for name in FILES},

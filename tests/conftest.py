@@ -50,6 +50,8 @@ LEAKED = 7  # an exit status of its own, so that a rerun of a failed test cannot
 
 NEEDS = {"corosync": missing_for_corosync, "redis": missing_for_redis, "browser": missing_for_browser}
 
+collect_ignore = ["hosts"]  # only by name: script/test --hosts
+
 leaks.mark_this_run()
 leave_the_machines_network()
 os.environ[CHEAP_HASH] = "1"

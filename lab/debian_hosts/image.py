@@ -1,0 +1,39 @@
+"""The disk image of a Debian release, built by the scripts beside this file. Needs root and a Debian mirror."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from lab.debian_hosts.cache import HOSTS, cached, digest
+from lab.kernel import LabError
+
+HERE = Path(__file__).parent
+SUITES = {12: "bookworm", 13: "trixie"}
+BUILD_S = 1800
+
+
+@dataclass(frozen=True)
+class Image:
+    tree: Path  # the same files, for running the release's programs at full speed in a chroot
+    folder: Path  # disk.raw, vmlinuz, initrd.img, the SSH key, and the saved states
+
+
+def debian(release: int, dependencies: str, prefix: Sequence[str] = ()) -> Image:
+    """`dependencies` is as in a control file. `prefix` is a command that gives the build access to the mirror."""
+
+    def built(parent: Path, script: str, *arguments: str, inputs: Sequence[Path] = ()) -> Path:
+        def build(folder: Path) -> None:
+            command = [*prefix, "unshare", "--mount", "timeout", str(BUILD_S), str(HERE / script), *arguments]
+            done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+            if done.returncode:
+                raise LabError(f"{script} failed with status {done.returncode}: {done.stderr[-2000:]}")
+
+        return cached(parent / f"{Path(script).stem}-{digest(HERE / script, *arguments, *inputs)}", build)
+
+    parent = HOSTS / f"debian{release}"
+    template = built(HOSTS, "template.sh") / "template.tar.zst"
+    tree = built(parent, "tree.sh", SUITES[release], dependencies) / "root"
+    return Image(tree, built(parent, "disk.sh", str(tree), str(template), inputs=[HERE / "overlay"]))

@@ -1,0 +1,64 @@
+"""`script/test --hosts`: Quire's package on whole Debian servers under QEMU. See "Host tests" in CONTRIBUTING.md."""
+
+import os
+import time
+from pathlib import Path
+
+import pytest
+
+from lab.debian_hosts import switch
+from tests.hosts.lab import Lab
+
+TIMEOUT_S = 3 * 3600  # the first test also builds the images
+JOURNAL_LINES, HOLD_S = 80, 3600
+
+
+def pytest_collection_modifyitems(items):
+    for item in items:
+        if item.path.is_relative_to(Path(__file__).parent):
+            item.add_marker(pytest.mark.timeout(TIMEOUT_S))
+
+
+@pytest.fixture
+def release():
+    """The hosts' Debian release. `both_releases` in lab.py runs a test on 12 as well."""
+    return 13
+
+
+@pytest.fixture
+def lab(release, tmp_path):
+    assert os.geteuid() == 0, "The host tests need root, for their network namespace and to build images."
+    switch.create()
+    try:
+        lab = Lab(release, tmp_path)
+        try:
+            yield lab
+        finally:
+            lab.close()
+    finally:
+        switch.delete()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item):
+    report = yield
+    if report.failed and report.when == "call" and (lab := item.funcargs.get("lab")):
+        if os.environ.get("LAB_HOLD"):
+            hold(lab, report)
+        for name, journal in lab.collect_logs():
+            title = f"End of {lab.hosts[name].folder}/journal.log"
+            report.sections.append((title, "\n".join(journal.splitlines()[-JOURNAL_LINES:])))
+    return report
+
+
+def hold(lab, report):
+    """Keep the hosts of a failed test running, until the file that $LAB_HOLD names is deleted."""
+    lines = [report.longreprtext, "", "Shells on the hosts:"]
+    lines += [
+        f"nsenter --net=/proc/{os.getpid()}/ns/net {host.ssh_command()}" for host in lab.hosts.values() if host.is_on()
+    ]
+    note = Path(os.environ["LAB_HOLD"])
+    note.write_text("\n".join(lines) + "\n")
+    deadline = time.monotonic() + HOLD_S
+    while note.exists() and time.monotonic() < deadline:
+        time.sleep(1)

@@ -1,0 +1,142 @@
+"""The hosts of one test. Each starts from a saved state, which is prepared on first use and then cached."""
+
+from concurrent.futures import ThreadPoolExecutor
+from subprocess import TimeoutExpired
+
+import pytest
+
+from demo.visitor import ROOT
+from lab.debian_hosts import image, qemu
+from lab.debian_hosts.cache import cached, digest
+from lab.kernel import LabError
+from tests.hosts import package
+from tests.hosts.node import Node, wait_for
+from tests.places import on_the_machines_network
+
+NUMBERS = {"alpha": 1, "beta": 2, "gamma": 3, "nas": 9}
+EXPORT = "/srv/nfs"
+
+both_releases = pytest.mark.parametrize("release", [13, 12], ids="debian{}".format)
+
+
+def in_parallel(function, items):
+    with ThreadPoolExecutor(len(NUMBERS)) as threads:
+        return list(threads.map(function, items))
+
+
+class Lab:
+    def __init__(self, release, folder):
+        self.image = image.debian(release, package.dependencies(), on_the_machines_network())
+        self.hosts = {name: Node(self.image, folder / name, name, number) for name, number in NUMBERS.items()}
+        hardware = digest(
+            *qemu.command(self.image.folder, "", "", 0), package.run("qemu-system-x86_64", "--version").decode()
+        )
+        self.states = self.image.folder / f"states-{hardware}"
+
+    def plain(self, name):
+        """A booted host without Quire."""
+        host = self.hosts[name]
+
+        def boot():
+            host.load()
+            host.resume()
+            assert host.wait_until_booted() == "running", host.failed_units()
+
+        self.restore(f"plain-{name}", [host], boot)
+        return host
+
+    def node(self, name="alpha"):
+        """A standalone node with this checkout's Quire."""
+        host = self.hosts[name]
+
+        def install():
+            package.install(self.plain(name), package.current())
+            host.wait_for_api()
+
+        return self.restore_nodes(f"node-{name}", [host], install)[0]
+
+    def cluster(self, size):
+        """Two or three nodes with this checkout's Quire."""
+        nodes = list(self.hosts.values())[:size]
+
+        def form():
+            first, *others = in_parallel(self.node, [node.name for node in nodes])
+            first.create_cluster()
+            for node in others:
+                node.join(first)
+
+        return self.restore_nodes(f"cluster-{size}", nodes, form)
+
+    def nas(self):
+        """An NFS server with an empty export."""
+        host = self.hosts["nas"]
+
+        def export():
+            self.plain("nas").shell(f"""
+                units='corosync libvirtd libvirt-guests lxc lxc-net lxc-monitord lxcfs lab-clock'
+                systemctl disable --now $units
+                mkdir -p {EXPORT}
+                echo '{EXPORT} 192.0.2.0/24(rw,sync,no_root_squash,no_subtree_check)' >/etc/exports
+                systemctl enable --now nfs-server
+            """)
+
+        self.restore("nas", [host], export)
+        host.set_clock()
+        return host
+
+    def add_nfs_storage(self, nodes):
+        """Start the NAS and add it as the storage `nas`, as docs/storage.md describes."""
+        nas = self.nas()
+        entry = f"{nas.address}:{EXPORT} /mnt/pve/nas nfs vers=4.2,_netdev,nofail 0 0"
+        script = f"mkdir -p /mnt/pve/nas; echo '{entry}' >>/etc/fstab; systemctl daemon-reload; mount /mnt/pve/nas"
+        in_parallel(lambda node: node.shell(script), nodes)
+        api = nodes[0].api
+        api.post("/storage", storage="nas", type="nfs", server=nas.address, export=EXPORT, content="images,rootdir")
+        for node in nodes:
+            path = f"/nodes/{node.name}/storage/nas/status"
+            wait_for(f"the NAS is active on {node.name}", lambda node=node, path=path: node.api.get(path)["active"])
+        return nas
+
+    def restore_nodes(self, state, nodes, prepare):
+        """As `restore`, and then update Quire to this checkout."""
+        self.restore(f"{state}-{digest(ROOT / 'requirements.lock')}", nodes, prepare)
+        package.checkout_files()
+        in_parallel(package.update, nodes)
+        in_parallel(Node.wait_for_api, nodes)
+        for node in nodes if len(nodes) > 1 else ():
+            wait_for("all nodes are online", lambda node=node: len(node.api.online()) == len(nodes))
+        return nodes
+
+    def restore(self, state, hosts, prepare):
+        """Run `hosts` as they were after `prepare()`, which is called only if `state` is not cached yet."""
+
+        def build(folder):
+            prepare()
+            for host in hosts:
+                host.disconnect()
+            for host in hosts:
+                host.pause()
+            for host in hosts:
+                host.save(folder)
+
+        saved = cached(self.states / state, build)
+        for host in hosts:
+            host.load(saved)
+        for host in hosts:
+            host.resume()
+
+    def collect_logs(self):
+        """Save each running host's journal beside its console log."""
+        for host in self.hosts.values():
+            if host.is_on():
+                try:
+                    journal = host.run("journalctl", "--no-pager", "--output=short-monotonic", timeout_s=300)
+                except (LabError, TimeoutExpired) as error:
+                    journal = f"The journal could not be read: {error}"
+                (host.folder / "journal.log").write_text(journal)
+                yield host.name, journal
+
+    def close(self):
+        for host in self.hosts.values():
+            host.power_off()
+            (host.folder / "disk.qcow2").unlink(missing_ok=True)
