@@ -21,6 +21,11 @@ NETWORK_SIGNS = {
     "/etc/init.d/networking": "ifupdown",
     "/lib/systemd/systemd-networkd": "networkd",
 }
+# These units check only for a capability. An unprivileged container has all capabilities, but not over the kernel.
+SYSTEMD_DROP_INS = {
+    f"/etc/systemd/system/{unit}.d/quire.conf": "[Unit]\nConditionVirtualization=!private-users\n"
+    for unit in ("sys-kernel-config.mount", "sys-kernel-debug.mount", "systemd-modules-load.service")
+}
 _BEGIN, _END = "# --- BEGIN PVE ---\n", "# --- END PVE ---\n"
 _MARKED = re.compile(f"{_BEGIN}.*?{_END}", re.DOTALL)
 _STANZA = re.compile(r"^(?=[ \t]*(?:iface|auto|allow-\S+|mapping|source\S*)\s)", re.MULTILINE)

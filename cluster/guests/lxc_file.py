@@ -79,9 +79,6 @@ def _walls(config: GuestConfig, host: Surroundings) -> Lines:
         yield from (("lxc.idmap", " ".join(map(str, each))) for each in ranges)
         if not is_true(features.get("force_rw_sys")):
             yield "lxc.mount.auto", "sys:mixed"  # systemd waits for udev where /sys can be written
-        # A user namespace cannot mount configfs or debugfs. systemd tries unless something is mounted there already.
-        for name in ("config", "debug"):
-            yield "lxc.mount.entry", f"tmpfs sys/kernel/{name} tmpfs ro,size=4k,mode=755,optional 0 0"
     if host.apparmor:
         yield "lxc.apparmor.profile", "generated"
         if "nesting" not in features and not restricts_mounts(config):

@@ -10,7 +10,7 @@ from pathlib import Path
 from cluster.errors import TaskFailed
 from cluster.guests import container_files
 from cluster.guests.config import Values
-from cluster.guests.container_files import HOSTS, INTERFACES, NETWORK_SIGNS
+from cluster.guests.container_files import HOSTS, INTERFACES, NETWORK_SIGNS, SYSTEMD_DROP_INS
 
 FILE_BYTES_MAX = 16 << 20
 SYSTEMS = ("alpine", "archlinux", "centos", "debian", "devuan", "fedora", "gentoo", "nixos", "opensuse", "ubuntu")
@@ -21,6 +21,8 @@ def set_up(values: Values, host_resolver: str) -> bool:
     network = "" if "entrypoint" in values else _network()
     before = {path: _read(path) for path in (HOSTS, INTERFACES)}
     files = container_files.files(values, before, network, host_resolver)
+    if boots_systemd() and os.access("/etc", os.W_OK):
+        files |= SYSTEMD_DROP_INS
     for path, text in files.items():
         _write(path, text, 0o600 if path.endswith(".nmconnection") else 0o644)
     if any(path.endswith(".network") for path in files):
