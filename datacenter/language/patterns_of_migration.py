@@ -69,5 +69,9 @@ OF_MIGRATION = (
     _("Shut these machines down first, for the cluster has their ids and they get others: {who}."),
     _("Virtual machines → Maintenance and balance empties a node."),
     _("{name} runs a release that cannot use the TPM state."),
+    _("Undoing the join would make running guests invisible: {who}."),
+    _("Shut them down first."),
+    _("Only running and adopted guests are imported."),
+    _("The rest stays in the backup of this node's store."),
     _("{name} runs a release that cannot apply VLAN tags."),
 )
