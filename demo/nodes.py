@@ -118,6 +118,10 @@ class Demo:
         )
         # fmt: on
         self._write_run_script(place, command)
+        pid = self._launch(place, command)
+        return RunningNode(place, pid, processes.started(pid), command)
+
+    def _launch(self, place: Place, command: tuple[str, ...]) -> int:
         with open(place.folder / "node.log", "ab") as log:
             started = subprocess.Popen(
                 command,
@@ -128,7 +132,7 @@ class Demo:
                 cwd=ROOT,
                 start_new_session=True,
             )
-        return RunningNode(place, started.pid, processes.started(started.pid), command)
+        return started.pid
 
     def _write_run_script(self, place: Place, command: tuple[str, ...]) -> None:
         """`<folder>/run`: starts the node again, by hand, after it was killed."""

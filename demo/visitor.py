@@ -14,19 +14,18 @@ import http.client
 import json
 import os
 import signal
-import ssl
 import subprocess
 import sys
 import time
-import urllib.error
 import urllib.parse
-import urllib.request
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 from cluster.errors import NotFound, Unavailable
+from demo import connections
+from demo.connections import TRUSTING as TRUSTING
 from lab import processes
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -34,12 +33,10 @@ PVECM = str(ROOT / ".venv/bin/pvecm")
 DEMO = (sys.executable, str(ROOT / "script/demo"))
 STOP_S = 30.0
 PAUSE_S, PAUSE_S_MAX = 0.05, 0.4
-# Each look at a node is a TLS handshake. Where no time is measured, this share of the time waited may pass between two.
+# Each look costs processor time. Where no time is measured, this share of the time waited may pass between two.
 lateness = 0.0
 
-TRUSTING = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-TRUSTING.check_hostname = False
-TRUSTING.verify_mode = ssl.CERT_NONE
+FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 
 
 class Refused(Exception):
@@ -103,7 +100,7 @@ class Visited:
         where = urllib.parse.urlsplit(self.url)
         line = http.client.HTTPSConnection(where.hostname or "", where.port, context=TRUSTING, timeout=30)
         with contextlib.closing(line):
-            line.request("POST", "/session/sign-in", form, {"Content-Type": "application/x-www-form-urlencoded"})
+            line.request("POST", "/session/sign-in", form, FORM)
             put = line.getresponse().getheader("Set-Cookie", "")
         found = put.partition(";")[0].partition("=")
         return found[0], found[2]
@@ -122,12 +119,11 @@ class Visited:
         return self._call("DELETE", path, None)
 
     def _call(self, method: str, path: str, body: bytes | None) -> Any:
-        request = urllib.request.Request(f"{self.url}/api2/json{path}", body, self.headers, method=method)
-        try:
-            with urllib.request.urlopen(request, context=TRUSTING, timeout=30) as answer:
-                return json.load(answer)["data"]
-        except urllib.error.HTTPError as error:
-            raise refusal(error) from None
+        headers = self.headers if body is None else {**FORM, **self.headers}
+        answer = connections.request(self.url, method, f"/api2/json{path}", body, headers)
+        if answer.status >= 300:
+            raise refusal(answer)
+        return json.loads(answer.body)["data"]
 
     def task_end(self, upid: str, timeout_s: float = 90) -> str:
         """How a task ended: OK, or the error's text."""
@@ -171,10 +167,7 @@ class Visited:
     def start_again(self, variables: Mapping[str, str] | None = None) -> None:
         """Start the node's process again, with `variables` in its environment, and wait until it answers."""
         log = Path(self.run[0]).with_name("node.log")
-        # Detached: the node is the demo's to end, not ours.
-        words, environment = ["setsid", "--fork", *self.run], {**os.environ, **(variables or {})}
-        with log.open("ab") as said:
-            subprocess.run(words, stdin=subprocess.DEVNULL, stdout=said, stderr=said, env=environment, check=True)
+        self._launch(log, variables or {})
         try:
             eventually(f"{self.name} answers again", self.sign_in, 60)
         except AssertionError as error:
@@ -188,13 +181,19 @@ class Visited:
             and not Path(f"/proc/{pid}/cmdline").read_bytes().startswith(b"nsenter")
         )
 
+    def _launch(self, log: Path, variables: Mapping[str, str]) -> None:
+        # Detached: the node is the demo's to end, not ours.
+        words, environment = ["setsid", "--fork", *self.run], {**os.environ, **variables}
+        with log.open("ab") as said:
+            subprocess.run(words, stdin=subprocess.DEVNULL, stdout=said, stderr=said, env=environment, check=True)
 
-def refusal(error: urllib.error.HTTPError) -> Refused:
+
+def refusal(answer: connections.Answer) -> Refused:
     try:
-        body = json.load(error)
+        body = json.loads(answer.body)
     except ValueError:
         body = {}
-    return Refused(error.code, str(body.get("message") or error.reason).strip(), body.get("errors") or {})
+    return Refused(answer.status, str(body.get("message") or answer.reason).strip(), body.get("errors") or {})
 
 
 class Visit:

@@ -1,15 +1,16 @@
-"""Hashes and keys that cost nothing, for daemons inside a test's own process: what they cost is no test's subject.
+"""Hashes and keys that cost nothing, for daemons in a test's own process or forked by `preloaded.py`.
 
-A daemon that is a process of its own makes them as it always does, but for root's hash, which it is given.
+A daemon that is started as users start it makes them as it always does, but for root's hash, which it is given.
 """
 
 from __future__ import annotations
 
 import itertools
-from functools import cache
+from functools import cache, partial
 
 import argon2
 import pytest
+from cryptography.hazmat.primitives import serialization
 
 from cluster.node.access import secret_hashes, tickets
 
@@ -26,3 +27,9 @@ def make_secrets_cheap(patch: pytest.MonkeyPatch) -> None:
     keys = cache(lambda _turn: new_keys())
     patch.setattr(tickets, "new_ticket_keys", lambda: keys(next(turns)))
     patch.setattr(tickets, "_private_key", cache(tickets._private_key))
+
+
+def skip_rsa_key_checks(patch: pytest.MonkeyPatch) -> None:
+    """For processes that read each key once, so that a cache does not help: the check is most of the cost."""
+    unchecked = partial(serialization.load_pem_private_key, unsafe_skip_rsa_key_validation=True)
+    patch.setattr(serialization, "load_pem_private_key", unchecked)

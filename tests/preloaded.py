@@ -1,7 +1,7 @@
 """Python programs that begin with the daemon's modules loaded: copies of one process that has imported them.
 
 To import them is most of what a node's start costs, and tests start hundreds. `start` takes the words that would follow
-`python`. The demo, the package and the launcher's tests start their nodes as users do.
+`python`. The first-light scenario, the package and the launcher's tests start their nodes as users do.
 
 `python -m tests.preloaded FD` is that one process. For each start it forks a watcher, which forks the program, tells
 its process id, waits for it and tells how it ended.
@@ -10,7 +10,7 @@ its process id, waits for it and tells how it ended.
 from __future__ import annotations
 
 import contextlib
-import functools
+import ctypes
 import gc
 import importlib
 import json
@@ -27,6 +27,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NoReturn
 
+from lab.kernel import enter_namespace
+
 ROOT = Path(__file__).resolve().parents[1]
 KEPT = {"LAB_KEPT": "module"}  # in the environment of a process that may outlive a test, though not the run
 # None of them reads the site's settings or installs Twisted's reactor: both are each program's own.
@@ -34,11 +36,14 @@ MODULES = (
     "cluster.node.daemon", "django.core.management", "django.core.handlers.asgi", "django.urls", "django.forms",
     "django.template.defaulttags", "django.template.loader", "django.shortcuts", "channels.generic.websocket",
     "channels.routing", "twisted.internet.asyncioreactor", "twisted.internet.ssl", "twisted.internet.endpoints",
-    "twisted.web.http", "twisted.protocols.tls",
+    "twisted.web.http", "twisted.protocols.tls", "autobahn.twisted.websocket",
 )  # fmt: skip
+SITE_MODULES = ("datacenter.asgi", "datacenter.urls", "datacenter.management.commands.runnode")
+ROOM = " " * 32_000  # in the original's command line and environment, for a copy to write its own
 NUMBER, ASKED_BYTES_MAX, FORKED_S = struct.Struct("i"), 1 << 17, 60.0
 
 _started: list[Process] = []
+_originals: dict[bool, tuple[subprocess.Popen[bytes], socket.socket]] = {}
 
 
 class Process:
@@ -74,13 +79,25 @@ class Process:
         self.send_signal(signal.SIGKILL)
 
 
-def start(words: Sequence[str], environment: Mapping[str, str], streams: Sequence[int]) -> Process:
-    """`python WORDS` in the project's folder; `streams` are its input, output and errors."""
+def start(
+    words: Sequence[str],
+    environment: Mapping[str, str],
+    streams: Sequence[int],
+    *,
+    with_site: bool = False,
+    beside: int | None = None,
+) -> Process:
+    """`python WORDS` in the project's folder; `streams` are its input, output and errors.
+
+    `with_site`: the site is loaded too, with its default settings.
+    `beside`: it runs in the namespaces of this process, as after `nsenter`."""
+    asked = json.dumps([words, dict(environment), beside]).encode()
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     with theirs:
-        socket.send_fds(_original()[1], [json.dumps([words, dict(environment)]).encode()], [theirs.fileno(), *streams])
-    _started.append(Process(ours, KEPT.items() <= environment.items()))
-    return _started[-1]
+        socket.send_fds(_line_to_original(with_site), [asked], [theirs.fileno(), *streams])
+    process = Process(ours, KEPT.items() <= environment.items())
+    _started.append(process)
+    return process
 
 
 def running() -> list[Process]:
@@ -90,34 +107,40 @@ def running() -> list[Process]:
 
 def end() -> None:
     """No more is started. What still runs goes on, to be found."""
-    if _original.cache_info().currsize:
-        process, line = _original()
+    while _originals:
+        process, line = _originals.popitem()[1]
         line.close()
         process.wait(FORKED_S)
-        _original.cache_clear()
 
 
-@functools.cache
-def _original() -> tuple[subprocess.Popen[bytes], socket.socket]:
+def _line_to_original(with_site: bool) -> socket.socket:
+    if with_site in _originals:
+        return _originals[with_site][1]
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     with theirs:
-        command = [sys.executable, "-m", "tests.preloaded", str(theirs.fileno())]
-        environment = {**os.environ, **KEPT}
+        command = [sys.executable, "-m", "tests.preloaded", str(theirs.fileno()), "site" if with_site else "", ROOM]
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("QUIRE_")}
+        environment |= {**KEPT, "LAB_ROOM": ROOM}
         process = subprocess.Popen(
             command, cwd=ROOT, env=environment, stdin=subprocess.DEVNULL, pass_fds=[theirs.fileno()]
         )
-    return process, ours
+    _originals[with_site] = process, ours
+    return ours
 
 
 # --- in the process that is copied ------------------------------------------------------------------------------------
 
 
-def _serve(line: socket.socket) -> None:
+def _serve(line: socket.socket, with_site: bool) -> None:
     from cluster import compiled
 
     gc.disable()  # as manage.py; each program switches it on
     compiled.use()
     for name in MODULES:
+        importlib.import_module(name)
+    importlib.import_module("cluster.corosync.library").ffi()
+    _make_secrets_cheap()
+    for name in SITE_MODULES if with_site else ():
         importlib.import_module(name)
     assert threading.active_count() == 1 and "twisted.internet.reactor" not in sys.modules
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # watchers bury themselves
@@ -132,12 +155,28 @@ def _serve(line: socket.socket) -> None:
             os.close(descriptor)
 
 
-def _watch(told: int, streams: list[int], words: list[str], environment: dict[str, str]) -> NoReturn:
+def _make_secrets_cheap() -> None:
+    import pytest
+
+    from tests.cheap import make_secrets_cheap, skip_rsa_key_checks
+
+    make_secrets_cheap(pytest.MonkeyPatch())
+    skip_rsa_key_checks(pytest.MonkeyPatch())
+
+
+def _watch(
+    told: int, streams: list[int], words: list[str], environment: dict[str, str], beside: int | None
+) -> NoReturn:
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    if beside:
+        enter_namespace(f"/proc/{beside}/ns/pid")  # takes effect for children only
     pid = os.fork()
     if pid == 0:
         os.close(told)
-        _run(streams, words, environment)
+        _take_identity(words, environment)
+        for kind in ("net", "ipc", "uts", "mnt") if beside else ():  # /proc changes with the last
+            enter_namespace(f"/proc/{beside}/ns/{kind}")
+        _run(streams, words)
     try:
         os.write(told, NUMBER.pack(pid))
         for stream in streams:
@@ -147,13 +186,24 @@ def _watch(told: int, streams: list[int], words: list[str], environment: dict[st
         os._exit(0)
 
 
-def _run(streams: list[int], words: list[str], environment: dict[str, str]) -> NoReturn:
-    for number, stream in enumerate(streams):
-        os.dup2(stream, number)
-        os.close(stream)
+def _take_identity(words: list[str], environment: dict[str, str]) -> None:
+    """Also in /proc, where a demo looks for its processes: that shows the memory which proc(5) fields 48 to 51 name."""
+    os.setsid()
     os.environ.clear()
     os.environ.update(environment)
     sys.orig_argv = [sys.executable, *words]  # a renamed node begins anew with these
+    bounds = [int(field) for field in Path("/proc/self/stat").read_text().rpartition(")")[2].split()[45:49]]
+    variables = [f"{name}={value}" for name, value in environment.items()]
+    for (begin, end), strings in ((bounds[:2], sys.orig_argv), (bounds[2:], variables)):
+        text = os.fsencode("\0".join(strings))
+        assert len(text) < end - begin
+        ctypes.memmove(begin, text.ljust(end - begin, b"\0"), end - begin)
+
+
+def _run(streams: list[int], words: list[str]) -> NoReturn:
+    for number, stream in enumerate(streams):
+        os.dup2(stream, number)
+        os.close(stream)
     if words[0] == "-m":
         sys.argv = words[1:]
         runpy.run_module(words[1], run_name="__main__")
@@ -164,4 +214,4 @@ def _run(streams: list[int], words: list[str], environment: dict[str, str]) -> N
 
 
 if __name__ == "__main__":
-    _serve(socket.socket(fileno=int(sys.argv[1])))
+    _serve(socket.socket(fileno=int(sys.argv[1])), with_site=sys.argv[2] == "site")

@@ -5,17 +5,21 @@ from __future__ import annotations
 import contextlib
 import shutil
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
+from cluster.control import requests
+from cluster.corosync import conf
 from demo import containers
 from demo.machines import furnish
-from demo.visitor import DEMO, Visit, visit
+from demo.visitor import Visit, eventually, visit
 from tests import node_logs
+from tests.forked_demo import forked_visit
 from tests.places import own_network
+from tests.scenarios.evidence import ask
 
 if TYPE_CHECKING:
     from tests.scenarios.office import Office
@@ -25,7 +29,7 @@ FIRST_ADDRESS = f"{NETWORK}.31"
 ENGINES = ["loopback", pytest.param("corosync", marks=pytest.mark.corosync)]
 # How often corosync passes its token round after a message before it rests. Its own 30 are meant for a network: on one
 # machine they take every processor, at real-time priority, as soon as anybody writes.
-IDLE_TURNS_KEY, IDLE_TURNS = "seqno_unchanged_const", "2"
+IDLE_TURNS = {"seqno_unchanged_const": "2"}
 
 
 @contextlib.contextmanager
@@ -35,17 +39,46 @@ def demo_of(
     first_address: str = FIRST_ADDRESS,
     disk_mib: int = 0,
     hypervisor: str = "",
-    program: Sequence[str] = DEMO,
+    program: Sequence[str] = (),
 ) -> Iterator[Visit]:
-    """A demo of stand-alone nodes. Its folder's path is short, because sockets live below it."""
+    """A demo of stand-alone nodes. Its folder's path is short, because sockets live below it.
+
+    With `program` it is started as users start it; otherwise its nodes are forked, which is much cheaper."""
     state = Path(tempfile.mkdtemp(prefix="quire-t"))
     node_logs.demos.add(state)
     try:
-        with visit(state, nodes, engine, first_address, disk_mib, hypervisor, program) as visiting:
+        chosen = (state, nodes, engine, first_address, disk_mib, hypervisor)
+        with visit(*chosen, program) if program else forked_visit(*chosen) as visiting:
             yield visiting
     finally:
         node_logs.demos.remove(state)
         shutil.rmtree(state, ignore_errors=True)
+
+
+def set_totem(visit: Visit, settings: Mapping[str, str]) -> None:
+    """Change settings of corosync through the store, like any other change."""
+    before = ask(visit.first, requests.StoreRead("corosync.conf"))
+    document = conf.raise_version(conf.parse(before["data"]))
+    assert (totem := document.totem) is not None
+    for key, value in settings.items():
+        totem = totem.with_value(key, value)
+    text = conf.render(conf.Document(document.root.with_sections("totem", [totem])))
+    ask(visit.first, requests.StoreWrite("corosync.conf", text.encode(), before["digest"]))
+    members = [visit[name] for name in visit.first.online()]
+    eventually(
+        "every member has it on disk",
+        lambda: all(node.command("cat", "/etc/corosync/corosync.conf").stdout == text for node in members),
+        30,
+    )
+    assert visit.first.command("corosync-cfgtool", "-R").returncode == 0
+
+
+def form_quietly(visit: Visit) -> None:
+    """`Visit.form` on real corosync, with `IDLE_TURNS`."""
+    visit.create()
+    set_totem(visit, IDLE_TURNS)
+    for name in list(visit.nodes)[1:]:
+        visit.join(name)
 
 
 @pytest.fixture(scope="module", params=ENGINES)
@@ -72,10 +105,7 @@ def office(shared_office: Office) -> Iterator[Office]:
 def hosts_with_libvirt(nodes: int) -> Iterator[Visit]:
     """A cluster on real corosync whose machines are real QEMU."""
     with demo_of("corosync", nodes, hypervisor="libvirt") as here:
-        here.form()
-        for node in here.nodes.values():
-            told = node.command("corosync-cmapctl", "-s", f"totem.{IDLE_TURNS_KEY}", "u32", IDLE_TURNS)
-            assert told.returncode == 0, told.stderr
+        form_quietly(here)
         here.first.put("/cluster/jobs/drill", schedule="2100-01-01")  # at its hour it would start machines of its own
         furnish(here)
         containers.furnish(here)

@@ -15,17 +15,13 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
-from cluster.control import requests
 from cluster.core.log import Entry
-from cluster.corosync import conf
-from cluster.corosync.conf import Document
 from demo.places import OWN_STATE
-from demo.visitor import DEMO, Visit, Visited
+from demo.visitor import Visit, Visited
 from lab import faults, processes
 from lab.hosts import Lab
 from lab.inside import run_inside
-from tests.scenarios.conftest import IDLE_TURNS, IDLE_TURNS_KEY, demo_of
-from tests.scenarios.evidence import ask
+from tests.scenarios.conftest import IDLE_TURNS, demo_of, set_totem
 from tests.scenarios.healing import TOGETHER_S, await_one_store
 from tests.scenarios.judge import judge, judge_journal, logged, outcomes
 from tests.scenarios.load import OK, Load
@@ -128,12 +124,13 @@ class Office:
 
 
 @contextlib.contextmanager
-def office_of(disk_mib: int = 0, program: Sequence[str] = DEMO) -> Iterator[Office]:
+def office_of(disk_mib: int = 0, program: Sequence[str] = ()) -> Iterator[Office]:
     """`program` is the demo that starts the nodes."""
     with demo_of("corosync", len(NAMES), disk_mib=disk_mib, program=program) as visit:
         office = Office(visit, Lab.at(str(visit.state / "lab")))
         links = {name: {f"link{n}": office.lab.address(name, n) for n in (0, 1)} for name in NAMES}
         visit.create(**links["alpha"])
+        set_totem(visit, IDLE_TURNS)
         for name in NAMES[1:]:
             visit.join(name, **links[name])
         quicker(visit)
@@ -142,13 +139,5 @@ def office_of(disk_mib: int = 0, program: Sequence[str] = DEMO) -> Iterator[Offi
 
 
 def quicker(visit: Visit) -> None:
-    """A shorter token, so that a cut is noticed in seconds, which rests sooner: written to the store like any other
-    change."""
-    before = ask(visit.first, requests.StoreRead("corosync.conf"))
-    document = conf.raise_version(conf.parse(before["data"]))
-    assert document.totem is not None
-    totem = document.totem.with_value("token", str(TOKEN_MS)).with_value(IDLE_TURNS_KEY, IDLE_TURNS)
-    text = conf.render(Document(document.root.with_sections("totem", [totem])))
-    ask(visit.first, requests.StoreWrite("corosync.conf", text.encode(), before["digest"]))
-    time.sleep(0.5)  # every member has it on disk
-    assert visit.first.command("corosync-cfgtool", "-R").returncode == 0
+    """A shorter token, so that a cut is noticed in seconds, which rests sooner."""
+    set_totem(visit, {"token": str(TOKEN_MS), **IDLE_TURNS})

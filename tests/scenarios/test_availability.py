@@ -30,7 +30,7 @@ from lab.power import Power, powered
 from tests.browser.conftest import Visitor, browser, visitor
 from tests.browser.site import go
 from tests.browser.test_real_machine import at, opened, send
-from tests.scenarios.conftest import demo_of
+from tests.scenarios.conftest import demo_of, form_quietly
 from tests.scenarios.evidence import ask
 from tests.scenarios.office import quicker
 from tests.scenarios.test_witness import Site
@@ -49,7 +49,7 @@ def site() -> Iterator[tuple[Visit, Power]]:
         demo_of("corosync", 3, disk_mib=128, hypervisor="libvirt") as hosts,
         powered(lab_of(hosts), hosts.nodes) as power,
     ):
-        hosts.form()
+        form_quietly(hosts)
         quicker(hosts)
         furnish(hosts)
         containers.furnish(hosts)

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from cluster.control import requests
-from demo.visitor import PVECM, Refused, Visit, eventually
+from demo.visitor import DEMO, PVECM, Refused, Visit, eventually
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
 from tests.scenarios.healing import await_one_store
@@ -31,7 +31,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 @pytest.fixture(scope="module")
 def office(engine: str) -> Iterator[Visit]:
     """Three nodes that were stand-alone and became one cluster. The tests below leave it whole."""
-    with demo_of(engine, 3) as visit:
+    with demo_of(engine, 3, program=DEMO) as visit:
         with pytest.raises(Refused) as alone:
             visit.first.get("/cluster/config/join")
         assert alone.value.status == 424

@@ -63,7 +63,8 @@ class Node:
         whole = {**os.environ, "QUIRE_TEST_DIED": str(self.state / f"died-{dies_at}"), **own}
         with (self.state / "node.log").open("ab") as log, open(os.devnull) as nothing:
             if own.keys() <= preloaded.KEPT.keys():
-                self.process = preloaded.start(words, whole, [nothing.fileno(), log.fileno(), log.fileno()])
+                streams = [nothing.fileno(), log.fileno(), log.fileno()]
+                self.process = preloaded.start(words, whole, streams, with_site=True)
             else:  # some variables count only at a process's start
                 self.process = subprocess.Popen(
                     [sys.executable, *words], cwd=ROOT, stdin=nothing, stdout=log, stderr=log, env=whole
