@@ -5,6 +5,7 @@ After the full simulation has passed, record the digest: `python -m tests.simula
 
 from __future__ import annotations
 
+import ast
 import hashlib
 import subprocess
 import sys
@@ -12,6 +13,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 RECORD = Path(__file__).with_name("fully_simulated.sha256")
+# It describes the whole product and changes with most features, so only the part that the simulation uses counts.
+MODEL = ROOT / "cluster/model.py"
 # In a new process, because the process of a test has imported much more.
 LIST_MODULES = """
 import sys, tests.simulation.campaign
@@ -24,8 +27,22 @@ def digest() -> str:
     imported = {Path(line) for line in listed.splitlines()}
     files = {each for each in imported if any(each.is_relative_to(ROOT / top) for top in ("cluster", "tests"))}
     files |= {*ROOT.glob("cluster/core/**/*.py"), *ROOT.glob("tests/simulation/**/*.py"), ROOT / "requirements.lock"}
-    hashes = (hashlib.sha256(each.read_bytes()).digest() for each in sorted(files))
-    return hashlib.sha256(b"".join(hashes)).hexdigest()
+    texts = [each.read_bytes() for each in sorted(files - {MODEL})]
+    texts.append(used_part_of_model([each.read_bytes() for each in files - {MODEL} if each.suffix == ".py"]))
+    return hashlib.sha256(b"".join(hashlib.sha256(each).digest() for each in texts)).hexdigest()
+
+
+def used_part_of_model(modules: list[bytes]) -> bytes:
+    """All of `MODEL` except the classes and functions that neither these modules nor the rest of it name."""
+    imports = (node for text in modules for node in ast.parse(text).body if isinstance(node, ast.ImportFrom))
+    used = {alias.name for node in imports if node.module == "cluster.model" for alias in node.names}
+    statements = ast.parse(MODEL.read_bytes()).body
+    while True:
+        kept = [each for each in statements if not hasattr(each, "name") or each.name in used]
+        named = {node.id for each in kept for node in ast.walk(each) if isinstance(node, ast.Name)}
+        if named <= used:
+            return "\n".join(map(ast.unparse, kept)).encode()
+        used |= named
 
 
 def has_changed() -> bool:

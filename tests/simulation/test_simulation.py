@@ -1,6 +1,7 @@
 """A thousand hours of simulated clusters: every property holds, both history checkers agree, and the faults bite.
 
-CI runs all of it whenever the simulated code has changed (`sources.py`); otherwise, and outside CI, a tenth runs.
+CI runs all of it whenever the simulated code has changed (`sources.py`); otherwise it only repeats ten hours,
+since the same code and seeds give the same result. Outside CI, changed code gets a hundred hours.
 `QUIRE_SIMULATION_HOURS` and `QUIRE_SIMULATION_SEED` select another amount and other seeds. To explain a failed seed:
 `python -m tests.simulation SEED`.
 """
@@ -32,8 +33,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.idle, pytest.mark.timeout(3000)]
 
 @pytest.fixture(scope="module")
 def hours() -> int:
-    needs_all = os.environ.get("CI") == "true" and sources.has_changed()
-    return int(os.environ.get("QUIRE_SIMULATION_HOURS", ALL_HOURS if needs_all else ALL_HOURS // 10))
+    if_changed = ALL_HOURS if os.environ.get("CI") == "true" else ALL_HOURS // 10
+    return int(os.environ.get("QUIRE_SIMULATION_HOURS", if_changed if sources.has_changed() else ALL_HOURS // 100))
 
 
 @pytest.fixture(scope="module")
