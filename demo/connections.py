@@ -1,4 +1,4 @@
-"""HTTPS requests to the nodes of a demo. A TLS handshake costs more than most requests, so connections are reused."""
+"""HTTPS requests to the nodes of a demo. A TLS handshake costs more than most requests, so connections can be reused."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Answer:
     body: bytes
 
 
-def request(url: str, method: str, path: str, body: bytes | None, headers: Mapping[str, str]) -> Answer:
+def request(url: str, method: str, path: str, body: bytes | None, headers: Mapping[str, str], *, keep: bool) -> Answer:
     """Raises URLError if the node cannot be reached. Only a GET reuses a connection: it is safe to send again."""
 
     def exchange(connection: http.client.HTTPSConnection) -> Answer:
@@ -42,7 +42,10 @@ def request(url: str, method: str, path: str, body: bytes | None, headers: Mappi
         except BaseException:
             connection.close()
             raise
-        _keep(url, connection)
+        if keep:
+            _keep(url, connection)
+        else:
+            connection.close()
         return answer
 
     if method == "GET" and (recent := _take(url)):
@@ -57,10 +60,16 @@ def request(url: str, method: str, path: str, body: bytes | None, headers: Mappi
     return exchange(connection)
 
 
-def _take(url: str) -> http.client.HTTPSConnection | None:
+def close_idle(for_s: float = 0.0) -> None:
+    """A node that stops waits a second for its clients to close their connections."""
     with _idle_lock:
-        for stale in [each for each, (_, answered_s) in _idle.items() if time.monotonic() - answered_s > REUSE_S]:
-            _idle.pop(stale)[0].close()
+        for url in [each for each, (_, answered_s) in _idle.items() if time.monotonic() - answered_s >= for_s]:
+            _idle.pop(url)[0].close()
+
+
+def _take(url: str) -> http.client.HTTPSConnection | None:
+    close_idle(REUSE_S)
+    with _idle_lock:
         return _idle.pop(url)[0] if url in _idle else None
 
 

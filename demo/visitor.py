@@ -33,7 +33,8 @@ PVECM = str(ROOT / ".venv/bin/pvecm")
 DEMO = (sys.executable, str(ROOT / "script/demo"))
 STOP_S = 30.0
 PAUSE_S, PAUSE_S_MAX = 0.05, 0.4
-# Each look costs processor time. Where no time is measured, this share of the time waited may pass between two.
+# Each look costs processor time. Where no time is measured, this share of the time waited may pass between two, and
+# connections are reused.
 lateness = 0.0
 
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -120,7 +121,7 @@ class Visited:
 
     def _call(self, method: str, path: str, body: bytes | None) -> Any:
         headers = self.headers if body is None else {**FORM, **self.headers}
-        answer = connections.request(self.url, method, f"/api2/json{path}", body, headers)
+        answer = connections.request(self.url, method, f"/api2/json{path}", body, headers, keep=lateness > 0)
         if answer.status >= 300:
             raise refusal(answer)
         return json.loads(answer.body)["data"]

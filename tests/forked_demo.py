@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from demo import connections
 from demo.nodes import NAMES, Demo
 from demo.places import Place, places_for
 from demo.visitor import Visit, Visited
@@ -57,4 +58,5 @@ def forked_visit(
         visit.nodes = {name: ForkedNode(**vars(node), demo=demo) for name, node in visit.nodes.items()}
         yield visit
     finally:
+        connections.close_idle()
         demo.stop()
