@@ -60,6 +60,7 @@ class Shell:
 
     def attempt(self, command):
         options = ("StrictHostKeyChecking=no", "UserKnownHostsFile=/dev/null", "BatchMode=yes", "ConnectTimeout=60")
+        options += ("KexAlgorithms=curve25519-sha256",)  # the default is post-quantum, and slow under emulation
         ssh = ("ssh", "-F", "none", "-i", str(self.key), *(f"-o{each}" for each in options), f"ada@{ADDRESS}")
         return self.machine.node.command(*ssh, command, timeout_s=180)
 

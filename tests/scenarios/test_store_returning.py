@@ -5,6 +5,7 @@ The cluster's content stays what it was, and the node is brought up to date or k
 
 from __future__ import annotations
 
+import os
 import shutil
 import sqlite3
 import time
@@ -98,18 +99,22 @@ def key_beside(store: Path) -> bytes:
     return Path("/etc/corosync/authkey").read_bytes()
 
 
-@pytest.mark.parametrize(
-    "edit",
-    [
-        edited("UPDATE log SET epoch = epoch + (1000 << 20)"),
-        edited("UPDATE tree SET version = version + 1000", "UPDATE tree SET mtime_s = mtime_s + 1000000"),
-        edited("UPDATE remembered SET idx = idx + 1000000"),
-        edited("DELETE FROM tree WHERE name = 'corosync.conf'"),
-        edited("DELETE FROM log WHERE idx = (SELECT max(idx) FROM log)"),
-        edited("UPDATE header SET body = CAST(body || x'00' AS BLOB)"),
-    ],
-    ids=["epochs raised", "versions raised", "outcomes moved", "a row removed", "the log's end removed", "header"],
-)
+EDITS = {
+    "epochs raised": edited("UPDATE log SET epoch = epoch + (1000 << 20)"),
+    "versions raised": edited(
+        "UPDATE tree SET version = version + 1000", "UPDATE tree SET mtime_s = mtime_s + 1000000"
+    ),
+    "the log's end removed": edited("DELETE FROM log WHERE idx = (SELECT max(idx) FROM log)"),
+}
+if os.environ.get("LAB_EVERY_KILL"):
+    EDITS |= {
+        "outcomes moved": edited("UPDATE remembered SET idx = idx + 1000000"),
+        "a row removed": edited("DELETE FROM tree WHERE name = 'corosync.conf'"),
+        "header": edited("UPDATE header SET body = CAST(body || x'00' AS BLOB)"),
+    }
+
+
+@pytest.mark.parametrize("edit", EDITS.values(), ids=list(EDITS))
 def test_an_edited_store_changes_nothing_elsewhere(
     office: Office, edit: Callable[[Path], None], tell: Callable[[str], None], request: pytest.FixtureRequest
 ) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -19,8 +20,11 @@ SCAN_TIMEOUT_S = 360
 # A private CA publishes no revocations: a removed node's certificate is refused because it is no member's any more.
 NOT_FOR_A_PRIVATE_CA = {"cert_revocation"}
 COUNTS = ("MEDIUM", "HIGH", "CRITICAL")
-# All default checks but the client simulation and the list of ciphers, whose findings never have a severity.
-CHECKS = ["--protocols", "--standard", "--pfs", "--server-preference", "--server-defaults", "--header", "--vulnerable"]
+# What depends on Quire's settings. The other vulnerabilities are bugs of old TLS libraries, or need a protocol or a
+# cipher that the first two checks report.
+CHECKS = ["--protocols", "--standard", "--server-defaults", "--header", "--renegotiation", "--crime", "--breach"]
+if os.environ.get("LAB_EVERY_KILL"):  # all default checks whose findings can have a severity
+    CHECKS += ["--pfs", "--server-preference", "--vulnerable"]
 
 
 def test_t58_a_scan_of_a_node_finds_nothing_at_or_above_medium(tmp_path: Path) -> None:
