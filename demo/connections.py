@@ -1,4 +1,4 @@
-"""HTTPS requests to the nodes of a demo. A TLS handshake costs more than most requests, so connections can be reused."""
+"""HTTPS requests to the nodes of a demo. A TLS handshake costs more than most requests, so it can be shared."""
 
 from __future__ import annotations
 
