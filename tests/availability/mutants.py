@@ -35,7 +35,7 @@ MUTANTS = {
 }  # fmt: skip
 FOUND_BY = {
     "a revoked lease is renewed": 86, "a start needs no lease": 51, "a fence device that failed is believed": 15,
-    "a lease speaks for every guest": 145,
+    "a lease speaks for every guest": 145, "the lease is given back while guests run": 6,
 }  # fmt: skip
 
 
