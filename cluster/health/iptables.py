@@ -92,7 +92,7 @@ class _Traversal:
 
 
 def _rule(words: list[str]) -> _Rule:
-    conditions = []
+    conditions: list[_Condition] = []
     for each in _conditions(words):
         if each.option in ("-j", "-g"):
             return _Rule(tuple(conditions), each.value, is_goto=each.option == "-g")
