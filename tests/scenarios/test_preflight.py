@@ -201,6 +201,15 @@ def test_members_are_looked_at_and_compared_at_any_time(whole: Hall) -> None:
         raise AssertionError("a node of its own has nothing to compare")
 
 
+def test_the_host_checks_of_another_node_run_on_that_node(whole: Hall) -> None:
+    alpha = whole.visit.first
+    found = worst(eventually("beta reports", lambda: alpha.get("/nodes/beta/checks"), CHECK_S))
+    assert (found["host-name"]["node"], found["cpu"]["severity"]) == ("beta", "ok")
+    watchdog = found["watchdog"]
+    assert watchdog["sentence"] == "No watchdog is configured on beta."
+    eventually("the cluster's check lists it", lambda: watchdog in alpha.get("/cluster/config/check"), CHECK_S)
+
+
 # --- a machine on which much is wrong, looked at once from the command line and once through the API ------------------
 
 

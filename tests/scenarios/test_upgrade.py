@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from demo.visitor import ROOT, Visited, eventually
+from demo.visitor import ROOT, Refused, Visited, eventually
 from lab import processes
 from tests.releases import before
 from tests.scenarios.load import Load
@@ -72,6 +72,8 @@ def test_nodes_are_upgraded_one_by_one_as_the_pages_say_and_no_acknowledged_writ
                 exchange(office[name], checkout, ROOT)
             if name == "alpha":
                 assert [alpha.get("/cluster/nextid") for _ in range(2)] == ["100", "101"]  # older nodes ignore this
+                with pytest.raises(Refused, match=f"not available for gamma: the node runs Quire {before.VERSION}"):
+                    alpha.get("/nodes/gamma/checks")
                 assert alpha.get("/nodes/gamma/storage/local/content") == []
                 assert office["gamma"].get("/nodes/alpha/storage/local/content") == []
     print(office.judged(load, logs))
