@@ -15,6 +15,7 @@ from lab.kernel import LabError
 RECIPE = Path(__file__).with_suffix(".sh")
 CACHE = Path(os.environ.get("LAB_CACHE", "/var/cache/quire-lab"))
 BUILD_S = 900
+BOOT_MIB = 33  # the disk up to its root partition: with only this much, the guest stays in its initramfs
 ROOT_MOUNTED = b"root file system mounted"  # printed on the serial port by the initramfs
 
 
