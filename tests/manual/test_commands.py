@@ -81,6 +81,8 @@ class Typist:
         name = next((node for start, node in TYPED_ON.items() if line.startswith(start)), "alpha")
         ran = self.run(self.visit[name], shlex.split(line, comments=True))
         assert ran.returncode == 0, f"{line}\n{ran.stdout}{ran.stderr}"
+        if task := re.match(r'"?(UPID:alpha:[^"\s]+)', ran.stdout):  # a person takes longer to type the next line
+            self.visit.first.task_end(task[1])
 
     def run(self, node: Visited, words: list[str]) -> subprocess.CompletedProcess[str]:
         if words[0] == "pvecm":
