@@ -43,6 +43,7 @@ class Driver:
         self._name, self._store, self._woken = node.options.name, node.local_store, asyncio.Event()
         self.member, self.own = Member(self._name, files), OwnGuests(files, node.guests, self.wake)
         self.fence_agents = FenceAgents()
+        self.last_errors: dict[str, str] = {}  # of each resource's latest start, stop or migration
         self.watchdog: Watchdog = PretendedWatchdog(works.kill)
         if node.options.machines_by == "libvirt":
             path = node.options.machines_dir.with_name("watchdog.sock")
@@ -152,6 +153,7 @@ class Driver:
             if isinstance(effect, Guard | SwitchOff):
                 log.warning("High availability: %s", error.message)
         if isinstance(effect, Work):
+            self.last_errors[effect.sid] = ended.error
             with contextlib.suppress(TimeoutError):
                 await within(self.own.look(effect.sid[:2]), RENEW_S)
         self.member.hear(ended, self.sight())

@@ -51,8 +51,9 @@ class ShutdownPolicy:
                 active_s = now_s
             if now_s > min(began_s + within_s, active_s + PLACEMENT_S):
                 break
-        for sid, service in before.items():
-            task.warn(f"{sid} was not migrated and is shut down instead. {service.reason}".strip())
+        for sid in before:
+            reason = self._driver.last_errors.get(sid) if sid in targets else "No other node can take it."
+            task.warn(f"{sid} was not migrated and is shut down instead. {reason or 'The migration took too long.'}")
 
     def begin_stopping(self, action: str) -> None:
         """From now on, the agent only stops guests, and of those only the ones that no task holds."""
