@@ -15,6 +15,7 @@ from collections.abc import Callable
 from cluster.core.effects import ReadReady, ReadRefused
 from cluster.core.events import Event, ReadAsked, ReadGivenUp
 from cluster.core.replica import Replica
+from cluster.deadline import time_limit
 from cluster.errors import Busy, NoQuorum, Unavailable
 
 BARRIER_TIMEOUT_S = 5.0
@@ -55,7 +56,7 @@ class Readers:
         waiting = self._asked[read_id] = asyncio.get_running_loop().create_future()
         self._feed(ReadAsked(read_id))
         try:
-            async with asyncio.timeout(timeout_s):
+            async with time_limit(timeout_s):
                 refused = await waiting
         except TimeoutError:
             sentence = f"A majority has not confirmed within {timeout_s:g} s what the newest state is."
@@ -75,7 +76,7 @@ class Readers:
         waiting: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._behind[waiting] = index
         try:
-            async with asyncio.timeout(timeout_s):
+            async with time_limit(timeout_s):
                 await waiting
         except TimeoutError:
             raise Unavailable(
