@@ -72,14 +72,14 @@ class Painted:
 
 
 @contextlib.contextmanager
-def chromium() -> Iterator[Browser]:
-    with sync_playwright() as playwright, started(playwright) as browser:
+def chromium(*extra_flags: str) -> Iterator[Browser]:
+    with sync_playwright() as playwright, started(playwright, *extra_flags) as browser:
         yield browser
 
 
 @contextlib.contextmanager
-def started(playwright: Playwright) -> Iterator[Browser]:
-    browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+def started(playwright: Playwright, *extra_flags: str) -> Iterator[Browser]:
+    browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*FLAGS, *extra_flags])
     try:
         yield browser
     finally:

@@ -1,4 +1,4 @@
-"""A real Chromium, one per module, and visitors in it who share nothing with each other."""
+"""A real Chromium and a site over a fake daemon, shared by the tests. Each visitor has a browser context of its own."""
 
 from __future__ import annotations
 
@@ -13,12 +13,25 @@ from demo.browser import WAIT_MS, chromium, visitor_context
 from tests.browser.site import Site, served
 
 Visitor = Callable[..., Page]
+# Compositing and networking in the browser's own process save the cost of messages between processes.
+FEWER_PROCESSES = ("--in-process-gpu", "--enable-features=NetworkServiceInProcess2,CDPScreenshotNewSurface")
+
+
+@pytest.fixture(scope="package")
+def shared_browser() -> Iterator[Browser]:
+    """Not for the session: Playwright occupies the thread's event loop, which asynchronous tests need."""
+    with chromium(*FEWER_PROCESSES) as started:
+        yield started
 
 
 @pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
-    with chromium() as started:
-        yield started
+def browser(request: pytest.FixtureRequest) -> Iterator[Browser]:
+    """A module outside this package that imports the fixture gets a browser of its own."""
+    if request.path.parent == Path(__file__).parent:
+        yield request.getfixturevalue("shared_browser")
+    else:
+        with chromium(*FEWER_PROCESSES) as started:
+            yield started
 
 
 @pytest.fixture(autouse=True)
@@ -26,10 +39,17 @@ def patience() -> None:
     expect.set_options(timeout=WAIT_MS)
 
 
-@pytest.fixture
-def site(tmp_path: Path) -> Iterator[Site]:
-    with served(tmp_path) as running:
+@pytest.fixture(scope="package")
+def shared_site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    with served(tmp_path_factory.mktemp("site")) as running:
         yield running
+
+
+@pytest.fixture
+def site(shared_site: Site) -> Site:
+    """The site with a new fake daemon of a stand-alone node. A test that stops the site uses `served` instead."""
+    shared_site.do("reset")
+    return shared_site
 
 
 @pytest.fixture
@@ -43,13 +63,14 @@ def visitor(browser: Browser) -> Iterator[Visitor]:
         if message.type == "error" and not expected(message.text):
             complaints.append(message.text)
 
-    def visit(url: str, **options: Any) -> Page:
+    def visit(url: str = "about:blank", **options: Any) -> Page:
         context = visitor_context(browser, **options)
         contexts.append(context)
         page = context.new_page()
         page.on("console", heard)
         page.on("pageerror", lambda error: complaints.append(str(error)))
-        page.goto(url)
+        if url != page.url:
+            page.goto(url)
         return page
 
     yield visit

@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 
 from playwright.sync_api import Locator, Page, Response, TimeoutError, expect
 
-from tests.browser.site import await_live
+from tests.browser.site import POLL_MS, await_live
 from tests.datacenter.fake_daemon import PASSWORD
 
 TABS_MAX, PASTED_FROM = 250, 40
@@ -57,11 +57,33 @@ AT = """() => {
   const entered = at !== window.lastWalked;
   at.dataset.walked = '';
   window.lastWalked = at;
-  const kind = at.matches('[type=submit]') ? 'submit' : at.matches('select') ? 'select'
+  const kind = at.matches('select') ? 'select'
     : at.matches('[type=checkbox]') ? 'check' : at.matches('[type=datetime-local]') ? 'moment'
     : at.matches('input:not([readonly], [type=radio], [type=file]), textarea:not([readonly])') ? 'text' : '';
-  return {name: at.name || at.id || at.textContent.trim(), kind, again, entered, value: at.value ?? ''};
+  const selected = at.selectionStart === 0 && at.selectionEnd === at.value.length;
+  return {name: at.name || at.id || at.textContent.trim(), kind, again, entered, selected, value: at.value ?? ''};
 }"""
+FORGET_WALKED = """() => {
+  delete window.lastWalked;
+  for (const one of document.querySelectorAll('[data-walked]')) delete one.dataset.walked;
+}"""
+CONTROLS = """(selector) => [...document.querySelector('dialog[open]:last-of-type').querySelectorAll(selector)]
+  .filter((one) => one.tabIndex >= 0 && one.checkVisibility({visibilityProperty: true}))"""
+FOCUS_NEXT_FIELD = f"""() => {{
+  const [field] = ({CONTROLS})(':is(input, select, textarea):enabled:not([data-walked])');
+  if (!field) return null;
+  field.focus();
+  field.select?.();
+  return ({AT})();
+}}"""
+# The submit button that Tab would reach first.
+FOCUS_SUBMIT = f"""() => {{
+  const buttons = ({CONTROLS})('[type=submit]:enabled'), at = document.activeElement;
+  const follows = (one) => one === at || at.compareDocumentPosition(one) & Node.DOCUMENT_POSITION_FOLLOWING;
+  const button = buttons.find(follows) ?? buttons[0];
+  button?.focus();
+  return button?.outerHTML.slice(0, 120);
+}}"""
 UNREACHED = """() => [...document.querySelector('dialog[open]:last-of-type').querySelectorAll('a[href], summary,'
     + ' button:enabled, input:enabled:not([type=hidden], [type=radio]), select:enabled, textarea:enabled')]
   .filter((one) => one.tabIndex >= 0 && one.checkVisibility({visibilityProperty: true}) && !('walked' in one.dataset))
@@ -122,10 +144,7 @@ class Keyed:
         """Once round with Tab, typing into each field what is meant for it; → what was typed into which. `grows`: what
         is typed brings more fields, for the next time round."""
         typed: dict[str, str] = {}
-        self.page.evaluate(
-            "() => { delete window.lastWalked;"
-            " for (const one of document.querySelectorAll('[data-walked]')) delete one.dataset.walked; }"
-        )
+        self.page.evaluate(FORGET_WALKED)
         if self.page.evaluate("() => document.activeElement === document.body"):
             self.problems.append(f"{self.what} does not take the focus")
         for _ in range(TABS_MAX):
@@ -144,6 +163,14 @@ class Keyed:
             self.problems += [f"{self.what} Tab does not reach {one}" for one in unreached]
         return typed
 
+    def correct(self, values: Mapping[str, str], otherwise: str | None = None) -> dict[str, str]:
+        """As `fill`, in a dialog whose Tab order `fill` has checked: the focus moves straight to each field."""
+        typed: dict[str, str] = {}
+        self.page.evaluate(FORGET_WALKED)
+        while at := self.page.evaluate(FOCUS_NEXT_FIELD):
+            self._type(at, values, otherwise, typed)
+        return typed
+
     def _type(
         self, at: dict[str, Any], values: Mapping[str, str], otherwise: str | None, typed: dict[str, str]
     ) -> None:
@@ -160,30 +187,20 @@ class Keyed:
         elif at["kind"] == "select":
             keyboard.type(value)
         elif at["kind"] == "text":
-            keyboard.press("ControlOrMeta+A")
+            if not at["selected"]:
+                keyboard.press("ControlOrMeta+A")
             if not value:
                 keyboard.press("Delete")
-            elif len(value) > PASTED_FROM or "\n" in value:
-                keyboard.insert_text(value)
-            elif value in self.spelt:  # every key draws a frame: a text is spelt out once, then only begun
-                keyboard.type(value[0])
-                keyboard.insert_text(value[1:])
+            elif len(value) > PASTED_FROM or "\n" in value or value in self.spelt:
+                keyboard.insert_text(value)  # every key draws a frame, so a text is typed key by key only once
             else:
                 keyboard.type(value)
                 self.spelt.add(value)
             typed[name] = value
 
     def send(self) -> int:
-        """By Enter on the button that sends; → the answer's status."""
-        for _ in range(TABS_MAX):
-            at = self.page.evaluate(AT)
-            if at is not None and at["kind"] == "submit":
-                break
-            self.page.keyboard.press("Tab")
-        else:
-            self.problems.append(f"{self.what} cannot be sent by keys")
-            return 0
-        at = self.page.evaluate("() => document.activeElement.outerHTML.slice(0, 120)")
+        """Press Enter on the submit button and return the response's status. `fill` checks that Tab reaches it."""
+        at = self.page.wait_for_function(FOCUS_SUBMIT, polling=POLL_MS).json_value()
         where = self.page.evaluate(WHITHER)
 
         def is_ours(answer: Response) -> bool:  # and not that of a field which is looked at while one types
@@ -194,7 +211,9 @@ class Keyed:
                 self.page.keyboard.press("Enter")
         except TimeoutError as error:
             raise AssertionError(f"{self.what}: nothing is sent by Enter on {at}") from error
-        self.page.wait_for_function("() => !document.querySelector('dialog[open] .htmx-request, .htmx-swapping')")
+        self.page.wait_for_function(
+            "() => !document.querySelector('dialog[open] .htmx-request, .htmx-swapping')", polling=POLL_MS
+        )
         return answered.value.status
 
     def is_refused(self, typed: Mapping[str, str]) -> bool:

@@ -17,6 +17,7 @@ from cluster.control.store_requests import StoreRead
 from demo import pages
 from demo.visitor import Refused, Visit, eventually
 from tests.browser.conftest import Visitor
+from tests.browser.site import signed_in
 from tests.scenarios.evidence import ask, tree_of
 from tests.scenarios.office import Office
 
@@ -25,9 +26,7 @@ PICTURES = os.environ.get("QUIRE_TEST_PICTURES")  # a folder, for whoever wants 
 
 
 def opened(here: Visit, visitor: Visitor, node: str) -> Page:
-    page = visitor("about:blank")
-    pages.sign_in(page, here[node].url, here.user, here.password)
-    return page
+    return signed_in(visitor(), here[node].url, here.password)
 
 
 def confirm(shown: Locator, name: str, button: str) -> None:

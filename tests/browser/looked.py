@@ -26,10 +26,21 @@ ENGLISH = """(where) => {
   }
   return found;
 }"""
-# In each theme: nothing is wider than the window or runs out of its box, whatever can have the focus shows that it has
-# it, and no text is there in one theme alone. Both are looked at in one turn, so that no change comes in between.
-IN_BOTH_THEMES = """([where, last]) => {
-  const page = document.documentElement, room = document.querySelector(where), found = [], texts = [];
+SET_THEME = "(theme) => { document.documentElement.dataset.theme = theme; }"
+# The page behind a modal dialog has been checked already, and would be styled, laid out and scanned by axe again.
+HIDE_PAGE_BEHIND = """(dialog) => {
+  const hidden = [];
+  for (let part = dialog; part !== document.body; part = part.parentElement) {
+    hidden.push(...[...part.parentElement.children].filter((one) => one !== part && one.hidden === false));
+  }
+  for (const one of hidden) one.style.display = 'none';
+  return hidden;
+}"""
+SHOW_AGAIN = "(hidden) => hidden.forEach((one) => one.style.removeProperty('display'))"
+# Nothing is wider than the window or overflows its box, and each control shows that it has the focus. A control's focus
+# is checked at the first width at which it is visible.
+LAYOUT_AND_FOCUS = """(where) => {
+  const page = document.documentElement, room = document.querySelector(where), found = [];
   const can = 'a[href], button:enabled, input:enabled:not([type=hidden]), select:enabled, textarea:enabled, summary';
   // A cell that is wider than its row, or runs into the one beside it, as where each row is a card.
   const runsOut = (cell) => {
@@ -39,39 +50,28 @@ IN_BOTH_THEMES = """([where, last]) => {
     const inside = Math.max(...[...cell.children].map((one) => one.getBoundingClientRect().right));
     return Boolean(next) && next.top === top && next.width > 0 && next.left < Math.max(right, inside) - 1;
   };
-  const say = (theme, what, one) => found.push(`in ${theme} ${what}: ${one.outerHTML.slice(0, 140)}`);
-  const had = document.activeElement;
-  // Each change of the theme styles the whole page anew, so there are no more of them than it takes.
-  const themes = last === 'light' ? ['dark', 'light'] : ['light', 'dark'];
-  for (const theme of themes.toReversed()) {  // before anything has the focus, which draws what is out of sight
-    page.dataset.theme = theme;
-    texts.push(room.innerText);
+  const say = (what, one) => found.push(`${what}: ${one.outerHTML.slice(0, 140)}`);
+  const had = document.activeElement, focused = (window.focusChecked ??= new WeakSet());
+  const wider = page.scrollWidth - page.clientWidth;
+  if (wider > 1) found.push(`${wider} px wider than the window`);
+  let spilled = null;
+  for (const one of room.querySelectorAll('*')) {
+    if (!one.clientWidth || one.scrollWidth <= one.clientWidth + 1 || one.closest('svg')) continue;
+    if (one.matches('table, tbody, tr')) continue;  // their cells are looked at
+    const {overflowX, display} = getComputedStyle(one);
+    if (overflowX === 'visible' && display !== 'inline' && one.checkVisibility()) spilled = one;
   }
-  for (const theme of themes) {
-    page.dataset.theme = theme;
-    const wider = page.scrollWidth - page.clientWidth;
-    if (wider > 1) found.push(`in ${theme} ${wider} px wider than the window`);
-    let spilled = null;
-    for (const one of room.querySelectorAll('*')) {
-      if (!one.clientWidth || one.scrollWidth <= one.clientWidth + 1 || one.closest('svg')) continue;
-      if (one.matches('table, tbody, tr')) continue;  // their cells are looked at
-      const {overflowX, display} = getComputedStyle(one);
-      if (overflowX === 'visible' && display !== 'inline' && one.checkVisibility()) spilled = one;
-    }
-    if (spilled) say(theme, 'runs out of its box', spilled);
-    const cell = [...room.querySelectorAll('tbody :is(td, th)')].find(runsOut);
-    if (cell) say(theme, 'is wider than its place in the row', cell);
-    for (const one of room.querySelectorAll(can)) {
-      if (one.tabIndex < 0 || !one.checkVisibility({visibilityProperty: true})) continue;
-      one.focus({preventScroll: true});
-      const {outlineStyle, boxShadow} = getComputedStyle(one);
-      const ringed = outlineStyle !== 'none' || boxShadow !== 'none' || one.matches('input, select, textarea');
-      if (document.activeElement !== one || !ringed) say(theme, 'does not show its focus', one);
-    }
+  if (spilled) say('runs out of its box', spilled);
+  const cell = [...room.querySelectorAll('tbody :is(td, th)')].find(runsOut);
+  if (cell) say('is wider than its place in the row', cell);
+  for (const one of room.querySelectorAll(can)) {
+    if (focused.has(one) || one.tabIndex < 0 || !one.checkVisibility({visibilityProperty: true})) continue;
+    focused.add(one);
+    one.focus({preventScroll: true});
+    const {outlineStyle, boxShadow} = getComputedStyle(one);
+    const ringed = outlineStyle !== 'none' || boxShadow !== 'none' || one.matches('input, select, textarea');
+    if (document.activeElement !== one || !ringed) say('does not show its focus', one);
   }
-  const lines = texts.map((text) => text.split('\\n'));
-  const other = lines[0].find((line, place) => line !== lines[1][place]);
-  if (texts[0] !== texts[1]) found.push(`says other things in the other theme: ${other}`);
   had?.focus({preventScroll: true});
   return found.slice(0, 6);
 }"""

@@ -11,6 +11,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from urllib.parse import urljoin
 
 from playwright.sync_api import Page, expect
 
@@ -23,6 +24,7 @@ ROOT = Path(__file__).resolve().parents[2]
 ADDRESS = "127.0.0.1"
 STOP_SECONDS_MAX = 15
 LOAD_MS_MAX = 12_000
+POLL_MS = 40  # for wait_for_function, whose default keeps the browser producing frames
 
 
 class Site:
@@ -82,6 +84,18 @@ def sign_in(page: Page, password: str = PASSWORD) -> Page:
     page.get_by_label("Password").fill(password)
     page.get_by_role("button", name="Sign in", exact=True).click()
     return await_live(page)
+
+
+def authenticate(page: Page, url: str, password: str = PASSWORD) -> Page:
+    """Sign in as root without loading the form, which would cost as much as the page under test."""
+    form = {"username": "root", "realm": "pam", "password": password}
+    response = page.request.post(urljoin(url, "/session/sign-in"), form=form, max_redirects=0)
+    assert response.status in (302, 303), response.text()
+    return page
+
+
+def signed_in(page: Page, url: str, password: str = PASSWORD) -> Page:
+    return go(authenticate(page, url, password), url)
 
 
 def go(page: Page, url: str) -> Page:

@@ -13,7 +13,7 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Visitor
 from tests.browser.services import Services
-from tests.browser.site import go, sign_in
+from tests.browser.site import authenticate, go
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(180)]
 
@@ -52,7 +52,7 @@ def hook() -> Iterator[tuple[str, list[Any]]]:
 
 @pytest.fixture
 def page(node: Services, visitor: Visitor) -> Page:
-    return sign_in(visitor(node.url))
+    return authenticate(visitor(), node.url)
 
 
 def row(page: Page, name: str) -> Any:

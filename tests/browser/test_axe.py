@@ -1,7 +1,7 @@
 """A walk through every page and dialog in a real Chromium, by keyboard and in German.
 
-At three widths and in both themes: nothing is wider than the window or overflows its box, the focus is visible, and the
-themes show the same text. Axe reports nothing, no English sentence is left, and a dialog takes, keeps and returns the
+At three widths and in alternating themes: nothing is wider than the window or overflows its box, and the focus is
+visible. Axe reports nothing, no English sentence is left, and a dialog takes, keeps and returns the
 focus. The node is a real daemon over a simulated cluster with something in every list. `test_dialogs_by_keys.py`
 opens and submits the dialogs in English.
 """
@@ -31,7 +31,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
         yield here
 
 
-def test_every_page_and_dialog_in_both_themes(node: Services, browser: Browser) -> None:
+def test_every_page_and_dialog_is_accessible_and_fits(node: Services, browser: Browser) -> None:
     context = visitor_context(browser, locale="en-GB")
     page = context.new_page()
     page.goto(node.url)

@@ -11,7 +11,7 @@ from playwright.sync_api import Page, Route, expect
 
 from tests.browser.conftest import Visitor
 from tests.browser.on_its_way import OnItsWay
-from tests.browser.site import Site, go, sign_in
+from tests.browser.site import Site, go, signed_in
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 @pytest.fixture
 def page(site: Site, visitor: Visitor) -> Page:
     site.do("form", count=3)
-    return sign_in(visitor(site.url))
+    return signed_in(visitor(), site.url)
 
 
 @contextlib.contextmanager

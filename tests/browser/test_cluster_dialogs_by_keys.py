@@ -15,7 +15,7 @@ from playwright.sync_api import Locator, expect
 
 from tests.browser.conftest import Visitor
 from tests.browser.keyed import DIALOGS, Keyed, enter
-from tests.browser.site import Site, go_again
+from tests.browser.site import Site, go_again, signed_in
 from tests.datacenter.fake_daemon import FINGERPRINT, PASSWORD
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(180)]
@@ -52,7 +52,7 @@ def test_the_dialogs_that_change_the_cluster(site: Site, visitor: Visitor) -> No
 
 
 def test_a_cluster_is_joined_after_a_wrong_text_and_a_wrong_password(site: Site, visitor: Visitor) -> None:
-    keyed = Keyed(enter(visitor(site.url)))
+    keyed = Keyed(signed_in(visitor(), site.url))
     button = keyed.page.get_by_role("button", name="Join Cluster")
     refused(keyed, button, {"invitation": "rubbish"})
     text = join_information()
@@ -74,10 +74,12 @@ def job(site: Site, keyed: Keyed, button: str, wrong: dict[str, str], right: dic
         site.do("refuse", request=name, field="name", sentence="There is one of that name.")
     refused(keyed, opener, wrong)
     keyed.escape(opener)
-    refused(keyed, opener, wrong)
+    keyed.open(opener)
+    typed = keyed.correct(wrong)
+    assert keyed.send() == 422 and keyed.is_refused(typed), keyed.what
     if name:
         site.do("allow", request=name)
-    keyed.fill(right)
+    keyed.correct(right)
     assert keyed.send() == 200, keyed.what
     followed(site, keyed)
 

@@ -10,6 +10,7 @@ from playwright.sync_api import Page, expect
 from demo import pages
 from demo.visitor import Visit
 from tests.browser.conftest import Visitor
+from tests.browser.site import signed_in
 from tests.scenarios.conftest import NETWORK, demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
@@ -19,7 +20,7 @@ FIRST, SECOND = "keyboard: de\nlanguage: en\n", "keyboard: fr\nlanguage: en\n"
 
 
 def open_config(page: Page, here: Visit, node: str, path: str = "") -> None:
-    pages.sign_in(page, here[node].url, here.user, here.password)
+    signed_in(page, here[node].url, here.password)
     page.get_by_role("navigation", name="Datacenter", exact=True).get_by_role("link", name="Config").click()
     for name in filter(None, path.split("/")):
         page.get_by_role("link", name=name, exact=False).first.click()
@@ -38,22 +39,20 @@ def edit(page: Page, text: str) -> None:
 def test_an_edit_on_one_node_is_seen_on_anothers_open_page_and_so_is_restoring_the_old_version(
     visitor: Visitor,
 ) -> None:
-    with demo_of("loopback", 3, FIRST_ADDRESS) as here:
-        here.create("office")
-        for name in ("beta", "gamma"):
-            here.join(name)
-        alpha, gamma = visitor("about:blank"), visitor("about:blank")
+    with demo_of("loopback", 2, FIRST_ADDRESS) as here:
+        here.form()
+        alpha, beta = visitor("about:blank"), visitor("about:blank")
         make_first_version(alpha, here)
-        open_config(gamma, here, "gamma", "datacenter.cfg")
-        pages.await_live(gamma)
-        watched = gamma.get_by_label("Content of datacenter.cfg")
+        open_config(beta, here, "beta", "datacenter.cfg")
+        pages.await_live(beta)
+        watched = beta.get_by_label("Content of datacenter.cfg")
         expect(watched).to_have_text(FIRST)
-        gamma.evaluate("() => { window.sameDocument = true; }")
+        beta.evaluate("() => { window.sameDocument = true; }")
 
         edit(alpha, SECOND)
         expect(alpha.get_by_label("Content of datacenter.cfg")).to_have_text(SECOND)
         expect(watched).to_have_text(SECOND)
-        rows = gamma.locator(".table-history tbody tr")
+        rows = beta.locator(".table-history tbody tr")
         expect(rows).to_have_count(2)
         expect(rows.first).to_contain_text("root@pam")
         expect(rows.first).to_contain_text("alpha")
@@ -62,8 +61,8 @@ def test_an_edit_on_one_node_is_seen_on_anothers_open_page_and_so_is_restoring_t
         expect(watched).to_have_text(FIRST)
         expect(rows).to_have_count(3)
         expect(alpha.get_by_label("Content of datacenter.cfg")).to_have_text(FIRST)
-        expect(alpha.locator(".table-history tbody tr").first).to_contain_text("gamma")
-        assert gamma.evaluate("() => window.sameDocument"), "the page was reloaded"
+        expect(alpha.locator(".table-history tbody tr").first).to_contain_text("beta")
+        assert beta.evaluate("() => window.sameDocument"), "the page was reloaded"
 
 
 def make_first_version(page: Page, here: Visit) -> None:

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Page, expect
 
-from demo import pages
 from demo.visitor import Visit
 from tests.browser.conftest import Visitor
 from tests.browser.looked import AXE, BY_AXE
+from tests.browser.site import authenticate
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
@@ -29,9 +29,7 @@ def here() -> Iterator[Visit]:
 
 @pytest.fixture
 def signed_in(here: Visit, visitor: Visitor) -> Page:
-    page = visitor("about:blank")
-    pages.sign_in(page, here["alpha"].url, here.user, here.password)
-    return page
+    return authenticate(visitor(), here["alpha"].url, here.password)
 
 
 def opened(page: Page, here: Visit, kind: str) -> Page:

@@ -27,8 +27,8 @@ from tests.browser.conftest import Visitor
 from tests.browser.furnished import CHARLIE, add_authenticator, administrator, furnish_accounts, furnished_node
 from tests.browser.keyed import DIALOGS, STANDING, Keyed, enter
 from tests.browser.services import Services
-from tests.browser.site import await_live, go
-from tests.browser.walk import OPENERS, PAGES, dialog_of
+from tests.browser.site import await_live, go, signed_in
+from tests.browser.walk import OPENERS, PAGES, dialog_of, navigate
 from tests.datacenter.fake_daemon import PASSWORD
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(600)]
@@ -75,7 +75,7 @@ def test_the_dialogs_of_every_list(node: Services, browser: Browser) -> None:
     keyed = Keyed(enter(page))
     seen: dict[str, str] = {}
     for path in PAGES:
-        every_dialog(keyed, node.url + path, seen)
+        every_dialog(keyed, node.url, path, seen)
     context.close()
     own_dialogs(node, browser, keyed, seen)
     for name, became in seen.items():
@@ -85,9 +85,9 @@ def test_the_dialogs_of_every_list(node: Services, browser: Browser) -> None:
     assert set(DIALOGS["lists"].values()) - keyed.walked == set()
 
 
-def every_dialog(keyed: Keyed, url: str, seen: dict[str, str]) -> None:
+def every_dialog(keyed: Keyed, url: str, path: str, seen: dict[str, str]) -> None:
     """Those of a page that no other has shown."""
-    go(keyed.page, url)
+    navigate(keyed.page, url, path)
     while address := unseen(keyed.page, seen):
         seen[dialog_of(address)] = one_of_a_list(keyed, address)
 
@@ -101,7 +101,7 @@ def own_dialogs(node: Services, browser: Browser, walked: Keyed, seen: dict[str,
     sign_in_by_keys(page, PASSWORD)
     await_live(page)
     add_authenticator(administrator(node), CHARLIE)
-    every_dialog(keyed, f"{node.url}/account", seen)
+    every_dialog(keyed, node.url, "/account", seen)
     keyed.open(page.get_by_role("button", name="Change password"), "change my password")
     keyed.fill({"password": NEW_PASSWORD, "again": NEW_PASSWORD, "confirmation-password": PASSWORD})
     assert keyed.send() == 204
@@ -159,7 +159,7 @@ def one_of_a_list(keyed: Keyed, address: str) -> str:
     if dialog_of(address) not in {*TURNS, UPLOAD} and page.locator("dialog[open] form [type=submit]").count():
         became = "done" if keyed.send() < 400 else "refused"
         if became == "refused" and keyed.is_refused(typed) and dialog_of(address) not in REFUSED_ONLY:
-            typed = keyed.fill({**RIGHT, "realm": f"new-{address.rpartition('-')[2]}", **_path(address)}, "")
+            typed = keyed.correct({**RIGHT, "realm": f"new-{address.rpartition('-')[2]}", **_path(address)}, "")
             became = "mended" if keyed.send() < 400 else "refused"
             if became == "refused":
                 keyed.is_refused(typed)
@@ -186,9 +186,8 @@ def answered(keyed: Keyed) -> None:
 
 
 def test_chosen_machines_get_a_tag(node: Services, visitor: Visitor) -> None:
-    page = visitor(node.url)
-    keyed = Keyed(enter(page))
-    go(page, f"{node.url}/datacenter/machines")
+    page = signed_in(visitor(), f"{node.url}/datacenter/machines")
+    keyed = Keyed(page)
     tick = page.get_by_label("web (100)")  # the walk above has restored another `web`
     tick.focus()
     page.keyboard.press("Space")
@@ -201,9 +200,8 @@ def test_chosen_machines_get_a_tag(node: Services, visitor: Visitor) -> None:
 
 
 def test_a_file_is_written_changed_and_compared(node: Services, visitor: Visitor) -> None:
-    page = visitor(node.url)
-    keyed = Keyed(enter(page))
-    go(page, f"{node.url}/datacenter/config")
+    page = signed_in(visitor(), f"{node.url}/datacenter/config")
+    keyed = Keyed(page)
     content = page.get_by_label("Content of datacenter.cfg")
     for text in ("keyboard: de\n", "keyboard: fr\n"):
         keyed.open(page.get_by_role("button", name=re.compile("^(New file|Edit)$")).first, "edit a file")
@@ -225,8 +223,8 @@ def test_a_file_is_written_changed_and_compared(node: Services, visitor: Visitor
 
 def test_a_change_that_was_not_kept_is_made_again(node: Services, visitor: Visitor) -> None:
     """The page has none to show; the dialog is put on it as its own template makes it."""
-    page = visitor(node.url)
-    keyed = Keyed(enter(page))
+    page = signed_in(visitor(), node.url)
+    keyed = Keyed(page)
     operations = [{"what": "write", "path": "a.cfg", "data": b"mine", "text": "mine"}]
     one = {"id": "c1", "user": "alice@pve", "node": "beta", "operations": operations}
 

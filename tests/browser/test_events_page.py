@@ -9,13 +9,13 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Visitor
-from tests.browser.site import Site, sign_in
+from tests.browser.site import Site, signed_in
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
 def events_page(site: Site, visitor: Visitor, **options: object) -> Page:
-    return sign_in(visitor(f"{site.url}/datacenter/events", **options))
+    return signed_in(visitor(**options), f"{site.url}/datacenter/events")
 
 
 def test_events_appear_are_walked_by_keys_chosen_and_taken_along(site: Site, visitor: Visitor) -> None:

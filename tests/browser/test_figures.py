@@ -12,7 +12,7 @@ from playwright.sync_api import expect
 from cluster.control.requests import as_plain
 from cluster.model import Sample
 from tests.browser.conftest import Visitor
-from tests.browser.site import Site, sign_in
+from tests.browser.site import Site, signed_in
 from tests.datacenter.fake_daemon import figures, node_state
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
@@ -27,7 +27,7 @@ def beta(turn: int) -> Any:
 
 def test_each_push_puts_what_is_new_in_its_place_and_leaves_the_rest(site: Site, visitor: Visitor) -> None:
     site.do("form", count=3)
-    page = sign_in(visitor(f"{site.url}/datacenter/cluster"))
+    page = signed_in(visitor(), f"{site.url}/datacenter/cluster")
     site.do("publish", topic="node", value=beta(1))
     expect(page.locator("#node-cpu-beta")).to_have_text(f"{figures(BETA, 1)['cpu'] * 100:.1f} %")
     page.evaluate("() => { document.getElementById('node-memory-beta').kept = true; }")
@@ -48,7 +48,7 @@ def test_each_push_puts_what_is_new_in_its_place_and_leaves_the_rest(site: Site,
 
 def test_the_tasks_at_the_foot_have_their_place_before_they_arrive(site: Site, visitor: Visitor) -> None:
     """When they do, nothing that was shown is covered; without any the page has their place."""
-    page = sign_in(visitor(site.url))
+    page = signed_in(visitor(), site.url)
     for drawer in ("open", "closed"):
         page.evaluate("(drawer) => { document.documentElement.dataset.drawer = drawer; }", drawer)
         with_it, before = page.evaluate("""() => {

@@ -6,8 +6,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Visitor
-from tests.browser.keyed import enter
-from tests.browser.site import Site, await_live
+from tests.browser.site import Site, await_live, signed_in
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 TABS_MAX = 60
@@ -15,7 +14,7 @@ TABS_MAX = 60
 
 @pytest.fixture
 def page(site: Site, visitor: Visitor) -> Page:
-    return enter(visitor(site.url))
+    return signed_in(visitor(), site.url)
 
 
 def tab_to(page: Page, name: str) -> None:

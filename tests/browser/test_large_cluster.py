@@ -12,7 +12,7 @@ from demo.bench.ui import SHIFT
 from demo.visitor import eventually
 from tests.browser.conftest import Visitor
 from tests.browser.services import Services
-from tests.browser.site import go, sign_in
+from tests.browser.site import authenticate, signed_in
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(180)]
 SOON_S = 60.0
@@ -30,7 +30,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
 
 @pytest.fixture
 def page(node: Services, visitor: Visitor) -> Page:
-    return sign_in(visitor(node.url))
+    return signed_in(visitor(), node.url)
 
 
 @pytest.mark.parametrize("width", [1440, 360])
@@ -77,7 +77,10 @@ NOTE = """() => new MutationObserver(() => {
 }).observe(document, {childList: true, subtree: true})"""
 
 
-def test_nothing_stands_over_charts_that_are_being_drawn_and_they_move_nothing(page: Page, node: Services) -> None:
+def test_nothing_stands_over_charts_that_are_being_drawn_and_they_move_nothing(
+    node: Services, visitor: Visitor
+) -> None:
+    page = authenticate(visitor(), node.url)
     page.set_viewport_size({"width": 360, "height": 3200})  # all of them are in it: a shift out of sight counts nothing
     page.add_init_script(f"({NOTE})(); ({SHIFT})()")
     page.goto(f"{node.url}/nodes/alpha")
@@ -131,15 +134,17 @@ def test_the_summary_shows_every_node_and_stays_live(page: Page, node: Services)
     assert page.evaluate("() => window.sameDocument")
 
 
-def test_what_the_summary_names_leads_there(page: Page, node: Services) -> None:
+def test_what_the_summary_names_leads_there(node: Services, visitor: Visitor) -> None:
+    page = signed_in(visitor(), f"{node.url}/datacenter/summary")
     for panel, title in (
         ("#summary-alerts", "Alerts|Current"),
         ("#summary-events", "Events"),
         ("#summary-votes", "What if"),
     ):
-        go(page, f"{node.url}/datacenter/summary")
+        expect(page.locator("#summary-events li").first).to_be_visible()  # the summary has loaded
         page.locator(f"{panel} .panel-head a").click()
         expect(page).to_have_title(re.compile(title))
-    go(page, f"{node.url}/datacenter/summary")
+        page.go_back()
+    expect(page.locator("#summary-events li").first).to_be_visible()
     page.locator("#summary-nodes .tile-name", has_text=re.compile("^beta$")).click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("beta")

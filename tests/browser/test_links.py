@@ -10,6 +10,7 @@ from playwright.sync_api import Locator, Page, expect
 from demo import pages
 from demo.visitor import Visit, eventually
 from tests.browser.conftest import Visitor
+from tests.browser.site import signed_in
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
@@ -26,9 +27,7 @@ def here() -> Iterator[Visit]:
 
 @pytest.fixture
 def page(here: Visit, visitor: Visitor) -> Page:
-    shown = visitor("about:blank")
-    pages.sign_in(shown, here["alpha"].url, here.user, here.password)
-    return shown
+    return signed_in(visitor(), here["alpha"].url, here.password)
 
 
 def asked(page: Page, link: int, addresses: list[str]) -> Locator:

@@ -7,14 +7,14 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Visitor
 from tests.browser.on_its_way import OnItsWay
-from tests.browser.site import Site, go, sign_in
+from tests.browser.site import Site, go, signed_in
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
 @pytest.fixture
 def page(site: Site, visitor: Visitor) -> Page:
-    return sign_in(visitor(site.url))
+    return signed_in(visitor(), site.url)
 
 
 def test_a_page_that_was_on_its_way_when_a_node_went(site: Site, page: Page) -> None:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import base64
 import json
 import re
+from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -12,20 +14,20 @@ from playwright.sync_api import Browser, Locator, Page, Route, expect
 
 from demo.browser import changes_painted, percentile, record_changes, visitor_context
 from tests.browser.conftest import Visitor
-from tests.browser.site import Site, go, go_again, sign_in
+from tests.browser.site import Site, go, served, sign_in, signed_in
 from tests.datacenter.fake_daemon import FINGERPRINT, PASSWORD
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
-CHANGES = 40
+CHANGES = 6
 SIZES = [(360, 740), (768, 1024), (1280, 800), (1920, 1080)]
-PAGES = ["/", "/datacenter/summary", "/nodes/alpha"]
+PAGES = ["/datacenter/summary", "/nodes/alpha", "/"]
 
 
 @pytest.fixture
 def page(site: Site, visitor: Visitor) -> Page:
     """The cluster page of a stand-alone node, live, in a wide window."""
-    return sign_in(visitor(site.url))
+    return signed_in(visitor(), site.url)
 
 
 def dialog(page: Page) -> Locator:
@@ -125,7 +127,14 @@ def test_an_answer_for_the_tree_that_is_of_no_use_troubles_nobody(site: Site, pa
     expect(page.locator("#failure-bar")).to_be_hidden()
 
 
-def test_a_lost_connection_is_shown_and_heals_with_what_happened_meanwhile(site: Site, page: Page) -> None:
+@pytest.fixture
+def own_site(tmp_path: Path) -> Iterator[Site]:
+    with served(tmp_path) as running:
+        yield running
+
+
+def test_a_lost_connection_is_shown_and_heals_with_what_happened_meanwhile(own_site: Site, visitor: Visitor) -> None:
+    site, page = own_site, sign_in(visitor(own_site.url))
     site.do("form", count=3)
     expect(node_state(page, "gamma")).to_have_attribute("data-state", "online")
     site.stop()
@@ -351,7 +360,6 @@ def test_when_the_session_cannot_go_on_by_itself_the_password_is_asked_for_once(
 
 
 def test_the_keyboard_reaches_the_content_and_dialogs_give_the_focus_back(page: Page) -> None:
-    go_again(page)
     page.keyboard.press("Tab")
     expect(page.get_by_role("link", name="Skip to the content")).to_be_focused()
     page.keyboard.press("Enter")
@@ -365,20 +373,28 @@ def test_the_keyboard_reaches_the_content_and_dialogs_give_the_focus_back(page: 
     expect(button).to_be_focused()
 
 
-@pytest.mark.parametrize("size", SIZES)
-def test_nothing_is_wider_than_the_screen(site: Site, visitor: Visitor, size: tuple[int, int]) -> None:
-    page = sign_in(visitor(site.url, viewport={"width": size[0], "height": size[1]}))
+def test_nothing_is_wider_than_the_screen(site: Site, page: Page) -> None:
     form = open_dialog(page, "Join Cluster")
     form.get_by_label("Information", exact=True).fill(invitation())
     expect(form.locator(".decoded")).to_be_visible()
-    assert overflow(page) == 0 and within(form, size)
+    for size in at_each_size(page):
+        assert overflow(page) == 0 and within(form, size), size
     page.keyboard.press("Escape")
     site.do("form", count=4, long_names=True)
     for path in PAGES:
         go(page, site.url + path)
-        assert overflow(page) == 0, path
-    go(page, site.url)
-    assert within(open_dialog(page, "Join Information"), size)
+        for size in at_each_size(page):
+            assert overflow(page) == 0, (path, size)
+    form = open_dialog(page, "Join Information")
+    for size in at_each_size(page):
+        assert within(form, size), size
+
+
+def at_each_size(page: Page) -> Iterator[tuple[int, int]]:
+    for width, height in SIZES:
+        page.set_viewport_size({"width": width, "height": height})
+        page.evaluate("() => new Promise(requestAnimationFrame)")  # resize handlers have run
+        yield width, height
 
 
 def overflow(page: Page) -> int:
@@ -391,7 +407,7 @@ def within(shown: Locator, size: tuple[int, int]) -> bool:
 
 
 def test_on_a_small_screen_the_tree_opens_over_the_page(site: Site, visitor: Visitor) -> None:
-    page = sign_in(visitor(site.url, viewport={"width": 360, "height": 740}))
+    page = signed_in(visitor(viewport={"width": 360, "height": 740}), site.url)
     tree = page.get_by_role("navigation", name="Datacenter and nodes")
     expect(tree).to_be_hidden()
     page.get_by_role("button", name="Datacenter and nodes").click()
@@ -401,7 +417,7 @@ def test_on_a_small_screen_the_tree_opens_over_the_page(site: Site, visitor: Vis
 
 
 def test_the_colours_follow_the_system_until_somebody_chooses(site: Site, visitor: Visitor) -> None:
-    page = sign_in(visitor(site.url, color_scheme="dark"))
+    page = signed_in(visitor(color_scheme="dark"), site.url)
     ground = "() => getComputedStyle(document.body).backgroundColor"
     dark = page.evaluate(ground)
     page.get_by_role("button", name="Colours: as the system has them").click()

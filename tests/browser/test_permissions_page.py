@@ -8,6 +8,7 @@ from playwright.sync_api import Page, expect
 from demo import pages
 from demo.visitor import Visit
 from tests.browser.conftest import Visitor
+from tests.browser.site import signed_in
 from tests.scenarios.conftest import NETWORK, demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
@@ -16,7 +17,7 @@ FIRST_ADDRESS = f"{NETWORK}.101"
 
 
 def open_sheet(page: Page, here: Visit, node: str, name: str) -> None:
-    pages.sign_in(page, here[node].url, here.user, here.password)
+    signed_in(page, here[node].url, here.password)
     page.get_by_role("navigation", name="Datacenter", exact=True).get_by_role("link", name="Permissions").click()
     page.get_by_role("navigation", name="Permissions").get_by_role("link", name=name, exact=True).click()
     expect(pages.heading(page, name)).to_be_visible()

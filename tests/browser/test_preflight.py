@@ -11,6 +11,7 @@ from playwright.sync_api import Locator, Page, expect
 from cluster.control.token_requests import TokenCreate
 from demo import pages
 from tests.browser.conftest import Visitor
+from tests.browser.site import signed_in
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
 
@@ -43,8 +44,7 @@ def test_create_and_join_are_looked_at_first_and_all_nodes_compared_after(visito
         key = here.state / "alpha" / "corosync" / "authkey"
         key.parent.mkdir(exist_ok=True)
         key.write_bytes(b"k" * 256)
-        alpha = visitor("about:blank")
-        pages.sign_in(alpha, here["alpha"].url, here.user, here.password)
+        alpha = signed_in(visitor(), here["alpha"].url, here.password)
         pages.open_dialog(alpha, "Create Cluster")
         dialog = check(alpha)
         left = row(dialog, "leftovers")
@@ -60,8 +60,7 @@ def test_create_and_join_are_looked_at_first_and_all_nodes_compared_after(visito
         dialog.get_by_role("button", name="Close").click()
         pages.create(alpha, "office")
 
-        beta = visitor("about:blank")
-        pages.sign_in(beta, here["beta"].url, here.user, here.password)
+        beta = signed_in(visitor(), here["beta"].url, here.password)
         text = ask(here["alpha"], TokenCreate("rack"))["invitation"]
         pages.open_dialog(beta, "Join Cluster").get_by_label("Information", exact=True).fill(text)
         expect(beta.locator("#join-decoded")).to_contain_text("office", timeout=CHECKED_MS)

@@ -11,12 +11,11 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 from playwright.sync_api import Locator, Page, Route, expect
 
-from demo import pages
 from demo.machines import COUNTER, LOCAL, Machine, lab_of, virt_install
 from demo.visitor import Visit, eventually
 from lab import guest
 from tests.browser.conftest import Visitor
-from tests.browser.site import go
+from tests.browser.site import go, signed_in
 from tests.scenarios.conftest import hosts_with_libvirt
 
 pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
@@ -31,9 +30,7 @@ def hosts() -> Iterator[Visit]:
 
 
 def at(visitor: Visitor, hosts: Visit, node: str, path: str) -> Page:
-    page = visitor("about:blank", viewport={"width": 1440, "height": 900})
-    pages.sign_in(page, hosts[node].url, hosts.user, hosts.password)
-    return go(page, hosts[node].url + path)
+    return signed_in(visitor(viewport={"width": 1440, "height": 900}), hosts[node].url + path, hosts.password)
 
 
 def opened(page: Page, button: str) -> Locator:

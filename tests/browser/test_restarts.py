@@ -17,7 +17,7 @@ from playwright.sync_api import Page, WebSocketRoute, expect
 from demo.visitor import eventually
 from tests.browser.conftest import Visitor
 from tests.browser.services import Services, services
-from tests.browser.site import await_live, served, sign_in
+from tests.browser.site import Site, await_live, signed_in
 
 pytestmark = [pytest.mark.browser, pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(240)]
 
@@ -40,7 +40,7 @@ def test_each_service_restarts_under_an_open_page(
     tmp_path: Path, visitor: Visitor, tell: Callable[[str], None]
 ) -> None:
     with services(tmp_path) as here:
-        page = sign_in(visitor(f"{here.url}/datacenter/cluster"))
+        page = signed_in(visitor(), f"{here.url}/datacenter/cluster")
         page.evaluate(NOTE_MARKS)
         page.evaluate("() => { window.sameDocument = true; }")
         for name, bar in (("web", "#socket-bar"), ("redis", "#live-bar"), ("daemon", "#live-bar")):
@@ -111,24 +111,22 @@ def nothing_missed_and_nothing_twice(marks: list[dict[str, Any]]) -> None:
 
 
 @pytest.mark.parametrize("fate", ["lost", "twice"])
-def test_a_page_notices_a_push_that_was_lost_or_comes_twice(fate: str, tmp_path: Path, visitor: Visitor) -> None:
-    with served(tmp_path) as site:
-        site.do("form", count=3)
-        page = visitor("about:blank")
-        fates: list[str] = []
-        page.route_web_socket("**/live**", lambda route: tamper(route, fates))
-        page.goto(site.url)
-        sign_in(page)
-        page.evaluate(NOTE_MARKS)
-        fates.append(fate)
-        site.do("set_online", name="beta", online=False)
-        site.do("set_online", name="gamma", online=False)
-        for node in ("beta", "gamma"):
-            expect(page.locator(f"#node-state-{node}")).to_have_attribute("data-state", "offline")
-        await_live(page)
-        missed = page.locator("html").get_attribute("data-missed")
-        assert (missed is not None) == (fate == "lost")
-        nothing_twice(page.evaluate("() => window.marks"))
+def test_a_page_notices_a_push_that_was_lost_or_comes_twice(fate: str, site: Site, visitor: Visitor) -> None:
+    site.do("form", count=3)
+    page = visitor("about:blank")
+    fates: list[str] = []
+    page.route_web_socket("**/live**", lambda route: tamper(route, fates))
+    signed_in(page, site.url)
+    page.evaluate(NOTE_MARKS)
+    fates.append(fate)
+    site.do("set_online", name="beta", online=False)
+    site.do("set_online", name="gamma", online=False)
+    for node in ("beta", "gamma"):
+        expect(page.locator(f"#node-state-{node}")).to_have_attribute("data-state", "offline")
+    await_live(page)
+    missed = page.locator("html").get_attribute("data-missed")
+    assert (missed is not None) == (fate == "lost")
+    nothing_twice(page.evaluate("() => window.marks"))
 
 
 def tamper(route: WebSocketRoute, fates: list[str]) -> None:

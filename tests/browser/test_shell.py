@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import Page, Request, expect
 
 from tests.browser.conftest import Visitor
-from tests.browser.site import Site, await_live, go_again, sign_in
+from tests.browser.site import Site, await_live, go_again, signed_in
 
 SCRIPT = re.compile(r"/(js/app|vendor/quire)\.js$")
 
@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 @pytest.fixture
 def page(site: Site, visitor: Visitor) -> Page:
     site.do("form", count=3)
-    return sign_in(visitor(site.url))
+    return signed_in(visitor(), site.url)
 
 
 def test_everything_is_reached_by_the_keyboard_alone(page: Page) -> None:

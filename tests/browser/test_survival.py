@@ -5,11 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from demo import pages
 from demo.availability import SOON_S, runs_on, service
 from demo.visitor import eventually
-from tests.browser import looked
 from tests.browser.conftest import Visitor
+from tests.browser.site import signed_in
 from tests.browser.walk import Walk
 from tests.scenarios.conftest import demo_of
 
@@ -31,9 +30,7 @@ def test_a_guest_survives_on_its_copy_and_every_dialog_about_it_is_walked(visito
         eventually(
             "it has a copy", lambda: alpha.get("/cluster/ha/what-if", off="gamma")[0]["target"] == "beta", SOON_S
         )
-        page = visitor("about:blank")
-        pages.sign_in(page, alpha.url, hosts.user, hosts.password)
-        page.evaluate(looked.AXE)
+        page = signed_in(visitor(), f"{alpha.url}/datacenter/replication", hosts.password)
         walk = Walk(page)
         walk.speak("de")
 

@@ -2,25 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from pathlib import Path
-
 import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Visitor
-from tests.browser.site import Site, served, sign_in
+from tests.browser.site import Site, signed_in
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 PLACE = "/datacenter/what-if"
 
 
-@pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    folder: Path = tmp_path_factory.mktemp("what-if")
-    with served(folder) as running:
-        running.do("form", count=3)
-        yield running
+@pytest.fixture(autouse=True)
+def cluster(site: Site) -> None:
+    site.do("form", count=3)
 
 
 def verdict(page: Page, word: str) -> None:
@@ -28,7 +22,7 @@ def verdict(page: Page, word: str) -> None:
 
 
 def test_nodes_are_switched_by_mouse_and_keyboard_and_the_address_keeps_it(site: Site, visitor: Visitor) -> None:
-    page = sign_in(visitor(site.url + PLACE))
+    page = signed_in(visitor(), site.url + PLACE)
     verdict(page, "All nodes go on.")
     page.locator("#supposed [data-suppose=gamma] .spot-name").click()
     verdict(page, "alpha and beta go on.")
@@ -44,7 +38,7 @@ def test_nodes_are_switched_by_mouse_and_keyboard_and_the_address_keeps_it(site:
 
 
 def test_a_split_is_drawn_by_choosing_groups_from_the_keyboard(site: Site, visitor: Visitor) -> None:
-    page = sign_in(visitor(site.url + PLACE))
+    page = signed_in(visitor(), site.url + PLACE)
     page.get_by_label("Group of alpha").focus()
     page.keyboard.press("ArrowDown")
     verdict(page, "beta and gamma go on.")
@@ -54,5 +48,5 @@ def test_a_split_is_drawn_by_choosing_groups_from_the_keyboard(site: Site, visit
 
 
 def test_an_address_with_a_node_that_is_not_there_says_so(site: Site, visitor: Visitor) -> None:
-    page = sign_in(visitor(f"{site.url}{PLACE}?off=omega"))
+    page = signed_in(visitor(), f"{site.url}{PLACE}?off=omega")
     expect(page.locator("#supposed [role=alert]")).to_contain_text("omega")

@@ -1,22 +1,23 @@
 """The list of pages, and a walk through them and their dialogs by keyboard, in both themes.
 
 The walk follows the links of the tree and the tabs, so the shell loads once. `looked.py` has the checks. They run in
-German, which has the longer texts, at every width. Axe takes most of the time, so it checks each page and dialog at one
-width and in one theme, which change from one to the next.
+German, which has the longer texts, at every width. The theme alternates from one page or dialog to the next, because it
+changes only colours. Axe takes most of the time, so it checks one of the widths, in rotation.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
-from playwright.sync_api import Locator, Page, TimeoutError, expect
+from playwright.sync_api import Locator, Page, TimeoutError, ViewportSize, expect
 
 from tests.browser import looked
-from tests.browser.site import await_live, go
+from tests.browser.site import POLL_MS, await_live, go
 
 WIDTHS = {360: 740, 1024: 768, 1440: 900}
+DIALOG_WIDTHS = (360, 1440)  # dialogs have a maximum width, so 1024 would show nothing new
 THEMES = ("light", "dark")
 DATACENTER = (
     "summary", "cluster", "what-if", "options", "machines", "machines/removed", "machines/bridges",
@@ -51,6 +52,21 @@ def dialog_of(address: str) -> str:
     return "/".join("*" if part in same else "edit" if part.startswith("edit-") else part for part in path)
 
 
+def navigate(page: Page, url: str, path: str) -> None:
+    """Follow a link of the tree or the tabs if there is one, which is cheaper than loading the page."""
+    link = page.locator(f'#tree a[href="{path}"]:visible, #content nav a[href="{path}"]:visible')
+    if link.count() == 0:
+        go(page, url + path)
+    else:
+        link.first.focus()
+        page.keyboard.press("Enter")
+    try:
+        page.wait_for_function(ARRIVED, arg=path, polling=POLL_MS)
+    except TimeoutError as error:
+        error.add_note(f"{path} did not arrive: {page.evaluate(UNSETTLED)}")
+        raise
+
+
 @dataclass
 class Walk:
     """`seen` are the dialogs that were opened."""
@@ -68,19 +84,14 @@ class Walk:
             yield path
 
     def wide(self) -> None:
-        self.page.set_viewport_size({"width": 1440, "height": WIDTHS[1440]})
+        self.resize(1440)
+
+    def resize(self, width: int) -> None:
+        if self.page.viewport_size != (size := ViewportSize(width=width, height=WIDTHS[width])):
+            self.page.set_viewport_size(size)
 
     def go(self, url: str, path: str) -> None:
-        link = self.page.locator(f'#tree a[href="{path}"]:visible, #content nav a[href="{path}"]:visible')
-        if link.count() == 0:
-            go(self.page, url + path)
-        else:
-            self.use(link.first)
-        try:
-            self.page.wait_for_function(ARRIVED, arg=path)
-        except TimeoutError as error:
-            error.add_note(f"{path} did not arrive: {self.page.evaluate(UNSETTLED)}")
-            raise
+        navigate(self.page, url, path)
         if not self.page.evaluate("() => 'axe' in window"):
             self.page.evaluate(looked.AXE)
 
@@ -99,13 +110,14 @@ class Walk:
 
     # --- looking ------------------------------------------------------------------------------------------------------
 
-    def look(self, what: str, turn: int, where: str) -> None:
+    def look(self, what: str, turn: int, where: str, widths: Sequence[int] = tuple(WIDTHS)) -> None:
         found: list[str] = []
-        theme, axe_width = THEMES[turn % len(THEMES)], list(WIDTHS)[turn % len(WIDTHS)]
-        for width in WIDTHS:
-            self.page.set_viewport_size({"width": width, "height": WIDTHS[width]})
-            self.page.keyboard.press("Shift")  # a key was pressed last: whatever has the focus shows it
-            found += [f"at {width} {each}" for each in self.page.evaluate(looked.IN_BOTH_THEMES, [where, theme])]
+        theme, axe_width = THEMES[turn % len(THEMES)], widths[turn // len(THEMES) % len(widths)]
+        self.page.keyboard.press("Shift")  # a key was pressed last: whatever has the focus shows it
+        self.page.evaluate(looked.SET_THEME, theme)
+        for width in widths:
+            self.resize(width)
+            found += [f"at {width} in {theme} {each}" for each in self.page.evaluate(looked.LAYOUT_AND_FOCUS, where)]
             if width == axe_width:
                 found += [f"at {width} in {theme} {each}" for each in self.page.evaluate(looked.BY_AXE, where)]
         if self.language == "de" and what.split(" ")[0] not in NO_ENGLISH_IN:
@@ -130,7 +142,9 @@ class Walk:
         expect(shown).to_be_visible()
         expect(shown).not_to_have_class(re.compile("htmx-added"))
         expect(shown.locator("[data-asking]")).to_have_count(0)
-        self.look(what, len(self.seen), DIALOG)
+        behind = shown.evaluate_handle(looked.HIDE_PAGE_BEHIND)
+        self.look(what, len(self.seen), DIALOG, DIALOG_WIDTHS)
+        behind.evaluate(looked.SHOW_AGAIN)
         self.page.keyboard.press("Shift+Tab")
         if self.page.evaluate("() => !document.activeElement.matches('body, dialog[open], dialog[open] *')"):
             self.problems.append(f"{what} lets the focus out")

@@ -16,3 +16,13 @@ def test_every_template_with_a_dialog_is_walked_by_keyboard() -> None:
     assert sorted(found) == sorted(listed), "list it in tests/browser/keyed.py, beside the test that walks it"
     wrong = [each for each, title in listed.items() if title and f'aria-labelledby="{title}"' not in found[each]]
     assert wrong == []
+
+
+def test_the_theme_changes_only_colours() -> None:
+    """The walk checks the layout of each page in only one theme."""
+    sheets = [path for path in (TEMPLATES.parent / "static").rglob("*.css") if path.parent.name != "vendor"]
+    lines = [line for path in sheets for line in path.read_text().splitlines()]
+    assert [line for line in lines if "data-theme" in line or "prefers-color-scheme" in line] == [
+        ':root[data-theme="light"] { color-scheme: light; }',
+        ':root[data-theme="dark"] { color-scheme: dark; }',
+    ]
