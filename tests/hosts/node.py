@@ -6,6 +6,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
+from demo.connections import Answer
 from demo.visitor import TRUSTING, Refused, Visited, eventually, refusal
 from lab import guest
 from lab.debian_hosts.host import PASSWORD, TEMPLATE, Host
@@ -43,7 +44,7 @@ class Api(Visited):
             with urllib.request.urlopen(request, context=TRUSTING, timeout=300) as response:
                 return json.load(response)["data"]
         except urllib.error.HTTPError as error:
-            raise refusal(error) from None
+            raise refusal(Answer(status=error.code, reason=error.reason, body=error.read())) from None
 
 
 class Node(Host):
