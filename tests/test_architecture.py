@@ -336,9 +336,11 @@ def test_no_shell_reads_what_we_run() -> None:
     assert found == []
 
 
-def test_nobody_waits_in_the_way_that_loses_cancellations() -> None:
+@pytest.mark.parametrize("call", ["asyncio.wait_for(", "asyncio.timeout(", "asyncio.timeout_at("])
+def test_time_limits_come_from_the_deadline_module(call: str) -> None:
+    """asyncio's own mishandle cancellations on Debian 12's Python."""
     product = [*below("cluster"), *below("datacenter")]
-    found = {name_of(path) for path in product if "asyncio.wait_for(" in path.read_text(encoding="utf-8")}
+    found = {name_of(path) for path in product if call in path.read_text(encoding="utf-8")}
     assert found == {"cluster/deadline.py"}
 
 
