@@ -30,10 +30,11 @@ async def test_who_is_cancelled_as_the_work_ends_is_cancelled(turns: int, fails:
     work.set_exception(NotFound("It is gone.")) if fails else work.set_result("done")
     for _ in range(turns):
         await asyncio.sleep(0)
-    assert waiting.cancel()
+    accepted = waiting.cancel()
+    assert accepted or (turns and sys.version_info >= (3, 12))  # there, it has returned one turn sooner
     await asyncio.wait([waiting])
     work.exception()  # or asyncio reports it
-    assert waiting.cancelled()
+    assert waiting.cancelled() == accepted
 
 
 async def test_who_clears_up_after_a_cancellation_gets_results_and_timeouts_as_anybody() -> None:

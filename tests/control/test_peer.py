@@ -226,7 +226,9 @@ def pours(line: ssl.SSLSocket, part: bytes = b" " * 65536) -> None:
 
 @pytest.mark.parametrize("script", [announces_two_gigabytes, pours_chunks, continues_for_ever])
 async def test_two_gigabytes_are_not_read(script: object) -> None:
-    with tls_server(script) as server, pytest.raises(PeerError, match="more than 1048576 bytes"):  # type: ignore[arg-type]
+    # Recent Pythons limit the number of interim responses themselves.
+    reason = "more than 1048576 bytes" + ("|not HTTP" if script is continues_for_ever else "")
+    with tls_server(script) as server, pytest.raises(PeerError, match=reason):  # type: ignore[arg-type]
         await signed_in(server)
     assert poured < 64 << 20
 

@@ -125,10 +125,12 @@ def servers(settings: Settings, authorities: bytes | None) -> list[ldap3.Server]
     import ldap3
     from ldap3.core.exceptions import LDAPException
 
+    from cluster.node.access.ldap_tls import Tls
+
     mode = _mode(settings)
     port = int(settings.get("port") or (636 if mode == "ldaps" else 389))
     try:
-        tls = ldap3.Tls(version=ssl.PROTOCOL_TLS_CLIENT, **_trust(settings, authorities)) if mode != "ldap" else None
+        tls = Tls(**_trust(settings, authorities)) if mode != "ldap" else None
     except (LDAPException, UnicodeDecodeError):
         log.warning("The certificates that the realm of %s trusts are not there.", settings.get("server1"))
         raise Unavailable(SILENT) from None
