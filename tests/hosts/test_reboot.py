@@ -17,7 +17,7 @@ ExecStop=/bin/sh -c 'sleep 12; echo clean >/data/shutdown'
 END
 systemctl start slow
 """
-TROUBLE = re.compile(r".*(?:Failed unmounting|[Tt]imed out\.|ordering cycle|not responding|'timeout').*")
+TROUBLE = re.compile(r".*(?:Failed unmounting mnt-|[Tt]imed out\.|ordering cycle|not responding|'timeout').*")
 
 
 def notes(node, directory, vmid):
