@@ -22,7 +22,7 @@ Heartbeat = namedtuple("Heartbeat", "boots beats conflicts")
 # Writes to the serial console, because that outlives a reset.
 REPORT_END = f"""
 exec >/dev/ttyS0 {{never}}<> <(:)
-read -r pid </run/libvirt/qemu/quire-{VMID}.pid && [ -d /proc/$pid ] && echo "guest runs;"
+pid=$(</run/libvirt/qemu/quire-{VMID}.pid) && [ -d /proc/$pid ] && echo "guest runs;"
 while [ -d /proc/$pid ]; do read -r -t 0.25 -u $never; done
 echo "guest ended;"
 """
