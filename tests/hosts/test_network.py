@@ -1,0 +1,219 @@
+"""VLAN tags as seen on the wire, Quire's bridge under ifupdown, and the firewall on NAT bridges."""
+
+import contextlib
+import itertools
+import json
+import socket
+import subprocess
+
+import pytest
+
+from demo.visitor import Refused
+from lab.debian_hosts.host import frames
+from tests.hosts.lab import both_releases, in_parallel
+from tests.hosts.node import wait_for
+
+MAC0, MAC1 = "BC:24:11:00:00:01", "BC:24:11:00:00:02"
+NIC0, NIC1 = f"rtl8139={MAC0},bridge=vmbr0", f"rtl8139={MAC1},bridge=vmbr0"
+BEACON, SELF_TAGGED_BEACON, ARP = 0x88B5, 0x88B6, 0x0806  # the first two are sent by lab/beacon.s
+UNTAGGED = ()
+# In VLAN 20, from 10.20.0.9 for 10.20.0.2.
+TAGGED_ARP_REQUEST = bytes.fromhex(
+    "ffffffffffff 020000000009 8100 0014 0806 0001 0800 0604 0001 020000000009 0a140009 000000000000 0a140002"
+)
+
+
+def vlans(capture, mac, kind=BEACON):
+    """For each frame from this address, of this type or with None of any, its VLAN IDs."""
+    found = []
+    for frame in frames(capture):
+        if frame[6:12].hex(":") == mac.lower():
+            ids, rest = [], frame[12:]
+            while rest[:2] == b"\x81\x00":
+                ids, rest = [*ids, int.from_bytes(rest[2:4]) & 0xFFF], rest[4:]
+            if kind in (None, int.from_bytes(rest[:2])):
+                found.append(tuple(ids))
+    return found
+
+
+def history(capture, mac, kind=BEACON):
+    return [ids for ids, _ in itertools.groupby(vlans(capture, mac, kind))]
+
+
+def expect(capture, mac, *ids, kind=BEACON):
+    """The next frames have these VLAN IDs."""
+    seen = len(vlans(capture, mac, kind))
+    wait_for(f"{mac} sends frames", lambda: len(vlans(capture, mac, kind)) > seen + 2, 300)
+    assert vlans(capture, mac, kind)[-1] == ids
+
+
+def add_bridge(node):
+    node.api.post(f"/nodes/{node.name}/bridges", bridge="vmbr0", port="eth0", timeout=600)
+    node.api.post(f"/nodes/{node.name}/bridges/vmbr0/confirm")
+
+
+@pytest.fixture
+def node(lab):
+    """A standalone node with the bridge vmbr0 on eth0."""
+    return lab.restore_nodes("bridged", [lab.hosts["alpha"]], lambda: add_bridge(lab.node()))[0]
+
+
+def enable_firewall(node, guest):
+    node.api.put(f"/nodes/{node.name}/{guest}/firewall/options", enable=1)
+    node.api.put("/cluster/firewall/options", enable=1)
+    wait_for("the firewall is loaded", lambda: "chain guest_" in node.run("nft", "list", "ruleset"))
+    assert "ibrname" in node.run("nft", "list", "ruleset"), "bridges do not track connections themselves"
+
+
+def change(node, **settings):
+    """Change VM 100, and return the keys that stay pending."""
+    node.api.put(f"/nodes/{node.name}/qemu/100/config", **settings)
+    return [row["key"] for row in node.api.get(f"/nodes/{node.name}/qemu/100/pending") if "pending" in row]
+
+
+def addresses(node, interface):
+    (link,) = json.loads(node.run("ip", "-json", "address", "show", "dev", interface))
+    return [each["local"] for each in link["addr_info"] if each["scope"] == "global"]
+
+
+@both_releases
+def test_a_vm_with_a_tag_sends_tagged_frames_and_never_others(node):
+    node.create_vm(100, "beacon.s", net0=f"{NIC0},tag=20,firewall=1")
+    with node.capture() as wire:
+        node.task("/qemu/100/status/start")
+        expect(wire, MAC0, 20)
+
+        enable_firewall(node, "qemu/100")
+        assert change(node, net0=f"{NIC0},tag=30,firewall=1", net1=f"{NIC1},tag=40") == []
+        expect(wire, MAC0, 30)
+        expect(wire, MAC1, 40)
+
+        node.task("/qemu/100/status/suspend", todisk=1)
+        node.run("ip", "link", "delete", "group", "8006")  # as a reboot does
+        node.task("/qemu/100/status/start")
+        expect(wire, MAC0, 30)
+
+        node.shell("ip link add link eth0 name eth0.50 type vlan id 50")
+        assert change(node, net0=f"{NIC0},tag=50", net1=f"{NIC1},tag=41,trunks=60") == ["net0", "net1"]
+        node.shell("ip link delete eth0.50")
+
+        node.shell("bridge vlan add dev eth0 vid 2-99; ip link set vmbr0 type bridge vlan_filtering 1")
+        expect(wire, MAC0, 30)
+        assert vlans(wire, MAC0, SELF_TAGGED_BEACON) == vlans(wire, MAC1, SELF_TAGGED_BEACON) == []
+        assert change(node, net0=f"{NIC0},tag=21", net1=f"{NIC1},tag=41,trunks=55-65") == []
+        expect(wire, MAC0, 21)
+        expect(wire, MAC1, 41)
+        expect(wire, MAC1, 60, kind=SELF_TAGGED_BEACON)
+
+        node.run("systemctl", "restart", "libvirtd")  # which attaches every tap to the bridge that it has recorded
+        node.run("virsh", "domstate", "quire-100")
+        expect(wire, MAC0, 21)
+        assert history(wire, MAC0, None) == [(20,), (30,), (21,)]
+        assert history(wire, MAC1) == [(40,), (41,)]
+    assert node.apparmor_denials() == []
+
+
+@pytest.fixture
+def no_forwarding():
+    """The switch drops the VM's frames, so that a host's cable shows only those that this host sends."""
+    chain = f"chain forward {{ type filter hook forward priority 0; ether saddr {MAC0} drop; }}"
+    subprocess.run(["nft", f"table bridge beacon {{ {chain}; }}"], check=True, timeout=60)
+    yield
+    subprocess.run(["nft", "delete table bridge beacon"], check=True, timeout=60)
+
+
+def test_a_vm_is_tagged_on_the_target_of_a_migration_even_if_the_previous_release_started_it(lab, no_forwarding):
+    alpha, beta = lab.cluster(2)
+    in_parallel(add_bridge, [alpha, beta])
+    alpha.create_vm(100, "beacon.s", net0=NIC0)
+    with alpha.capture() as first, beta.capture() as second:
+        alpha.task("/qemu/100/status/start")
+        # Release 0.2.0 passed the tag to libvirt, where it has no effect on a bridge that does not filter.
+        alpha.shell("""
+            virsh dumpxml quire-100 --xpath //interface | sed "s|</interface>|<vlan><tag id='20'/></vlan>&|" >nic.xml
+            virsh update-device quire-100 nic.xml --live
+            sed '/^net0:/s/$/,tag=20/' /etc/pve/qemu-server/100.conf >100.conf
+            cat 100.conf >/etc/pve/qemu-server/100.conf
+        """)
+        expect(first, MAC0, *UNTAGGED)
+
+        migration = {"online": 1, "with-local-disks": 1}
+        beta.shell("ip link add link eth0 name eth0.20 type vlan id 20")
+        with pytest.raises(Refused, match=r"beta: net0: VLAN 20 does not reach vmbr0"):
+            alpha.task("/qemu/100/migrate", target="beta", **migration)
+        beta.shell("ip link delete eth0.20")
+
+        alpha.task("/qemu/100/migrate", target="beta", **migration)
+        expect(second, MAC0, 20)
+        assert history(second, MAC0, None) == [(20,)]
+    with alpha.capture() as wire:
+        beta.task("/qemu/100/migrate", target="alpha", **migration)
+        expect(wire, MAC0, 20)
+        assert history(wire, MAC0, None) == [(20,)]
+
+
+@both_releases
+def test_a_filtered_container_works_in_a_vlan_and_on_the_nat_bridges(node):
+    node.shell("""
+        ip link add link vmbr0 name vmbr0.20 up type vlan id 20
+        ip address add 10.20.0.1/24 dev vmbr0.20
+        echo '203.0.113.5 example.test' >>/etc/hosts
+        virsh net-info default | grep -q 'Active: *yes' || virsh net-start default
+        kill -HUP "$(cat /run/lxc/dnsmasq.pid)"
+    """)
+    node.create_container(
+        200,
+        net0=f"name=eth0,bridge=vmbr0,hwaddr={MAC0},tag=20,ip=10.20.0.2/24,firewall=1",
+        net1="name=eth1,bridge=lxcbr0,ip=dhcp,firewall=1",
+        net2="name=eth2,bridge=virbr0,ip=dhcp,firewall=1",
+    )
+    enable_firewall(node, "lxc/200")
+    node.api.post("/nodes/alpha/firewall/rules", type="in", action="ACCEPT", source="10.20.0.2", enable=1)
+
+    def inside(script):
+        return node.run("lxc-attach", "-n", "200", "--", "bash", "-c", f"{{ {script}; }} 2>&1", check=False)
+
+    with node.capture() as wire:
+        node.task("/lxc/200/status/start")
+        for lease in ("inet 10.0.3.", "inet 192.168.122."):
+            wait_for(f"a lease like {lease}", lambda lease=lease: lease in inside("ip -4 address"), 600)
+        assert "203.0.113.5" in inside("echo nameserver 10.0.3.1 >/etc/resolv.conf; getent ahostsv4 example.test")
+        assert inside("timeout 10 bash -c ': </dev/tcp/192.168.122.1/53' && echo open") == "open\n"
+        assert inside("timeout 3 bash -c ': </dev/tcp/10.0.3.1/8006' || echo closed") == "closed\n"
+        assert "Connection refused" in inside("timeout 10 bash -c ': </dev/tcp/10.20.0.1/9'")
+
+        seen = len(vlans(wire, MAC0, ARP))
+        with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as switch:
+            switch.sendto(TAGGED_ARP_REQUEST, ("lan", 0))
+        wait_for("the container answers a tagged ARP request", lambda: len(vlans(wire, MAC0, ARP)) > seen, 300)
+        assert history(wire, MAC0, None) == [(20,)]
+    bridges = {row["iface"]: row.get("nat", 0) for row in node.api.get("/nodes/alpha/network", type="bridge")}
+    assert bridges == {"lxcbr0": 1, "virbr0": 1, "vmbr0": 0}
+
+
+@both_releases
+def test_a_node_with_a_bridge_stays_reachable_when_its_port_is_reconfigured(node):
+    node.shell("printf '\\tup ip route add 203.0.113.0/24 via 192.0.2.1 dev eth0\\n' >>/etc/network/interfaces")
+
+    def gateways():
+        routes = json.loads(node.run("ip", "-json", "route"))
+        return {(route["dst"], route["dev"]) for route in routes if "gateway" in route}
+
+    def expect_everything_on_the_bridge():
+        wanted = ([], [node.address], {("default", "vmbr0"), ("203.0.113.0/24", "vmbr0")})
+        wait_for("the move", lambda: (addresses(node, "eth0"), addresses(node, "vmbr0"), gateways()) == wanted, 300)
+        node.wait_for_api()
+        assert node.failed_units() == []
+
+    for _ in range(2):
+        node.run("systemctl", "restart", "networking")
+        expect_everything_on_the_bridge()
+
+    node.shell("systemctl stop quire-node; systemctl restart networking")
+    assert ("default", "vmbr0") in gateways()
+    with contextlib.suppress(ConnectionRefusedError):  # an answer, too
+        socket.create_connection((node.address, 22), 120).close()
+
+    node.shell("ifdown eth0; ip link delete vmbr0; systemctl start quire-node; ip link show vmbr0; ifup eth0")
+    expect_everything_on_the_bridge()
+    assert "eth0 was reconfigured" in node.run("journalctl", "--unit=quire-node", "--output=cat")
