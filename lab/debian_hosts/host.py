@@ -181,4 +181,4 @@ def frames(capture: Path) -> Iterator[bytes]:
         (length,) = record.unpack_from(data, offset)
         offset += record.size + length
         if offset <= len(data):
-            yield data[offset - length : offset]
+            yield data[offset - length + qemu.capture_prefix() : offset]

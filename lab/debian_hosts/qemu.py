@@ -32,6 +32,13 @@ def accelerator() -> str:
     return "kvm" if flags & {"vmx", "svm"} and os.access("/dev/kvm", os.R_OK | os.W_OK) else "emulation"
 
 
+@functools.cache
+def capture_prefix() -> int:
+    """Before version 8, QEMU records each frame together with its virtio-net header."""
+    version = subprocess.check_output(["qemu-system-x86_64", "--version"], text=True, timeout=60)
+    return 12 if int(version.split()[3].partition(".")[0]) < 8 else 0
+
+
 def command(image: Path, folder: Path, name: str, number: int) -> list[str]:
     options = [
         ("-machine", "pc"),
