@@ -21,7 +21,7 @@ from cluster.node.guests.settings import Wanted
 from cluster.node.guests.tagged_nics import restore_paused
 from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
-from lab.cloud_image import cloud_image
+from lab.cloud_image import BOOT_MIB, cloud_image
 from tests.hypervisor.own_libvirt import libvirtd, run_beside
 from tests.node.guests.office import Office
 from tests.places import on_the_machines_network
@@ -263,7 +263,7 @@ async def test_a_vm_that_requests_an_io_thread_survives_a_backup(host):
 async def test_linux_gives_up_memory_under_host_pressure_and_gets_it_back(host):
     packed, disk = host.folder / "debian.qcow2", host.folder / "debian.raw"
     packed.write_bytes(lzma.decompress(cloud_image(on_the_machines_network()).read_bytes()))
-    host.run("qemu-img", "convert", str(packed), str(disk))
+    host.run("qemu-img", "dd", "-O", "raw", "bs=1M", f"count={BOOT_MIB}", f"if={packed}", f"of={disk}")
     await host.start(f"memory: 512\nballoon: 448\nscsihw: virtio-scsi-pci\nscsi0: {disk}\nboot: order=scsi0\n")
     await host.hypervisor.resume(100)
 
