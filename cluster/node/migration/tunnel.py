@@ -53,9 +53,10 @@ class Tunnel:
     async def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Raises the first failure of all that was started, and TaskFailed when nothing moves."""
         task, sent = self.start(work), -1
+        awaited: list[asyncio.Future[Any]] = [task, self._failure]
         while sent != self.sent:
             sent = self.sent
-            await asyncio.wait([task, self._failure], timeout=STALLED_S, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait(awaited, timeout=STALLED_S, return_when=asyncio.FIRST_COMPLETED)
             if self._failure.done():
                 raise self._failure.result()
             if task.done():
