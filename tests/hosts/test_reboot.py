@@ -87,8 +87,8 @@ def test_guests_shut_down_in_order_and_return_although_the_nas_is_late(lab):
     journal = shutdown_journal(alpha)
     assert_in_order(
         journal,
-        "quire-102 terminated",
-        "quire-100 terminated",
+        "Stopped machine-qemu.*quire-102",
+        "Stopped machine-qemu.*quire-100",
         "Stopping quire-web",
         "Stopped quire-node",
         "Unmounted .*/mnt/pve/nas",
