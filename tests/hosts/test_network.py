@@ -214,6 +214,7 @@ def test_a_node_with_a_bridge_stays_reachable_when_its_port_is_reconfigured(node
     with contextlib.suppress(ConnectionRefusedError):  # an answer, too
         socket.create_connection((node.address, 22), 120).close()
 
+    node.run("sed", "-i", f"s/127.0.1.1/{node.address}/", "/etc/hosts")  # otherwise the daemon waits for an address
     node.shell("ifdown eth0; ip link delete vmbr0; systemctl start quire-node; ip link show vmbr0; ifup eth0")
     expect_everything_on_the_bridge()
     assert "eth0 was reconfigured" in node.run("journalctl", "--unit=quire-node", "--output=cat")
