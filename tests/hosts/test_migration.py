@@ -1,5 +1,8 @@
 """Live migration under AppArmor, with the libvirt and QEMU of Debian 13."""
 
+from tests.hosts.lab import in_parallel
+from tests.hosts.node import Node
+
 VMID, DISK = 100, "/var/lib/libvirt/images/old web.raw"
 IDLE = b"\xfa\xf4\xeb\xfd".ljust(510, b"\0") + b"\x55\xaa"  # a boot sector: cli, hlt, jump back
 DOMAIN = f"""
@@ -33,6 +36,7 @@ def test_an_adopted_vm_migrates_live_and_its_raw_disk_stays_sparse(lab):
     assert found["status"] == "running"
     alpha.api.post("/nodes/alpha/foreign-guests", uuid=found["uuid"], vmid=VMID)
 
+    in_parallel(Node.set_clock, [alpha, beta])  # a busy host's clock falls behind
     log = alpha.task(f"/qemu/{VMID}/migrate", target="beta", online=1)
 
     assert beta.api.get(f"/nodes/beta/qemu/{VMID}/status/current")["qmpstatus"] == "running"
