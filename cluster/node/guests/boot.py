@@ -271,6 +271,7 @@ class BootStart:
         draft = self._progress_file.with_suffix(".new")
         try:
             draft.parent.mkdir(parents=True, exist_ok=True)
+            draft.touch(0o600)
             draft.write_bytes(b"" if self._progress.is_done else msgspec.json.encode(self._progress))
             draft.replace(self._progress_file)
         except OSError as error:
