@@ -75,7 +75,7 @@ async def test_a_few_calls_left_behind_are_enough(release: threading.Event) -> N
     for _ in range(STUCK_MAX):
         with pytest.raises(Unavailable):
             await bounded(release.wait, 0.01, "joining")
-    with pytest.raises(Unavailable, match="unanswered"):
+    with pytest.raises(Unavailable, match="still pending"):
         await bounded(lambda: 7, 5, "counting")
     release.set()
     for thread in list(module._stuck):

@@ -14,7 +14,7 @@ from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS
 from cluster.availability.situation import Guest, Host
 from cluster.core.operations import Mkdir, Rename, Write
-from cluster.node.availability.assembly import SHUTDOWN_S
+from cluster.node.power.shutdown import TOTAL_S
 from tests.availability.world import Cluster, conf_path
 from tests.peers import peer_cases
 from tests.simulation.network import Weather
@@ -155,7 +155,7 @@ class Scenario(Cluster):
                 self.leave(node, "poweroff", lambda: self.power_off(node))
             case ["reboot", node]:
                 self.leave(
-                    node, "reboot", lambda: (self.power_off(node), self.clock.after(5, self.power_on, node)), SHUTDOWN_S
+                    node, "reboot", lambda: (self.power_off(node), self.clock.after(5, self.power_on, node)), TOTAL_S
                 )
             case ["restart-lrm", node]:
                 number = self.machines[node].node_id
