@@ -64,7 +64,7 @@ async def test_without_a_majority_nobody_is_told_that_this_is_the_newest(tmp_pat
 async def test_a_reader_waits_for_a_bounded_time_and_is_forgotten(tmp_path: Path) -> None:
     async with alone(tmp_path / "alpha") as node:
         driver = node.daemon.local_store.driver
-        driver.replica.phase = drivers.Phase.INSTALLED  # the nodes are agreeing, and never end
+        driver.replica.phase = drivers.Phase.FETCHING  # unlike INSTALLED, a late flush does not end it
         with pytest.raises(Unavailable, match="majority has not confirmed"):
             await driver.barrier(timeout_s=0.01)
         assert not driver.replica.reads
@@ -75,7 +75,7 @@ async def test_a_reader_waits_for_a_bounded_time_and_is_forgotten(tmp_path: Path
 async def test_a_reader_who_waits_when_the_store_changes_hands_is_told(tmp_path: Path) -> None:
     async with alone(tmp_path / "alpha") as node:
         driver = node.daemon.local_store.driver
-        driver.replica.phase = drivers.Phase.INSTALLED
+        driver.replica.phase = drivers.Phase.FETCHING
         waiting = asyncio.ensure_future(driver.barrier())
         await asyncio.sleep(0)
         driver.replica.phase = drivers.Phase.ACTIVE
