@@ -62,7 +62,8 @@ def current():
             shutil.move(package, folder)
 
     contents = json.dumps(manifest_of(checkout_files()))
-    return cached(HOSTS / "packages" / digest(contents, ROOT / "requirements.lock", ROOT / "script/build-deb"), build)
+    inputs = [ROOT / name for name in ("requirements.lock", "script/build-deb", "packaging")]
+    return cached(HOSTS / "packages" / digest(contents, *inputs), build)
 
 
 def released(commit):
