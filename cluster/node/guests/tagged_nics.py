@@ -16,7 +16,7 @@ async def move_to_vlans(hypervisor: Hypervisor, guest_id: int, config: GuestConf
 
 
 async def restore_paused(hypervisor: Hypervisor, guest_id: int, config: GuestConfig, path: str) -> None:
-    """Restore a saved VM. If its NICs cannot be corrected it is stopped again, so that nobody resumes it."""
+    """Restore a saved VM. If its NICs cannot be corrected, stop it so that it cannot be resumed."""
     await hypervisor.restore(guest_id, path)
     try:
         await move_to_vlans(hypervisor, guest_id, config)
