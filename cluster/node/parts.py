@@ -214,9 +214,9 @@ class Parts:
             self.storages, self.volumes, self.guests, lines.open,
         )  # fmt: skip
         self.backups, self.replication = Backups(context), Replication(context)
-        self.jobs = Jobs(context, self.backups)
         self.availability = Availability(context, self.replication.take_over, lambda: self.view, self.refresh.soon)
         self.power = HostPower(context, self.availability, self.task_board.rows)
+        self.jobs = Jobs(context, self.backups, self.power.shutdown.has_begun)
         self.alerting.sources += [self.jobs.conditions, self.replication.conditions, self.availability.conditions]
         self.workflows = Workflows(self.options, self.host, self.tasks)
         on_loopback = self.options.engine != "corosync"

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import logging
 import time
+from collections.abc import Callable
 from typing import Any
 
 from cluster.alerts.condition import Condition
@@ -15,7 +16,7 @@ from cluster.backup.options import PARAMETERS
 from cluster.control.backup_requests import DrillBackup
 from cluster.control.line import Line
 from cluster.deadline import time_limit
-from cluster.errors import NoQuorum, NotFound, QuireError
+from cluster.errors import Conflict, NoQuorum, NotFound, QuireError
 from cluster.model import TaskState
 from cluster.node.backup.assembly import Backups
 from cluster.node.context import NodeContext
@@ -36,8 +37,9 @@ log = logging.getLogger(__name__)
 
 
 class Jobs:
-    def __init__(self, node: NodeContext, backups: Backups) -> None:
+    def __init__(self, node: NodeContext, backups: Backups, is_shutting_down: Callable[[], bool]) -> None:
         self._node, self._work = node, BackupWork(node, backups)
+        self._is_shutting_down = is_shutting_down
         self.files = JobFiles(ApiDoor(node.local_store), node.guests.files)
         self.changes = JobChanges(self.files, node.rights, node.storages)
         self.overview = Overview(self.files, self._nodes, time.time)
@@ -58,7 +60,7 @@ class Jobs:
             while True:
                 self._news.clear()
                 time.tzset()  # the host may have been given another zone
-                if self._is_writable():
+                if self._is_writable() and not self._is_shutting_down():
                     try:
                         await self._scheduler.look()
                     except QuireError as error:
@@ -101,6 +103,8 @@ class Jobs:
     async def _run_here(self, job_id: str, user: str) -> str:
         if not self._is_writable():
             raise NoQuorum(f"The store of {self._node.options.name} cannot be written.")
+        if self._is_shutting_down():
+            raise Conflict(f"{self._node.options.name} is shutting down.")
         self.look_soon()
         return self._scheduler.run(self.files.job(job_id), user)
 

@@ -64,9 +64,12 @@ class HostShutdown:
             self._upid = self._node.tasks.start(TASK_TYPE, "", ROOT, self._run)
         return self._upid
 
+    def has_begun(self) -> bool:
+        return self._action != STAYS
+
     def check_start(self) -> None:
         """Raises Conflict once the shutdown has begun."""
-        if self._action != STAYS:
+        if self.has_begun():
             raise Conflict(f"{self._node.options.name} is shutting down. Start the guest on another node, or later.")
 
     async def before_exit(self) -> None:
@@ -81,7 +84,7 @@ class HostShutdown:
         if self._action == STAYS and (action := await self.host_action()) != STAYS:
             self._action, self._deadline_s = action, time.monotonic() + TOTAL_S
             self._guests.boot.suspend()
-        return self._action != STAYS
+        return self.has_begun()
 
     async def _finish(self) -> None:
         await self._wait_for_task()

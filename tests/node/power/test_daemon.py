@@ -8,6 +8,7 @@ import pytest
 
 from cluster.control import availability_requests as ha
 from cluster.control import guest_requests as guests
+from cluster.control import job_requests as jobs
 from cluster.control.node_requests import HostShutdown
 from cluster.errors import Conflict
 from cluster.hypervisor.base import Run
@@ -80,6 +81,13 @@ async def test_a_paused_or_unresponsive_vm_is_forced_off_and_other_tasks_are_can
     stopped = shut_down_host(node)
     assert await done(node, HostShutdown()) == ("stopall", "WARNINGS: 3")
     assert stopped == [103, 102, 101, 100] and node.daemon.tasks.status(backup).status == "stopped"
+
+
+async def test_no_backup_job_starts_during_the_shutdown(node) -> None:
+    job = await node.ask(jobs.AddBackupJob({"vmid": "100", "schedule": "02:00", "storage": "local"}))
+    shut_down_host(node)
+    await done(node, HostShutdown())
+    assert await node.ask(jobs.RunBackupJob(job)) == [{"node": "alpha", "error": "alpha is shutting down."}]
 
 
 @pytest.mark.parametrize(("policy", "mode"), [("conditional", "restart"), ("migrate", "shutdown")])
