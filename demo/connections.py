@@ -12,7 +12,6 @@ import urllib.parse
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-TIMEOUT_S = 30.0
 # A connection to a host that lost power looks open and stays silent, so only one that just answered is reused.
 REUSE_S = 0.5
 
@@ -31,7 +30,9 @@ class Answer:
     body: bytes
 
 
-def request(url: str, method: str, path: str, body: bytes | None, headers: Mapping[str, str], *, keep: bool) -> Answer:
+def request(
+    url: str, method: str, path: str, body: bytes | None, headers: Mapping[str, str], *, keep: bool, timeout_s: float
+) -> Answer:
     """Raises URLError if the node cannot be reached. Only a GET reuses a connection: it is safe to send again."""
 
     def exchange(connection: http.client.HTTPSConnection) -> Answer:
@@ -51,7 +52,7 @@ def request(url: str, method: str, path: str, body: bytes | None, headers: Mappi
     if method == "GET" and (recent := _take(url)):
         with contextlib.suppress(ConnectionError, ssl.SSLError):  # the node has closed it since
             return exchange(recent)
-    connection = http.client.HTTPSConnection(urllib.parse.urlsplit(url).netloc, context=TRUSTING, timeout=TIMEOUT_S)
+    connection = http.client.HTTPSConnection(urllib.parse.urlsplit(url).netloc, context=TRUSTING, timeout=timeout_s)
     try:
         connection.connect()
     except OSError as error:

@@ -82,6 +82,7 @@ class Visited:
     password: str = field(repr=False)
     mount: str | None = None
     headers: dict[str, str] = field(default_factory=dict, repr=False)
+    timeout_s: float = 30.0
 
     # --- REST API -----------------------------------------------------------------------------------------------------
 
@@ -121,7 +122,9 @@ class Visited:
 
     def _call(self, method: str, path: str, body: bytes | None) -> Any:
         headers = self.headers if body is None else {**FORM, **self.headers}
-        answer = connections.request(self.url, method, f"/api2/json{path}", body, headers, keep=lateness > 0)
+        answer = connections.request(
+            self.url, method, f"/api2/json{path}", body, headers, keep=lateness > 0, timeout_s=self.timeout_s
+        )
         if answer.status >= 300:
             raise refusal(answer)
         return json.loads(answer.body)["data"]

@@ -1,13 +1,9 @@
 """A test host with Quire on it, used as an administrator would: through the REST API and a root shell."""
 
-import json
 import time
-import urllib.error
 import urllib.parse
-import urllib.request
 
-from demo.connections import Answer
-from demo.visitor import TRUSTING, Refused, Visited, eventually, refusal
+from demo.visitor import Refused, Visited, eventually
 from lab import guest
 from lab.debian_hosts.host import PASSWORD, TEMPLATE, Host
 
@@ -27,30 +23,22 @@ def wait_for(what, condition, timeout_s=WAIT_S):
 
 
 class Api(Visited):
-    """Signs in when needed, and waits for slow answers."""
+    """Signs in when needed."""
 
     def _call(self, method, path, body):
         try:
-            return self._request(method, path, body)
+            return super()._call(method, path, body)
         except Refused as refused:
             if refused.status != 401 or path == "/access/ticket":
                 raise
         self.sign_in()
-        return self._request(method, path, body)
-
-    def _request(self, method, path, body):
-        request = urllib.request.Request(f"{self.url}/api2/json{path}", body, self.headers, method=method)
-        try:
-            with urllib.request.urlopen(request, context=TRUSTING, timeout=300) as response:
-                return json.load(response)["data"]
-        except urllib.error.HTTPError as error:
-            raise refusal(Answer(status=error.code, reason=error.reason, body=error.read())) from None
+        return super()._call(method, path, body)
 
 
 class Node(Host):
     def __init__(self, *arguments):
         super().__init__(*arguments)
-        self.api = Api(self.name, f"https://{self.address}:8006", "", [], 0, [], "root@pam", PASSWORD)
+        self.api = Api(self.name, f"https://{self.address}:8006", "", [], 0, [], "root@pam", PASSWORD, timeout_s=300)
 
     def wait_for_api(self):
         wait_for(f"the API of {self.name} answers", lambda: self.api.get("/cluster/status"))
