@@ -14,6 +14,7 @@ from cluster.node.guests.holders import Task
 
 POLL_S = 0.25
 PLACEMENT_S = 30.0  # for the master to begin a migration; it may have to be elected first
+TRANSIENT = ("request_start", "freeze", "fence")  # states that the master leaves once it sees this node's agent
 
 
 class ShutdownPolicy:
@@ -68,8 +69,14 @@ class ShutdownPolicy:
         return {
             sid: service
             for sid, service in self._files.status.service_status.items()
-            if self._files.owner(sid) == self._node and service.state in ("started", *MOVING)
+            if self._files.owner(sid) == self._node and self._should_run(sid, service)
         }
+
+    def _should_run(self, sid: str, service: Service) -> bool:
+        if service.state in TRANSIENT:
+            resource = self._files.resources.get(sid)
+            return resource is not None and resource.state == "started"
+        return service.state in ("started", *MOVING)
 
     def _set(self, wanted: Leaving) -> None:
         self._driver.member.agent.leaving = wanted
