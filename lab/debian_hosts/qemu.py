@@ -9,6 +9,7 @@ import os
 import shlex
 import socket
 import subprocess
+import threading
 from pathlib import Path
 from typing import Any
 
@@ -70,6 +71,7 @@ class Qemu:
 
     def __init__(self, arguments: list[str], memory: Path | None = None) -> None:
         self._events: list[str] = []
+        self._lock = threading.Lock()
         self._socket, theirs = socket.socketpair()
         self._socket.settimeout(MONITOR_S)
         monitor = ["-chardev", f"socket,id=monitor,fd={theirs.fileno()}", "-mon", "monitor,mode=control"]
@@ -85,14 +87,15 @@ class Qemu:
         until(lambda: self.execute("query-status")["status"] != "inmigrate", MONITOR_S, "QEMU did not load", 0.2)
 
     def execute(self, name: str, arguments: dict[str, Any] | None = None) -> Any:
-        self._socket.sendall(json.dumps({"execute": name, "arguments": arguments or {}}).encode())
-        for reply in map(json.loads, self._replies):
-            if "event" in reply:
-                self._events.append(reply["event"])
-            elif "error" in reply:
-                raise LabError(f"QEMU refused {name}: {reply['error']['desc']}")
-            elif "return" in reply:
-                return reply["return"]
+        with self._lock:
+            self._socket.sendall(json.dumps({"execute": name, "arguments": arguments or {}}).encode())
+            for reply in map(json.loads, self._replies):
+                if "event" in reply:
+                    self._events.append(reply["event"])
+                elif "error" in reply:
+                    raise LabError(f"QEMU refused {name}: {reply['error']['desc']}")
+                elif "return" in reply:
+                    return reply["return"]
         raise LabError(f"QEMU exited with status {self._process.wait(MONITOR_S)}")
 
     def events(self) -> list[str]:

@@ -4,6 +4,7 @@ import re
 import urllib.parse
 
 from tests.hosts.lab import both_releases, in_parallel
+from tests.hosts.lockstep import Lockstep
 from tests.hosts.node import wait_for
 
 NAS_LATE_S = 40
@@ -99,15 +100,12 @@ def test_guests_shut_down_in_order_and_return_although_the_nas_is_late(lab):
 
 
 def test_an_ha_vm_migrates_live_when_its_host_reboots_and_returns_afterwards(lab):
-    alpha, beta = lab.cluster(2)
-    lab.add_nfs_storage([alpha, beta])
+    alpha, *others = nodes = lab.cluster(3)  # two nodes would lose quorum
+    beta = others[0]
+    lab.add_nfs_storage(nodes)
     alpha.api.put("/cluster/options", ha="shutdown_policy=migrate")
     alpha.create_vm(100, "button.s", "nas")
     alpha.create_vm(101, startup="down=900")  # ignores the power button, so the shutdown waits for this test
-    alpha.task("/qemu/101/status/start")
-    alpha.api.post("/cluster/ha/resources", sid="vm:100")
-    wait_for("the VM runs", lambda: alpha.guests()[100] == ("alpha", "running"))
-    counts = [alpha.counter(100)]
 
     def watch_from_beta():
         wait_for("beta shows the progress", lambda: "VM 101: shutting down" in task_log(beta, "stopall"))
@@ -115,15 +113,22 @@ def test_an_ha_vm_migrates_live_when_its_host_reboots_and_returns_afterwards(lab
         beta.api.post("/nodes/alpha/qemu/101/status/stop")
         return log
 
-    _, log = in_parallel(lambda step: step(), [alpha.reboot, watch_from_beta])
-    assert_in_order(log, "vm:100: migrating to beta", "vm:100: now on beta", "VM 101: shutting down")
-    counts.append(beta.counter(100))
+    alpha.task("/qemu/101/status/start")
+    with Lockstep(nodes):
+        alpha.api.post("/cluster/ha/resources", sid="vm:100")
+        wait_for("the VM runs", lambda: alpha.guests()[100] == ("alpha", "running"))
+        counts = [alpha.counter(100)]
+        _, log = in_parallel(lambda step: step(), [alpha.reboot, watch_from_beta])
+    target = lab.hosts[beta.guests()[100][0]]
+    assert_in_order(log, f"vm:100: migrating to {target.name}", f"vm:100: now on {target.name}", "VM 101: shutting")
+    counts.append(target.counter(100))
 
-    alpha.wait_until_booted()
-    wait_for("the VM is back", lambda: alpha.guests()[100] == ("alpha", "running"))
-    counts.append(alpha.counter(100))
-    assert counts[0] < counts[1] < counts[2]
-    assert notes(alpha, "/mnt/pve/nas", 100) == (1, 0)
+    with Lockstep(nodes):
+        alpha.wait_until_booted()
+        wait_for("the VM is back", lambda: alpha.guests()[100] == ("alpha", "running"))
+        counts.append(alpha.counter(100))
+        assert counts[0] < counts[1] < counts[2]
+        assert notes(alpha, "/mnt/pve/nas", 100) == (1, 0)
     alpha.finish(latest_task(alpha, "stopall"))
     assert TROUBLE.findall(shutdown_journal(alpha)) == []
-    assert "WATCHDOG" not in alpha.qemu.events() + beta.qemu.events()
+    assert not any("WATCHDOG" in node.qemu.events() for node in nodes)
