@@ -90,6 +90,7 @@ int virDomainReset(virDomainPtr, unsigned int);
 int virDomainSuspend(virDomainPtr);
 int virDomainResume(virDomainPtr);
 int virDomainSave(virDomainPtr, const char *);
+char *virDomainSaveImageGetXMLDesc(virConnectPtr, const char *, unsigned int);
 int virDomainRestoreFlags(virConnectPtr, const char *, const char *, unsigned int);
 void *virDomainSnapshotCreateXML(virDomainPtr, const char *, unsigned int);
 int virDomainSnapshotFree(void *);

@@ -29,9 +29,10 @@ from cluster.hypervisor.libvirt_connection import (
     description,
     taken,
 )
-from cluster.hypervisor.libvirt_migration import LibvirtMigrator
+from cluster.hypervisor.libvirt_migration import LibvirtMigrator, qemu_uid
 from cluster.hypervisor.libvirt_statistics import run_of, usage
 from cluster.hypervisor.migrator import Migrator
+from cluster.hypervisor.nfs_disks import regain_ownership, take_ownership
 from cluster.hypervisor.terminal import open_terminal
 
 URI = "qemu:///system"
@@ -75,7 +76,8 @@ class LibvirtHypervisor:
     async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None:
         def create(lib: c.Libvirt, connection: Any) -> None:
             flags = c.START_PAUSED if paused else 0
-            domain = checked(lib, lib.main.virDomainCreateXML(connection, xml.encode(), flags))
+            owned = take_ownership(xml, partial(qemu_uid, lib, connection))
+            domain = checked(lib, lib.main.virDomainCreateXML(connection, owned.encode(), flags))
             lib.main.virDomainFree(domain)
 
         await self._libvirt.call(create, START_TIMEOUT_S)
@@ -108,6 +110,8 @@ class LibvirtHypervisor:
 
     async def restore(self, guest_id: int, path: str) -> None:
         def read(lib: c.Libvirt, connection: Any) -> None:
+            saved = taken(lib, checked(lib, lib.main.virDomainSaveImageGetXMLDesc(connection, path.encode(), 0)))
+            regain_ownership(saved, partial(qemu_uid, lib, connection))
             checked(lib, lib.main.virDomainRestoreFlags(connection, path.encode(), lib.ffi.NULL, c.RESTORE_PAUSED))
 
         await self._libvirt.call(read, LONG_TIMEOUT_S)
@@ -125,7 +129,7 @@ class LibvirtHypervisor:
         await self._libvirt.on(guest_id, write, LONG_TIMEOUT_S)
 
     async def attach(self, guest_id: int, device_xml: str) -> None:
-        await self._device(guest_id, "virDomainAttachDeviceFlags", device_xml)
+        await self._device(guest_id, "virDomainAttachDeviceFlags", await self._with_owned_disk(device_xml))
 
     async def detach(self, guest_id: int, device_xml: str) -> None:
         """libvirt waits some seconds for the guest, and reports success whether or not it has let go."""
@@ -163,7 +167,7 @@ class LibvirtHypervisor:
         disk = ET.Element("disk", type="file")
         ET.SubElement(disk, "driver", name="qemu", type=format)
         ET.SubElement(disk, "source", file=path)
-        xml, name = ET.tostring(disk), device.encode()
+        xml, name = (await self._with_owned_disk(ET.tostring(disk, encoding="unicode"))).encode(), device.encode()
         await self._libvirt.on(
             guest_id,
             lambda lib, domain: lib.main.virDomainBlockCopy(
@@ -251,6 +255,9 @@ class LibvirtHypervisor:
         await self._libvirt.close()
 
     # --- how calls are made -----------------------------------------------------------------------------------------
+
+    async def _with_owned_disk(self, xml: str) -> str:
+        return str(await self._libvirt.call(lambda lib, one: take_ownership(xml, partial(qemu_uid, lib, one))))
 
     async def _device(self, guest_id: int, function: str, xml: str) -> None:
         await self._libvirt.on(

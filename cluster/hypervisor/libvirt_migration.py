@@ -33,6 +33,7 @@ from cluster.hypervisor.libvirt_connection import (
 from cluster.hypervisor.libvirt_statistics import sampled_dirty_rate
 from cluster.hypervisor.migration_target import Software, can_detect_zeroes, enable_discard, needs_discard, raw_disks
 from cluster.hypervisor.migrator import Carry, Channel, Progress
+from cluster.hypervisor.nfs_disks import drop_exemptions
 
 FOLDER = Path("/run/libvirt/quire")
 SEND_S = 48 * 3600.0
@@ -117,6 +118,7 @@ class LibvirtMigrator:
             if mirrored:
                 wanted.append(("disks_uri", _socket_uri(guest_id, "disks", name)))
             wanted.append(("migrate_uri", _socket_uri(guest_id, "memory", name)))
+            drop_exemptions(machine, mirrored)
             wanted.append(("destination_xml", _relocated(machine, paths)))
             texts = [(key.encode(), lib.ffi.new("char[]", text.encode())) for key, text in wanted]
             parameters = lib.ffi.new("virTypedParameter[]", [(key, c.STRING, {"s": text}) for key, text in texts])
@@ -178,7 +180,7 @@ class LibvirtMigrator:
 
     async def _uid(self) -> int:
         if self._qemu_uid is None:
-            self._qemu_uid = await self._libvirt.call(_qemu_uid)
+            self._qemu_uid = await self._libvirt.call(qemu_uid)
         return self._qemu_uid
 
 
@@ -238,7 +240,7 @@ def _new_folder(guest_id: int) -> Path:
     return folder
 
 
-def _qemu_uid(lib: c.Libvirt, connection: Any) -> int:
+def qemu_uid(lib: c.Libvirt, connection: Any) -> int:
     host = _capabilities(lib, connection)
     return int(host.findtext("host/secmodel[model='dac']/baselabel", "+0:+0").partition(":")[0])
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
@@ -44,6 +45,12 @@ def mount_points() -> set[str]:
     return {
         _unescaped(line.split(" ")[4]) for line in MOUNTINFO.read_text(errors="surrogateescape").split("\n") if line
     }
+
+
+def nfs_devices() -> set[int]:
+    """The `st_dev` of each mounted NFS share."""
+    found = re.findall(r"^\S+ \S+ (\d+):(\d+) .* - nfs4? ", MOUNTINFO.read_text(errors="surrogateescape"), re.MULTILINE)
+    return {os.makedev(int(major), int(minor)) for major, minor in found}
 
 
 def holds(mount_point: str, path: str) -> bool:
