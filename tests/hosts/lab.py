@@ -67,6 +67,13 @@ class Lab:
 
         return self.restore_nodes(f"cluster-{size}", nodes, form)
 
+    def cluster_with_nas(self):
+        """Three nodes that have the storage `nas`, and the NAS."""
+        *nodes, nas = self.hosts.values()
+        self.restore_nodes("cluster-3-nas", nodes, lambda: self.add_nfs_storage(self.cluster(3)), others=[nas])
+        nas.set_clock()
+        return [*nodes, nas]
+
     def nas(self):
         """An NFS server with an empty export."""
         host = self.hosts["nas"]
@@ -97,9 +104,9 @@ class Lab:
             wait_for(f"the NAS is active on {node.name}", lambda node=node, path=path: node.api.get(path)["active"])
         return nas
 
-    def restore_nodes(self, state, nodes, prepare):
+    def restore_nodes(self, state, nodes, prepare, others=()):
         """As `restore`, and then update Quire to this checkout."""
-        self.restore(f"{state}-{digest(ROOT / 'requirements.lock')}", nodes, prepare)
+        self.restore(f"{state}-{digest(ROOT / 'requirements.lock')}", [*nodes, *others], prepare)
         package.checkout_files()
         in_parallel(package.update, nodes)
         in_parallel(Node.wait_for_api, nodes)

@@ -9,9 +9,6 @@ from collections import namedtuple
 import pytest
 
 from demo.visitor import ROOT, eventually
-from lab.debian_hosts.cache import digest
-from tests.hosts import package
-from tests.hosts.lab import in_parallel
 from tests.hosts.lockstep import Lockstep, run_in_background
 from tests.hosts.node import WAIT_S, wait_for
 
@@ -60,22 +57,13 @@ def has_guest_process(node):
 @pytest.fixture
 def hosts(lab):
     """alpha, beta, gamma and the NAS. alpha runs the HA guest, with the default `max_restart` and `max_relocate`."""
-    hosts = list(lab.hosts.values())
-    alpha, nodes = hosts[0], hosts[:3]
-
-    def prepare():
-        lab.add_nfs_storage(lab.cluster(3))
+    alpha, *_ = hosts = lab.cluster_with_nas()
+    with Lockstep(hosts[:3]):
         alpha.create_vm(VMID, "heartbeat.s", "nas")
         alpha.api.post("/cluster/ha/resources", sid=SID)
-        wait_for("HA has started the guest", lambda: resource(alpha)["state"] == "started")
-
-    lab.restore(f"failover-{digest(ROOT / 'requirements.lock', ROOT / 'lab/heartbeat.s')}", hosts, prepare)
-    package.checkout_files()
-    in_parallel(package.update, nodes)
-    for node in nodes:
-        wait_for(f"{node.name} sees the guest running", lambda node=node: resource(node)["state"] == "started")
-    wait_for("the guest writes to its disk", lambda: heartbeat(alpha).beats)
-    wait_for("the lease is backed by the watchdog", lambda: lease(alpha)["watchdog_s"])
+        wait_for("HA has started the guest", lambda: resource(alpha)["state"] == "started" and start_results(alpha))
+        wait_for("the guest writes to its disk", lambda: heartbeat(alpha).beats)
+        wait_for("the lease is backed by the watchdog", lambda: lease(alpha)["watchdog_s"])
     watchdog = alpha.shell("cd /sys/class/watchdog/watchdog0; cat identity state")
     assert watchdog.splitlines() == ["i6300ESB timer", "active"]
     assert has_guest_process(alpha)
@@ -130,14 +118,20 @@ def test_the_guest_of_a_host_that_is_cut_off_ends_before_it_restarts_elsewhere(h
         row = resource(survivors[0])
     assert row["node"] == "alpha", "the guest was taken over before it had ended"
     print("alpha was reset" if clocks.reset else "alpha killed the guest", "while the resource was in", row["state"])
-    target = restarted_on(survivors, before)
 
-    alpha.disconnect()  # it may have been reset
-    alpha.reconnect()
-    wait_for("alpha is back", lambda: len(target.api.online()) == 3)
-    wait_for("alpha knows the guest's new node", lambda: resource(alpha)["node"] == target.name)
-    assert not has_guest_process(alpha)
-    assert_only_writer(target, before)
+    with Lockstep(survivors):
+        target = restarted_on(survivors, before)
+        alpha.disconnect()  # it may have been reset
+        alpha.reconnect()
+        wait_for("alpha is back", lambda: len(target.api.online()) == 3)
+        wait_for("alpha knows the guest's new node", lambda: resource(alpha)["node"] == target.name)
+        assert not has_guest_process(alpha)
+        # Its libvirt can reach the disk again only now, and must leave it to the guest.
+        wait_for(
+            "libvirt on alpha has forgotten the guest",
+            lambda: not alpha.run("virsh", "list", "--name", "--all").strip(),
+        )
+        assert_only_writer(target, before)
 
 
 # Sends one order, with the end of the lease in seconds from now, and prints the answer.

@@ -100,9 +100,7 @@ def test_guests_shut_down_in_order_and_return_although_the_nas_is_late(lab):
 
 
 def test_an_ha_vm_migrates_live_when_its_host_reboots_and_returns_afterwards(lab):
-    alpha, *others = nodes = lab.cluster(3)  # two nodes would lose quorum
-    beta = others[0]
-    lab.add_nfs_storage(nodes)
+    alpha, beta, _ = nodes = lab.cluster_with_nas()[:3]  # two nodes would lose quorum
     alpha.api.put("/cluster/options", ha="shutdown_policy=migrate")
     alpha.create_vm(100, "button.s", "nas")
     alpha.create_vm(101, startup="down=900")  # ignores the power button, so the shutdown waits for this test
