@@ -19,6 +19,7 @@ from cluster.node.guests import cloud_init
 from cluster.node.guests.ballooning import Ballooning
 from cluster.node.guests.settings import Wanted
 from cluster.node.guests.tagged_nics import restore_paused
+from cluster.storage import fstab
 from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
 from lab.cloud_image import BOOT_MIB, cloud_image
@@ -125,6 +126,26 @@ async def test_disk_options_reach_the_devices(host):
     limits = next(each["inserted"] for each in await host.qmp("query-block") if each["qdev"] == "ua-scsi0")
     assert (limits["bps_rd"], limits["iops_wr_max"], limits["iops_wr_max_length"]) == (4096000, 100, 5)
     assert await host.get("scsi0", "num_queues") == 3
+
+
+async def test_libvirt_relabels_no_disk_on_nfs(host, monkeypatch):
+    """This libvirtd runs QEMU as root, so only a file's group shows whether it was relabelled."""
+    first, plugged, moved, local = disks = [host.disk(name) for name in ("first", "plugged", "moved", "local")]
+    for disk in disks:
+        os.chown(disk, 0, 100)
+    nfs = {first.stat().st_dev}
+    monkeypatch.setattr(fstab, "nfs_devices", lambda: nfs)
+    await host.start(f"scsihw: virtio-scsi-pci\nscsi0: {first}\nscsi1: {host.disk('nfs-old')}\n")
+    await host.set(scsi2=str(plugged))
+    await host.hypervisor.mirror(100, "sdb", str(moved), "raw")
+    await host.hypervisor.end_mirror(100, "sdb", switch=True)
+    nfs.clear()
+    await host.hypervisor.mirror(100, "sda", str(local), "raw")  # which libvirt must label
+    await host.hypervisor.end_mirror(100, "sda", switch=False)
+    await host.hypervisor.save(100, str(host.folder / "nfs-memory"))
+    await host.hypervisor.restore(100, str(host.folder / "nfs-memory"))
+    await host.hypervisor.stop(100)
+    assert [disk.stat().st_gid for disk in disks] == [100, 100, 100, 0]
 
 
 async def test_platform_options_reach_qemu_and_survive_saving_the_memory(host):
