@@ -315,6 +315,7 @@ def test_a_file_removed_by_another_node_can_be_read_on(mount: Mounted, folder: P
 def test_a_store_replaced_by_another_shows_nothing_of_the_old(mount: Mounted, told: bool) -> None:
     mount.ask("replace", {"one": "old one", "two": "old two", "three": "old three"}, True)
     assert {name: (mount.path / name).read_text() for name in ("one", "two")} == {"one": "old one", "two": "old two"}
+    until((mount.path / "three").exists, "a name that the kernel has cached as absent stays absent")
     assert os.stat(mount.path / "three").st_size == 9
     mount.ask("replace", {"two": "new", "one": "old"}, told)  # with the same inodes for other names
     mount.put("one", b"new one")
