@@ -85,6 +85,7 @@ urlpatterns = [
     path("datacenter/machines/many/<str:name>", many.act, name="machines-many"),
     path("datacenter/machines/<str:name>", machines.machines_page, name="machines-sheet"),
     path("datacenter/machines/<str:name>/<str:act>", machines.act),
+    path("", include("datacenter.guest_forms.urls")),
     path("", include("datacenter.backups.urls")),
     path("", include("datacenter.replication.urls")),
     path("", include("datacenter.availability.urls")),

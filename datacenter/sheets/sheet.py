@@ -14,6 +14,7 @@ from datacenter.sheets.own import Own
 
 Values = Mapping[str, Any]
 Choices = tuple[tuple[str, str], ...]  # value and words
+ChoiceSource = Callable[[Any], Awaitable[dict[str, Choices]]]  # takes the request
 Kind = Literal["text", "password", "check", "choice", "several", "moment", "area", "hidden", "number", "asked"]
 Shape = Literal[
     "text", "name", "words", "said", "flag", "moment", "tags", "usage", "places", "size", "setting", "branch", "rule",
@@ -90,7 +91,7 @@ class Link:
     apart: bool = False
 
 
-async def _no_choices(_request: Any) -> dict[str, Choices]:
+async def no_choices(_request: Any) -> dict[str, Choices]:
     return {}
 
 
@@ -111,7 +112,7 @@ class Sheet:
     empty: tuple[str, str]  # a headline, and what to do; without these an empty sheet is not shown
     acts: tuple[Act, ...] = ()
     of_row: tuple[Act, ...] = ()
-    choices: Callable[[Any], Awaitable[dict[str, Choices]]] = _no_choices
+    choices: ChoiceSource = no_choices
     lead: str = ""
     links: tuple[Link, ...] = ()
     notes: Callable[[Any, Own], Awaitable[list[str]]] = _no_notes

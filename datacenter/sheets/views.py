@@ -16,7 +16,7 @@ from datacenter.api import internal_call
 from datacenter.pages import fragment
 from datacenter.sheets import forms
 from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Field, Sheet, Values
+from datacenter.sheets.sheet import Act, ChoiceSource, Field, Sheet, Values, no_choices
 
 NOTHING: Values = {}
 
@@ -54,7 +54,7 @@ async def dialog(
     if act is None:
         raise NotFound(gettext("There is nothing like that to do here."))
     if request.method == "GET":
-        return await _opened(request, sheet, act, address, about)
+        return await _opened(request, sheet, act, f"{address}/{act.name}", about)
     try:
         known = {name: value for name, value in about.items() if f"{{{name}}}" in act.path}
         answer = await internal_call.ask(request, act.method, act.path, {**forms.read(act, request.POST), **known})
@@ -70,7 +70,21 @@ async def dialog(
     return _instead(fragment(request, "sheets/_changed.html", **context), f"#sheet-{sheet.name}", "outerHTML")
 
 
-async def _opened(request: Any, sheet: Sheet, act: Act, address: str, about: Values) -> HttpResponse:
+async def standalone(
+    request: Any, act: Act, choices: ChoiceSource = no_choices, values: Values = NOTHING
+) -> HttpResponse:
+    """A dialog at the request's own URL that belongs to no table. `values` are its initial values."""
+
+    async def row(_request: Any) -> list[dict[str, Any]]:
+        return [dict(values)]
+
+    sheet = Sheet(act.name, act.title, "", (), row, ("", ""), (act,), choices=choices)
+    if request.method == "GET":
+        return await _opened(request, sheet, act, request.path, values)
+    return await dialog(request, sheet, act.name, "", changed="sheets/_closed.html")
+
+
+async def _opened(request: Any, sheet: Sheet, act: Act, url: str, about: Values) -> HttpResponse:
     keys = {key: request.GET.get(key, "") for key in act.keys}
     values: Values = await _row(request, sheet, keys) if keys else about
     if act.fill is not None:
@@ -88,7 +102,7 @@ async def _opened(request: Any, sheet: Sheet, act: Act, address: str, about: Val
         ],
         "advanced": [_field(one, values, offered) for one in act.fields if one.advanced],
         "confirms": act.confirms,
-        "url": f"{address}/{act.name}",
+        "url": url,
     }
     return fragment(request, act.template, **context)
 
