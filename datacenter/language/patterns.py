@@ -4,11 +4,13 @@ the first word of its name (`sentences.py`). A test holds them against what the 
 
 from django.utils.translation import gettext_noop as _
 
+from datacenter.language.patterns_of_alerts import OF_ALERTS
 from datacenter.language.patterns_of_availability import OF_AVAILABILITY
 from datacenter.language.patterns_of_backup import OF_BACKUP
 from datacenter.language.patterns_of_boot import OF_BOOT
 from datacenter.language.patterns_of_checks import OF_CHECKS
 from datacenter.language.patterns_of_configuration import OF_CONFIGURATION
+from datacenter.language.patterns_of_events import OF_EVENTS
 from datacenter.language.patterns_of_firewall import OF_FIREWALL
 from datacenter.language.patterns_of_host_checks import OF_HOST_CHECKS
 from datacenter.language.patterns_of_jobs import OF_JOBS
@@ -16,6 +18,7 @@ from datacenter.language.patterns_of_migration import OF_MIGRATION
 from datacenter.language.patterns_of_refusals import REFUSALS
 from datacenter.language.patterns_of_replication import OF_REPLICATION
 from datacenter.language.patterns_of_storage import OF_STORAGE
+from datacenter.language.patterns_of_what_if import OF_WHAT_IF
 from datacenter.language.patterns_of_work import OF_WORK
 
 # fmt: off
@@ -141,41 +144,6 @@ ADVICE = (
     _("A network of its own is better."),
 )
 
-# --- what is wrong, and who was told of it (`cluster/alerts/`, `cluster/node/alerts/watch.py`)
-ALERTS = (
-    _("Quorum lost"),
-    _("Node gone"),
-    _("Link down"),
-    _("Latency too high"),
-    _("Store read-only"),
-    _("Disk full or failing"),
-    _("Certificate near its end"),
-    _("Witness gone"),
-    _("Task failed"),
-    _("{name} is without quorum: {n_here} of {n_expected} votes, {n_needed} needed."),
-    _("{name} was without quorum from {clock_from} to {clock_to}."),
-    _("This comes late: it could not send."),
-    _("The store of {name} cannot be written."),
-    _("{name}: {text}"),
-    _("The disk of {name} is full to {n_percent} %."),
-    _("The witness {host} does not answer {name}."),
-    _("Its vote counts all the same."),
-    _("Its vote is missing."),
-    _("{name} is gone."),
-    _("The clock of {name} is {n_seconds} s from {other}'s."),
-    _("Link {n_link} between {name} and {other} is down."),
-    _("Link {n_link} from {name} to {other} takes more than {n_latency} ms."),
-    _("Link {n_link} of {name} is down towards {n_here} of {n_all} nodes."),
-    _("Link {n_link} of {name} takes more than {n_latency} ms to {n_here} of {n_all} nodes."),
-    _("Task {task} {id} on {name} failed: {rest}"),
-    _("Task {task}  on {name} failed: {rest}"),
-    _("Over: {kind}: {text} ({text_told})"),
-    _("{kind}: {text} ({text_told})"),
-    _("told {n_told} of {n_targets} targets"),
-    _("there is no target to tell"),
-    _("And {n_more} more."),
-)
-
 # --- why a store cannot be written, and what failed (`cluster/core/agreement.py`, `cluster/node/store/recovery.py`)
 STORE = (
     _("The store is starting."),
@@ -204,108 +172,14 @@ STORE = (
     _("{n_here} of the {n_needed} votes needed to write are present."),
 )
 
-# --- what was recorded, and why it happened (`cluster/events/`)
-EVENTS = (
-    _("This node belongs to the cluster {name}."),
-    _("This node no longer belongs to the cluster {name}."),
-    _("Link {n_link} to {name} works again."),
-    _("Link {n_link} to {name} is down."),
-    _("Link {n_link} to {name} is up."),
-    _("The lock {name} was taken."),
-    _("The lock {name} was given up."),
-    _("{paths}."),
-    _("And {n_changes} more changes, the last at revision {revision}."),
-    _("Task {rest} began."),
-    _("Task {rest} ended: {outcome}"),
-    _("The cluster's transport is there again."),
-    _("{name} is one of the cluster's nodes now."),
-    _("{name} is no longer one of the cluster's nodes."),
-    _("{name} is here."),
-    _("This node's part has quorum: {n_here} of {n_expected} votes are here, {n_needed} are needed."),
-    _("This node's part has lost quorum: {n_here} of {n_expected} votes are here, {n_needed} are needed."),
-    _("{host} is no longer the witness."),
-    _("{host} is the witness now."),
-    _("The witness {host} answers this node."),
-    _("The witness {host} answers no more."),
-    _("The store can be written here."),
-    _("The store cannot be written here."),
-    _("This node's service began."),
-    _("because its service was stopped at {clock}"),
-    _("because it was taken out of the cluster at {clock}"),
-    _("because its service ended without a word; it began anew at {clock}"),
-    _("because its transport was lost: {text}"),
-    _("because its transport was lost at {clock}"),
-    _("because its link {n_link} to {name} was down since {clock}, as {other} saw"),
-    _("because its links {who_links} to {name} were down since {clock}, as {other} saw"),
-    _("because its service began at {clock}"),
-    _("because link {n_link} between them works again since {clock}"),
-    _("because {name} went"),
-    _("because {name} came"),
-    _("because {who} went"),
-    _("because {who} came"),
-    _("because quorum was lost at {clock}"),
-    _("because of this node's disk: {text}"),
-    _("because quorum is there again since {clock}"),
-    _("because its disk works again"),
-    _("because the service of {name} was stopped at {clock}"),
-    _("{name} saw it down too, at {clock}"),
-    _("because of the task {rest} of {user}"),
-    _("while it ran quorum was lost, at {clock}"),
-    _("while it ran {name} went, at {clock}"),
-    _("This node's service began; the one before ended without a word."),
-    _("This node's service was stopped."),
-)
-
-# --- what would be (`cluster/core/what_if_words.py`)
-AHEAD = (
-    _("No node would run."),
-    _("Some nodes would see only part of a side: what corosync makes of that cannot be foretold."),
-    _("Split brain: more than one side would be quorate."),
-    _("All nodes go on."),
-    _("{name} goes on."),
-    _("{who} go on."),
-    _("{who} would have a majority for the store, and corosync would not be quorate."),
-    _("{who} would stay quorate, but nobody could change the configuration."),
-    _("No side would be quorate, and nobody could change the configuration."),
-    _("No link would join {who}: corosync would make rings that come and go."),
-    _("{n_votes} of {n_expected} votes; {n_needed} needed."),
-    _("{n_votes} of {n_expected} votes, the witness's among them; {n_needed} needed."),
-    _("It would wait until all nodes were there once (wait_for_all)."),
-    _("It is half, and the tie is broken in its favour (auto_tie_breaker)."),
-    _("Changes go on: {n_votes} votes keep them, {n_needed} must."),
-    _("1 vote more may be lost."),
-    _("{n_votes} votes more may be lost."),
-    _("Not one more vote may be lost."),
-    _("Read-only all the same: only votes with a disk keep a change, here {n_votes} of the {n_needed} that must."),
-    _("Read-only: what is there can be read, and changes are refused."),
-    _("What corosync's quorum guards would run twice."),
-    _("The store would not: only a majority writes it."),
-    _("Nothing that was acknowledged is lost: a majority of the votes has it on disk."),
-    _("A change under way at that moment ends as unknown, and can be asked about by its id afterwards."),
-    _("{who} would wait, and copy what was changed meanwhile once they meet again."),
-    _("Every change waits until a majority is together again; reading goes on."),
-    _("If {name} never came back, the last changes might be gone with it: keep those disks."),
-    _("If {who} never came back, the last changes might be gone with them: keep those disks."),
-    _("Mend the links until each node sees every other of its side; then look again."),
-    _("Nothing needs to be done."),
-    _("Start {who} and mend the links to {who_others}; they catch up by themselves."),
-    _("Start {who}; they catch up by themselves."),
-    _("Mend the links to {who}; they catch up by themselves."),
-    _("Until then take nothing else down for maintenance."),
-    _("Start the nodes."),
-    _("Bring back {name}: with its votes writing goes on by itself."),
-    _("Bring back {who}: with their votes writing goes on by itself."),
-    _("Do not lower the expected votes instead."),
-)
-
 # fmt: on
 PATTERNS = (
     *HEALTH,
     *ADVICE,
-    *ALERTS,
+    *OF_ALERTS,
     *STORE,
-    *EVENTS,
-    *AHEAD,
+    *OF_EVENTS,
+    *OF_WHAT_IF,
     *OF_WORK,
     *REFUSALS,
     *OF_CHECKS,

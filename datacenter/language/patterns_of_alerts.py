@@ -1,0 +1,37 @@
+"""The messages of alerts (`cluster/alerts/`, `cluster/node/alerts/watch.py`), as patterns (see `patterns.py`)."""
+
+from django.utils.translation import gettext_noop as _
+
+OF_ALERTS = (
+    _("Quorum lost"),
+    _("Node gone"),
+    _("Link down"),
+    _("Latency too high"),
+    _("Store read-only"),
+    _("Disk full or failing"),
+    _("Certificate near its end"),
+    _("Witness gone"),
+    _("Task failed"),
+    _("{name} is without quorum: {n_here} of {n_expected} votes, {n_needed} needed."),
+    _("{name} was without quorum from {clock_from} to {clock_to}."),
+    _("This comes late: it could not send."),
+    _("The store of {name} cannot be written."),
+    _("{name}: {text}"),
+    _("The disk of {name} is full to {n_percent} %."),
+    _("The witness {host} does not answer {name}."),
+    _("Its vote counts all the same."),
+    _("Its vote is missing."),
+    _("{name} is gone."),
+    _("The clock of {name} is {n_seconds} s from {other}'s."),
+    _("Link {n_link} between {name} and {other} is down."),
+    _("Link {n_link} from {name} to {other} takes more than {n_latency} ms."),
+    _("Link {n_link} of {name} is down towards {n_here} of {n_all} nodes."),
+    _("Link {n_link} of {name} takes more than {n_latency} ms to {n_here} of {n_all} nodes."),
+    _("Task {task} {id} on {name} failed: {rest}"),
+    _("Task {task}  on {name} failed: {rest}"),
+    _("Over: {kind}: {text} ({text_told})"),
+    _("{kind}: {text} ({text_told})"),
+    _("told {n_told} of {n_targets} targets"),
+    _("there is no target to tell"),
+    _("And {n_more} more."),
+)
