@@ -27,7 +27,6 @@ from datacenter.permissions import views as permissions
 from datacenter.session import openid
 from datacenter.session import views as session
 from datacenter.shell.views import palette
-from datacenter.storage import views as storage
 from datacenter.summary import views as summary
 from datacenter.tasks import views as tasks
 from datacenter.tasks.cluster_log import cluster_log
@@ -81,6 +80,7 @@ urlpatterns = [
     path("datacenter/options/<str:name>/<str:act>", options.act),
     path("datacenter/tasks", tasks.tasks_page, name="tasks"),
     path("datacenter/log", log.log_page, name="log"),
+    path("", include("datacenter.networks.urls")),  # before the guest list, which would match its former URL
     path("datacenter/machines", machines.machines_page, name="machines"),
     path("datacenter/machines/many/<str:name>", many.act, name="machines-many"),
     path("datacenter/machines/<str:name>", machines.machines_page, name="machines-sheet"),
@@ -103,9 +103,7 @@ urlpatterns = [
     path("datacenter/firewall/reach", firewall.reach, name="firewall-reach"),
     path("datacenter/firewall/<str:name>", firewall.firewall_page, name="firewall-sheet"),
     path("datacenter/firewall/<str:name>/<str:act>", firewall.act),
-    path("datacenter/storage", storage.storage_page, name="storage"),
-    path("datacenter/storage/<str:name>", storage.storage_page, name="storage-sheet"),
-    path("datacenter/storage/<str:name>/<str:act>", storage.act),
+    path("", include("datacenter.storage.urls")),
     path("datacenter/alerts", alerts.alerts_page, name="alerts"),
     path("datacenter/alerts/<str:name>", alerts.alerts_page, name="alerts-sheet"),
     path("datacenter/alerts/<str:name>/<str:act>", alerts.act),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import msgspec
@@ -13,9 +14,13 @@ from datacenter.sheets.sheet import Choices, Field, Values
 
 GIB = 1 << 30
 KEEP = {
-    "keep-last": _("Newest"), "keep-hourly": _("Hourly"), "keep-daily": _("Daily"), "keep-weekly": _("Weekly"),
-    "keep-monthly": _("Monthly"), "keep-yearly": _("Yearly"),
-}  # fmt: skip
+    "keep-last": _("Keep last"),
+    "keep-hourly": _("Keep hourly"),
+    "keep-daily": _("Keep daily"),
+    "keep-weekly": _("Keep weekly"),
+    "keep-monthly": _("Keep monthly"),
+    "keep-yearly": _("Keep yearly"),
+}
 KEEP_FIELDS = tuple(Field(name, label, "number", beside=True) for name, label in KEEP.items())
 AS_THE_NODE = ("", _("As the node has it"))
 MODE = Field(
@@ -29,6 +34,18 @@ COMPRESS = Field(
     "compress", _("Compression"), "choice", optional=True, advanced=True, value="zstd",
     choices=(("zstd", "zstd"), ("gzip", "gzip"), ("lzo", "lzo"), ("0", _("None")), AS_THE_NODE),
 )  # fmt: skip
+
+
+def retention_fields(*, advanced: bool = False) -> tuple[Field, ...]:
+    """The counts, and the checkbox that overrides them."""
+    counts = (replace(field, advanced=advanced) for field in KEEP_FIELDS)
+    return (*counts, Field("keep-all", _("Keep all backups"), "check", advanced=advanced))
+
+
+def retention_values(setting: str) -> dict[str, str]:
+    """`prune-backups` as values of the retention fields."""
+    pairs = (each.strip().partition("=") for each in setting.split(","))
+    return {name: count for name, _sign, count in pairs if name in (*KEEP, "keep-all") and count != "0"}
 
 
 def retention_of(typed: Values) -> str:

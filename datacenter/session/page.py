@@ -11,7 +11,8 @@ from functools import wraps
 from typing import Any
 
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
-from django.shortcuts import render
+from django.shortcuts import redirect, render
+from django.views.decorators.http import require_GET
 
 from cluster.control.access_requests import RealmList
 from cluster.errors import QuireError
@@ -42,6 +43,17 @@ def page(view: View) -> View:
         return response
 
     return guarded
+
+
+def moved_to(url_name: str) -> View:
+    """The view of a page's former URL."""
+
+    @require_GET
+    @page
+    async def moved(_request: Any) -> HttpResponse:
+        return redirect(url_name)
+
+    return moved
 
 
 async def sign_in_form(

@@ -1,5 +1,7 @@
-"""The sheet of files to make machines of: discs, cloud images and templates on the storages of all nodes, fetched,
-uploaded and removed. What lies on a shared storage is asked of one node, the rest of each."""
+"""The image library: ISO images, cloud images and container templates on all storages, with download and upload.
+
+A shared storage is listed through one node, a local storage through each.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,7 @@ from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
 CONTENT = "/nodes/{node}/storage/{storage}/content"
-KINDS = {"import": _("Cloud image"), "iso": _("ISO image"), "vztmpl": _("Template of containers")}
+KINDS = {"import": _("Cloud image"), "iso": _("ISO image"), "vztmpl": _("Container template")}
 ENDS = {
     end + compression: content
     for end, content in ((".iso", "iso"), (".tar", "vztmpl"))
@@ -88,7 +90,7 @@ def _pulled(values: dict[str, Any]) -> dict[str, Any]:
 def algorithm_of(checksum: str) -> str:
     """By its length. Raises InvalidInput."""
     if len(checksum) not in ALGORITHMS:
-        raise InvalidInput("no checksum", fields={"checksum": gettext("must be the whole checksum, SHA-256 say")})
+        raise InvalidInput("no checksum", fields={"checksum": gettext("must be a complete checksum, such as SHA-256")})
     return ALGORITHMS[len(checksum)]
 
 
@@ -100,51 +102,73 @@ def _may_remove(own: Own, row: Values) -> bool:
     return own.holds("Datastore.Allocate", f"/storage/{row['storage']}")
 
 
+WHY = _("Requires Datastore.AllocateTemplate on a storage.")
+_STORAGE = Field("place", _("Storage"), "choice", choices="places")
+DOWNLOAD = Act(
+    "fetch",
+    _("Download from URL"),
+    _("Download from URL"),
+    "POST",
+    "/nodes/{node}/storage/{storage}/download-url",
+    fields=(
+        Field("url", _("URL"), hint=_("A cloud image (.qcow2, .img), an ISO image or a container template.")),
+        Field("checksum", _("Checksum"), optional=True, hint=_("Optional. MD5, SHA-1 or SHA-2.")),
+        _STORAGE,
+    ),
+    given=_wanted,
+    may=_may_fetch,
+    why=WHY,
+)
+PULL = Act(
+    "pull",
+    _("Pull OCI image"),
+    _("Pull OCI image"),
+    "POST",
+    "/nodes/{node}/storage/{storage}/oci-registry-pull",
+    fields=(Field("reference", _("Image reference"), hint=_("Example: docker.io/library/nginx:latest")), _STORAGE),
+    given=_pulled,
+    may=_may_fetch,
+    why=WHY,
+)
+UPLOAD = Act(
+    "upload",
+    _("Upload"),
+    _("Upload image"),
+    "POST",
+    "/nodes/{node}/storage/{storage}/upload",
+    fields=(_STORAGE,),
+    template="storage/_upload.html",
+    may=_may_fetch,
+    why=WHY,
+)
+DELETE = Act(
+    "remove",
+    _("Delete"),
+    _("Delete image"),
+    "DELETE",
+    f"{CONTENT}/{{volume}}",
+    keys=("node", "storage", "volume"),
+    dangerous=True,
+    fixed={"delay": "5"},
+    lead=_("Guests created from this image are not affected."),
+    applies=lambda row: row["content"] in KINDS,
+    may=_may_remove,
+    why=_("Requires Datastore.Allocate on the storage."),
+)
 LIBRARY = Sheet(
-    "images", _("Images"), "storage",
-    (
-        Column("file", _("File"), "name"), Column("kind", _("Kind"), "words"), Column("size", _("Size"), "size"),
-        Column("where", _("Storage"), "name"), Column("made", _("Since"), "moment"),
+    "library",
+    _("Images"),
+    "storage",
+    columns=(
+        Column("file", _("Name"), "name"),
+        Column("kind", _("Type"), "words"),
+        Column("size", _("Size"), "size"),
+        Column("where", _("Storage"), "name"),
+        Column("made", _("Date"), "moment"),
     ),
-    files,
-    (_("There is no image"), _("Fetch one: a cloud image is a system that is installed already.")),
-    (
-        Act(
-            "fetch", _("Fetch"), _("Fetch an image from the web"), "POST",
-            "/nodes/{node}/storage/{storage}/download-url",
-            (
-                Field("url", _("Address"), hint=_("Of a cloud image (.qcow2, .img), an ISO image or a template.")),
-                Field(
-                    "checksum", _("Checksum"), optional=True,
-                    hint=_("As the image's maker tells it; the file is refused when it is another."),
-                ),
-                Field("place", _("Storage"), "choice", choices="places"),
-            ),
-            lead=_("The node fetches it itself. How far it is shows at the foot of the page."), given=_wanted,
-            may=_may_fetch, why=_("This needs Datastore.AllocateTemplate on a storage."),
-        ),
-        Act(
-            "pull", _("From a registry"), _("Fetch an OCI image for containers"), "POST",
-            "/nodes/{node}/storage/{storage}/oci-registry-pull",
-            (
-                Field("reference", _("Name"), hint="docker.io/library/nginx:latest"),
-                Field("place", _("Storage"), "choice", choices="places"),
-            ),
-            given=_pulled, may=_may_fetch, why=_("This needs Datastore.AllocateTemplate on a storage."),
-        ),
-        Act(
-            "upload", _("Upload"), _("Upload an image"), "POST", "/nodes/{node}/storage/{storage}/upload",
-            (Field("place", _("Storage"), "choice", choices="places"),), template="storage/_upload.html",
-            may=_may_fetch, why=_("This needs Datastore.AllocateTemplate on a storage."),
-        ),
-    ),
-    (
-        Act(
-            "remove", _("Remove"), _("Remove an image"), "DELETE", f"{CONTENT}/{{volume}}", (),
-            ("node", "storage", "volume"), dangerous=True, fixed={"delay": "5"},
-            lead=_("Machines that were made of it keep their disks."), may=_may_remove,
-            why=_("This needs Datastore.Allocate on the storage."),
-        ),
-    ),
-    _choices,
-)  # fmt: skip
+    rows=files,
+    empty=(_("No images"), _("Download or upload an ISO image, a cloud image or a container template.")),
+    acts=(DOWNLOAD, UPLOAD, PULL),
+    of_row=(DELETE,),
+    choices=_choices,
+)

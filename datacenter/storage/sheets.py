@@ -1,49 +1,58 @@
-"""The sheet of storages, and the dialogs that add, change and remove one. Each act is one call of the API."""
+"""The table of storages, and the dialogs that add, edit and remove one."""
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 import msgspec
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
+from datacenter.backups.fields import KEEP, retention_fields, retention_values, with_retention
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 from datacenter.storage.usage import places, usage
 
-WHY = _("This needs Datastore.Allocate on /storage.")
+WHY = _("Requires Datastore.Allocate on /storage.")
 LOCAL = "local"
 _ONE = "/storage/{storage}"
 KINDS = {"dir": _("Directory"), "nfs": "NFS"}
 CONTENT: Choices = (
-    ("images", _("Disks of virtual machines")), ("rootdir", _("Disks of containers")), ("iso", _("ISO images")),
-    ("vztmpl", _("Templates of containers")), ("backup", _("Backups")), ("import", _("Images to import")),
+    ("images", _("VM disks")),
+    ("rootdir", _("Container volumes")),
+    ("iso", _("ISO images")),
+    ("vztmpl", _("Container templates")),
+    ("backup", _("Backups")),
+    ("import", _("Cloud images")),
     ("snippets", _("Snippets")),
-)  # fmt: skip
-
-_COMMON = (
-    Field("content", _("For"), "several", choices=CONTENT),
-    Field("nodes", _("Nodes"), "several", _("None chosen: all nodes."), choices="nodes"),
 )
+
+_NAME = Field("storage", _("Name"), hint=_("Letters, digits, dots and hyphens."))
+_CONTENT = Field("content", _("Content"), "several", choices=CONTENT, value="images,rootdir")
+_NODES = Field("nodes", _("Nodes"), "several", _("Select none to use the storage on all nodes."), choices="nodes")
 _DISABLE = Field("disable", _("Disabled"), "check")
-_SHARED = Field(
-    "shared", _("Shared: every node sees the same files there"), "check",
-    _("This only says so. What makes it true is a file system that all of them mount."),
-)  # fmt: skip
+_SHARED = Field("shared", _("Shared"), "check", _("All nodes mount the same file system at this path."))
 _MOUNTED = Field(
-    "is_mountpoint", _("Only while something is mounted there"), "check",
-    _("Otherwise a disk that is missing would be the folder below it, and fill the host's own disk."),
-)  # fmt: skip
-_OPTIONS = Field("options", _("Options of mount"), hint=_("For whoever mounts it: vers=4.2"), optional=True)
+    "is_mountpoint",
+    _("Require mount point"),
+    "check",
+    _("Keeps the storage offline while nothing is mounted, so that it cannot fill the root disk."),
+)
+_OPTIONS = Field("options", _("Mount options"), hint=_("Example: vers=4.2"), optional=True)
+_RETENTION = retention_fields(advanced=True)
 _FIXED = {
-    "dir": (Field("path", _("Folder"), hint=_("An absolute path, the same on every node.")),),
+    "dir": (Field("path", _("Directory"), hint=_("An absolute path, the same on every node.")),),
     "nfs": (
-        Field("server", _("Server"), hint=_("An address or a name.")),
-        Field("export", _("Export"), hint=_("The path that the server exports.")),
+        Field("server", _("Server"), hint=_("Host name or IP address.")),
+        Field("export", _("Export"), hint=_("Example: /srv/nfs")),
     ),
 }
-_FIELDS = {"dir": (*_COMMON, _SHARED, _MOUNTED, _DISABLE), "nfs": (*_COMMON, _OPTIONS, _DISABLE)}
+_FIELDS = {
+    "dir": (_CONTENT, _NODES, _SHARED, _MOUNTED, _DISABLE, *_RETENTION),
+    "nfs": (_CONTENT, _NODES, _OPTIONS, _DISABLE, *_RETENTION),
+    LOCAL: (_CONTENT, _DISABLE, *_RETENTION),
+}
 
 
 async def storages(request: Any) -> list[dict[str, Any]]:
@@ -59,6 +68,11 @@ async def storages(request: Any) -> list[dict[str, Any]]:
 def _row(storage: dict[str, Any], states: list[dict[str, Any]]) -> dict[str, Any]:
     return {
         **storage,
+        **retention_values(storage.get("prune-backups", "")),
+        "uses": {
+            "template": "storage/_content.html",
+            "labels": [label for name, label in CONTENT if name in storage.get("content", "").split(",")],
+        },
         "kind": KINDS.get(storage["type"], storage["type"]),
         "use": usage(states, shared=bool(storage.get("shared"))),
         "places": places(states),
@@ -75,71 +89,86 @@ def _may(own: Own, _row: Values) -> bool:
 
 
 def _given(values: dict[str, Any]) -> dict[str, Any]:
-    """What is off or empty is left out; chosen for nothing is a content of its own."""
-    values = {**values, "content": values.get("content") or "none"}
+    """Omits empty and disabled settings. An empty content list is spelled "none"."""
+    values = {**with_retention(values), "content": values.get("content") or "none"}
     return {key: value for key, value in values.items() if value not in ("", "0")}
 
 
-def _changed(values: dict[str, Any]) -> dict[str, Any]:
-    """What was emptied or switched off is taken away."""
+def _changed(kind: str, values: dict[str, Any]) -> dict[str, Any]:
+    """Deletes the settings that were cleared in this dialog."""
     kept = _given(values)
-    gone = [key for key in ("nodes", "shared", "is_mountpoint", "disable", "options") if key not in kept]
-    return {**kept, "delete": ",".join(gone)}
+    names = ("prune-backups", *(field.name for field in _FIELDS[kind] if field.name not in (*KEEP, "keep-all")))
+    return {**kept, "delete": ",".join(name for name in names if name not in kept)}
 
 
-def _changed_local(values: dict[str, Any]) -> dict[str, Any]:
-    kept = _given(values)
-    return kept if "disable" in kept else {**kept, "delete": "disable"}
-
-
-_NAME = Field("storage", _("Name"), hint=_("Letters, digits, dots and dashes; it stands in every volume's id."))
-_ADD = {
-    "dir": (_("Add directory"), _("Add a directory"), _("A folder of every node, or a file system mounted there.")),
-    "nfs": (
-        _("Add NFS"), _("Add an NFS share"),
-        _("Every node mounts the share itself, by a line of its /etc/fstab, at /mnt/pve/ and the storage's name."),
-    ),
-}  # fmt: skip
-
-
-def _add(kind: str) -> Act:
-    words, title, lead = _ADD[kind]
+def _add(kind: str, label: str, title: str, lead: str = "") -> Act:
     return Act(
-        f"add-{kind}", words, title, "POST", "/storage", (_NAME, *_FIXED[kind], *_FIELDS[kind]), lead=lead,
-        fixed={"type": kind}, given=_given, may=_may, why=WHY,
-    )  # fmt: skip
+        f"add-{kind}",
+        label,
+        title,
+        "POST",
+        "/storage",
+        fields=(_NAME, *_FIXED[kind], *_FIELDS[kind]),
+        lead=lead,
+        fixed={"type": kind},
+        given=_given,
+        may=_may,
+        why=WHY,
+    )
 
 
 def _edit(kind: str) -> Act:
     return Act(
-        f"edit-{kind}", _("Edit"), _("Edit a storage"), "PUT", _ONE, (*_FIELDS[kind], Field("digest", "", "hidden")),
-        ("storage",), given=_changed, may=_may, why=WHY,
-        applies=lambda row: row["type"] == kind and row["storage"] != LOCAL,
-    )  # fmt: skip
+        f"edit-{kind}",
+        _("Edit"),
+        _("Edit storage"),
+        "PUT",
+        _ONE,
+        fields=(*_FIELDS[kind], Field("digest", "", "hidden")),
+        keys=("storage",),
+        given=partial(_changed, kind),
+        may=_may,
+        why=WHY,
+        applies=lambda row: kind == (LOCAL if row["storage"] == LOCAL else row["type"]),
+    )
 
 
+REMOVE = Act(
+    "remove",
+    _("Remove"),
+    _("Remove storage"),
+    "DELETE",
+    _ONE,
+    keys=("storage",),
+    dangerous=True,
+    lead=_("The data on the storage is kept. Its permissions and pool memberships are removed."),
+    applies=lambda row: row["storage"] != LOCAL,
+    may=_may,
+    why=WHY,
+)
 STORAGES = Sheet(
-    "storages", _("Storages"), "storage",
-    (
-        Column("storage", _("Storage"), "name"), Column("kind", _("Type"), "words"),
-        Column("use", _("In use"), "usage"), Column("places", _("Nodes"), "places"),
-        Column("content", _("For"), "tags"), Column("where", _("Where"), "name"),
+    "storages",
+    _("Storage"),
+    "storage",
+    columns=(
+        Column("storage", _("Name"), "name"),
+        Column("kind", _("Type"), "words"),
+        Column("use", _("Usage"), "usage"),
+        Column("places", _("Nodes"), "places"),
+        Column("uses", _("Content"), "drawn"),
+        Column("where", _("Path"), "name"),
     ),
-    storages,
-    (_("There is no storage"), _("Add a directory, or a share that every node mounts.")),
-    tuple(_add(kind) for kind in KINDS),
-    (
-        *(_edit(kind) for kind in KINDS),
-        Act(
-            "edit-local", _("Edit"), _("Edit a storage"), "PUT", _ONE,
-            (_COMMON[0], _DISABLE, Field("digest", "", "hidden")), ("storage",),
-            given=_changed_local, may=_may, why=WHY, applies=lambda row: row["storage"] == LOCAL,
-        ),
-        Act(
-            "remove", _("Remove"), _("Remove a storage"), "DELETE", _ONE, (), ("storage",), dangerous=True, may=_may,
-            why=WHY, applies=lambda row: row["storage"] != LOCAL,
-            lead=_("What lies on it stays. Its place in pools and the rights on it go."),
+    rows=storages,
+    empty=(_("No storage"), _("Add a directory or an NFS share.")),
+    acts=(
+        _add("dir", _("Add directory"), _("Add directory storage")),
+        _add(
+            "nfs",
+            _("Add NFS"),
+            _("Add NFS storage"),
+            _("Mount the share at /mnt/pve/NAME on every node, with an entry in /etc/fstab."),
         ),
     ),
-    _nodes,
-)  # fmt: skip
+    of_row=(*map(_edit, _FIELDS), REMOVE),
+    choices=_nodes,
+)

@@ -44,8 +44,8 @@ TURNS |= {"/datacenter/machines/maintenance/begin"}
 OF_A_NODE = {f"/datacenter/machines/{name}" for name in ("maintenance/end", "maintenance/migrate", "foreign/adopt")}
 # These take a file, or a host with a network of its own: `test_real_machine.py` sends them.
 UPLOAD, OF_A_BRIDGE = (
-    "/datacenter/storage/images/upload",
-    {f"/datacenter/machines/bridges/{name}" for name in ("keep", "remove")},
+    "/datacenter/images/library/upload",
+    {f"/datacenter/networks/bridges/{name}" for name in ("keep", "remove")},
 )
 # What is right in each field; a select takes letters, a moment the keys of its parts, a tick is ticked.
 RIGHT = {

@@ -54,7 +54,7 @@ def answers(console: Page, line: str, answer: str) -> None:
 def test_from_an_image_to_a_machine_that_is_broken_mended_cloned_removed_and_brought_back(
     hosts: Visit, visitor: Visitor, tmp_path: Path
 ) -> None:
-    page, other = (at(visitor, hosts, node, "/datacenter/storage/images") for node in ("alpha", "beta"))
+    page, other = (at(visitor, hosts, node, "/datacenter/images") for node in ("alpha", "beta"))
     alpha, beta = hosts["alpha"].url, hosts["beta"].url
     dialog = opened(page, "Upload")
     dialog.get_by_label("File").set_input_files(guest.build(tmp_path / "my notes.img"))
@@ -106,7 +106,7 @@ def test_from_an_image_to_a_machine_that_is_broken_mended_cloned_removed_and_bro
 
 
 def test_an_upload_that_broke_off_goes_on_where_it_stopped(hosts: Visit, visitor: Visitor, tmp_path: Path) -> None:
-    page, disc, offsets = at(visitor, hosts, "alpha", "/datacenter/storage/images"), tmp_path / "Установка.iso", []
+    page, disc, offsets = at(visitor, hosts, "alpha", "/datacenter/images"), tmp_path / "Установка.iso", []
     disc.write_bytes(os.urandom(9 << 20))
 
     def breaks(route: Route) -> None:
@@ -121,7 +121,7 @@ def test_an_upload_that_broke_off_goes_on_where_it_stopped(hosts: Visit, visitor
 
     third = (64 << 10) + (8 << 20)
     page.route(re.compile(f"offset={third}"), breaks)
-    expect(begin()).to_contain_text("The node does not answer")
+    expect(begin()).to_contain_text("The node is not responding")
     go(page, page.url).unroute_all()
     page.on("request", lambda request: offsets.extend(parse_qs(urlsplit(request.url).query).get("offset", ())))
     begin()
@@ -133,11 +133,11 @@ def test_an_upload_that_broke_off_goes_on_where_it_stopped(hosts: Visit, visitor
 
 
 def test_a_bridge_is_made_under_the_page_s_own_connection_kept_and_removed(hosts: Visit, visitor: Visitor) -> None:
-    page, alpha = at(visitor, hosts, "alpha", "/datacenter/machines/bridges"), hosts["alpha"]
-    dialog = opened(page, "Add")
+    page, alpha = at(visitor, hosts, "alpha", "/datacenter/networks"), hosts["alpha"]
+    dialog = opened(page, "Create bridge")
     dialog.get_by_label("Interface").select_option("alpha/mgmt0")
     send(dialog)
-    send(opened(page, "Keep"))
+    send(opened(page, "Confirm"))
     machine = Machine(alpha, 200).create(net0="virtio,bridge=vmbr0")
     expect(page.locator("#shown")).to_contain_text("tap200i0")
     dialog = opened(page, "Remove")
@@ -145,7 +145,7 @@ def test_a_bridge_is_made_under_the_page_s_own_connection_kept_and_removed(hosts
     expect(dialog).to_contain_text("is in use by tap200i0")
     machine.do("status/stop")
     send(dialog)
-    expect(page.locator("#shown")).to_contain_text("No node has a bridge")
+    expect(page.locator("#shown")).to_contain_text("No bridges")
     eventually("the cluster is whole", lambda: alpha.online() == {"alpha", "beta"}, SOON_S)
 
 
@@ -245,7 +245,7 @@ def test_a_firewall_that_cuts_the_browser_off_is_named_before_and_goes_by_itself
         dialog.get_by_label("Or a protocol").fill("TCP")
         dialog.get_by_label("Port", exact=True).fill("8006")
         send(dialog)
-        send(opened(page, "Keep"))
+        send(opened(page, "Confirm"))
         expect(page.get_by_role("button", name="Keep")).to_have_count(0)
 
     page = at(visitor, hosts, "alpha", "/datacenter/firewall")
@@ -270,7 +270,7 @@ def test_a_firewall_that_cuts_the_browser_off_is_named_before_and_goes_by_itself
     for name in hosts.nodes:
         status = f"/nodes/{name}/firewall/status"
         eventually("it is in force", lambda status=status: hosts.first.get(status)["state"] == "on", SOON_S)
-    send(opened(page, "Keep"))
+    send(opened(page, "Confirm"))
     dialog = opened(page, "Try a connection")
     for label, text in {"From": "alpha", "To": "beta", "Port": "25"}.items():
         dialog.get_by_label(label, exact=True).fill(text)

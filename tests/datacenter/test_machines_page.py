@@ -94,4 +94,4 @@ async def test_a_cloud_image_becomes_a_machine_that_knows_who_signs_in(node: Alo
     config = (node.daemon.local_store.tree.read("nodes/alpha/qemu-server/100.conf") or b"").decode()
     assert "scsi0: vm:100/vm-100-disk-0.qcow2,discard=on,size=1G" in config and "agent: 1" in config
     assert "scsi1: vm:100/vm-100-cloudinit.raw,media=cdrom,size=4M" in config and "sshkeys: ssh-ed25519%20" in config
-    assert "noble.raw" in await root.page("/datacenter/storage/images")
+    assert "noble.raw" in await root.page("/datacenter/images")

@@ -24,7 +24,7 @@ from tests.node.alone import Alone, alone
 
 FILLED = {
     "name": "alpha", "act": "add", "upid": "UPID:alpha:1:1:1:x::root@pam:", "conflict_id": "0" * 16, "tab": "tasks",
-    "form": "json", "kind": "text",
+    "form": "json", "kind": "text", "node": "alpha", "storage": "local",
 }  # fmt: skip
 # For whoever comes: what lets one in, what a browser asks for by itself, other nodes, who bring a proof, and what
 # refuses strangers in its own way (tests/datacenter/test_metrics.py).
@@ -37,6 +37,7 @@ FOR_STRANGERS = {
 FOR_ALL_SIGNED_IN = {
     "account", "datacenter/permissions", "datacenter/options", "datacenter/tasks", "datacenter/api", "session/sign-out",
     "datacenter/palette", "datacenter/log", "datacenter/machines", "datacenter/storage", "tasks",
+    "datacenter/images", "datacenter/networks", "storage",
     "machines", "datacenter/replication", "datacenter/backup/<str:name>/<str:act>",
     *(f"datacenter/backup/{part}" for part in ("next-runs", "retention", "pruning", "files", "picture")),
 }  # fmt: skip

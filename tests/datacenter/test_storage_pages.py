@@ -1,22 +1,26 @@
-"""Datacenter → Storage → Images over a real daemon: what lies there, fetched by its address, and removed."""
+"""The Storage and Images pages, and the page of one storage, over a real daemon."""
 
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from cluster.control.access_requests import UserAdd
 from cluster.node.outgoing.web_file import WebFiles
 from datacenter import gateway
 from datacenter.access import tickets
+from tests.cast import ALICE
+from tests.datacenter.conftest import Visitor
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
 from tests.node.outgoing.web import DATA, served
 
-PLACE = "/datacenter/storage/images"
+PLACE = "/datacenter/images/library"
 
 
 @pytest.fixture
@@ -25,6 +29,7 @@ async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.write("storage.cfg", f"dir: vm\n\tpath {tmp_path / 'vz'}\n\tcontent iso,import\n")
+        await started.ask(UserAdd("root@pam", ALICE))
         yield started
         await gateway.client().close()
 
@@ -47,9 +52,32 @@ async def test_an_image_is_fetched_by_its_address_and_removed(node: Alone, tmp_p
         wrong = await root.post(f"{PLACE}/fetch", **{**asked, "checksum": "abc"})
         assert wrong.status_code == 422 and 'data-field="checksum"' in text(wrong)
         assert (await root.post(f"{PLACE}/fetch", **asked)).status_code == 200
-        page = await shown(root, "/images/remove?")
+        page = await shown(root, "/library/remove?")
     assert "ISO image" in page and "2.0 MiB" in page
     assert (tmp_path / "vz/template/iso/debian-12.iso").read_bytes() == DATA
+    assert "debian-12.iso" in await root.page("/storage/alpha/vm")
+    assert (await root.get("/storage/alpha/missing")).status_code == 404
+    assert (await Reader(node, ALICE).get("/storage/alpha/vm")).status_code == 404
     one = {"node": "alpha", "storage": "vm", "volume": "vm:iso/debian-12.iso"}
     assert (await root.post(f"{PLACE}/remove", **one)).status_code == 200
-    assert "There is no image" in await root.page(PLACE)
+    assert "No images" in await root.page(PLACE)
+
+
+async def test_a_directory_storage_and_its_backup_retention_are_edited(node: Alone) -> None:
+    root, url = Reader(node, "root@pam"), "/datacenter/storage/storages/edit-dir"
+
+    async def save(**fields: str) -> str:
+        digest = re.findall(r'name="digest" value="(\w+)"', await root.page(url, storage="vm"))[0]
+        response = await root.post(url, storage="vm", content=["iso", "backup"], digest=digest, **fields)
+        assert response.status_code == 200, text(response)
+        return node.daemon.local_store.tree.read("storage.cfg").decode()
+
+    assert "prune-backups keep-last=3,keep-daily=7" in await save(**{"keep-last": "3", "keep-daily": "7"})
+    assert re.search(r'name="keep-daily"[^>]* value="7"', await root.page(url, storage="vm"))
+    assert "prune-backups" not in await save()
+
+
+@pytest.mark.parametrize(("old", "new"), [("storage/images", "images"), ("machines/bridges", "networks")])
+async def test_former_urls_redirect(visitor: Visitor, old: str, new: str) -> None:
+    response = await visitor.get(f"/datacenter/{old}")
+    assert (response.status_code, response.url) == (302, f"/datacenter/{new}")

@@ -1,0 +1,1 @@
+"""The Networks page: the bridges of all nodes."""

@@ -1,0 +1,132 @@
+"""The page of one storage on one node: its status, its usage and its volumes."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+from django.http import HttpResponse
+from django.urls import reverse
+from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
+from django.views.decorators.http import require_GET, require_http_methods
+
+from cluster.errors import NotFound, QuireError
+from datacenter.api import internal_call
+from datacenter.pages import load_picture, show
+from datacenter.session.page import page
+from datacenter.sheets import views
+from datacenter.sheets.forms import mark_of
+from datacenter.sheets.own import Own
+from datacenter.sheets.sheet import Column, Sheet
+from datacenter.storage import library
+from datacenter.storage.sheets import CONTENT, KINDS
+from datacenter.storage.usage import usage
+
+ROWS_MAX = 500
+TYPES = {
+    **library.KINDS,
+    "images": _("VM disk"),
+    "rootdir": _("Container volume"),
+    "backup": _("Backup"),
+    "snippets": _("Snippet"),
+}
+
+
+async def _status(request: Any) -> dict[str, Any]:
+    """Raises NotFound, also for a storage that the user may not see."""
+    place = request.resolver_match.kwargs
+    for row in msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"})):
+        if (row["node"], row["storage"]) == (place["node"], place["storage"]):
+            return dict(row)
+    message = gettext("Storage {storage} does not exist on node {node}.")
+    raise NotFound(message.format(storage=place["storage"][:63], node=place["node"][:63]))
+
+
+async def _listing(request: Any) -> tuple[list[dict[str, Any]], str]:
+    """The volumes, or the reason why they cannot be listed. The node is queried once per request."""
+    if not hasattr(request, "storage_listing"):
+        status = await _status(request)
+        request.storage_listing = [], ""
+        if status["status"] == "available":
+            place = {key: status[key] for key in ("node", "storage")}
+            try:
+                volumes = msgspec.to_builtins(await internal_call.ask(request, "GET", library.CONTENT, place))
+                request.storage_listing = [{**place, **volume} for volume in volumes], ""
+            except QuireError as error:
+                request.storage_listing = [], error.message
+    listing: tuple[list[dict[str, Any]], str] = request.storage_listing
+    return listing
+
+
+async def _rows(request: Any) -> list[dict[str, Any]]:
+    volumes, _error = await _listing(request)
+    newest = sorted(volumes, key=lambda volume: -volume["ctime"])[:ROWS_MAX]
+    return [
+        {
+            **volume,
+            "volume": volume["volid"],
+            "name": volume["volid"].partition(":")[2].rpartition("/")[2],
+            "type": TYPES.get(volume["content"], volume["content"]),
+            "guest": {"template": "storage/_guest.html", "vmid": volume.get("vmid")},
+        }
+        for volume in sorted(newest, key=lambda volume: (volume["content"], volume["volid"]))
+    ]
+
+
+async def _notes(request: Any, _own: Own) -> list[str]:
+    volumes, error = await _listing(request)
+    if len(volumes) > ROWS_MAX:
+        message = gettext("Showing the newest {shown} of {total} volumes.")
+        return [message.format(shown=ROWS_MAX, total=len(volumes))]
+    return [error] if error else []
+
+
+VOLUMES = Sheet(
+    "volumes",
+    _("Content"),
+    "storage",
+    columns=(
+        Column("name", _("Name"), "name"),
+        Column("type", _("Type"), "words"),
+        Column("guest", _("Guest"), "drawn"),
+        Column("format", _("Format")),
+        Column("size", _("Size"), "size"),
+        Column("used", _("Used"), "size"),
+        Column("ctime", _("Date"), "moment"),
+    ),
+    rows=_rows,
+    empty=(_("No volumes"), _("Disks, images and backups on this storage appear here.")),
+    of_row=(library.DELETE,),
+    notes=_notes,
+    noted=_("This list is incomplete:"),
+)
+
+
+@require_GET
+@page
+async def content_page(request: Any, node: str, storage: str) -> HttpResponse:
+    """Responds with 204 if the page is already up to date."""
+    status = await _status(request)
+    volumes = await views.shown(request, VOLUMES, await Own.of(request), reverse("node-storage", args=[node, storage]))
+    mark = mark_of([status, volumes["mark"]])
+    if request.GET.get("mark") == mark:
+        return HttpResponse(status=204)
+    return await show(
+        request,
+        "storage/content.html",
+        await load_picture(),
+        tab="storage",
+        storage=status,
+        kind=KINDS.get(status["plugintype"], status["plugintype"]),
+        content=[label for name, label in CONTENT if name in status["content"].split(",")],
+        usage=usage([status], shared=False),
+        volumes=volumes,
+        mark=mark,
+    )
+
+
+@require_http_methods(["GET", "POST"])
+@page
+async def act(request: Any, node: str, storage: str, act: str) -> HttpResponse:
+    return await views.dialog(request, VOLUMES, act, reverse("node-storage", args=[node, storage]))
