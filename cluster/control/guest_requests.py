@@ -25,6 +25,14 @@ class Guests(Request, tag="guests"):
     user: str = "root@pam"
 
 
+class GuestInventory(Request, tag="guest.inventory"):
+    """→ [{vmid, type, node, name, template, adopted, lock, tags, pool, cpus, maxmem, maxdisk, addresses, ha, backup_s,
+    backup_status}] by ID: the guests that `user` may see, without status and usage. With `vmid` only that guest."""
+
+    vmid: int = 0
+    user: str = "root@pam"
+
+
 class GuestConfig(Request, tag="guest.config"):
     """→ {type, node, values: {key: text}, pending: {key: text}, digest, notes: [sentence]}: the guest's file. With
     `snapshot` what it was then. Passwords are masked. Of a container also {lxc: [[key, text]], lxc_name}. Raises

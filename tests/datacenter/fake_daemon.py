@@ -141,6 +141,7 @@ class FakeDaemon:
         self.removed: list[dict[str, Any]] = []
         self.former: dict[str, Any] = {"joined": None, "copies": []}
         self.content: list[dict[str, str]] = []  # what this node would bring into a cluster
+        self.guests: list[dict[str, Any]] = []  # rows of the guest inventory
         self.obstacle = ""
         self.declarable = False
         self.tokens: list[dict[str, Any]] = []
@@ -200,6 +201,7 @@ class FakeDaemon:
             access_ask.HeldRights: lambda request: self.held if request.user == ROOT else {},
             access_ask.RealmList: lambda request: REALMS,
             guest_ask.Guests: lambda request: [],
+            guest_ask.GuestInventory: lambda request: self.guests,
             node_ask.LocateNode: lambda request: {"name": request.node, "local": request.node == "alpha"},
             looking.CheckHost: lambda request: as_plain(check_simulated(request.node)),
             node_ask.HostServices: lambda request: [SERVICE],

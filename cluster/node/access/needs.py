@@ -322,7 +322,7 @@ NEEDS: dict[type[Request], Need] = {
     storing.UploadPlace: _template, storing.UploadTake: _template, storing.UploadPart: _template,
     storing.Download: _template, storing.LookAtAddress: known,  # and what the node's network takes
     guests.Guests: known, guests.GuestConfig: on_guest("VM.Audit"), guests.GuestSnapshots: on_guest("VM.Audit"),
-    guests.GuestUsage: on_guest("VM.Audit"),
+    guests.GuestUsage: on_guest("VM.Audit"), guests.GuestInventory: known,
     guests.NextGuestId: known, guests.CreateGuest: _guest_made, guests.ChangeGuest: _guest_changed,
     guests.DestroyGuest: on_guest("VM.Allocate"), guests.DeletedGuests: known,
     guests.RestoreGuest: on_guest("VM.Allocate"), guests.PurgeGuest: on_guest("VM.Allocate"),

@@ -15,11 +15,10 @@ from cluster.model import MachineState, NodeState
 
 def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s: float) -> dict[str, Any]:
     """As `Guests` answers. Of a node that tells nothing only the file's part is known."""
-    name = values.get(kind.name_key)
     found: dict[str, Any] = {
         "vmid": guest_id, "type": kind.value, "node": node.name if node else "",
         "template": int(_is(values, "template")),
-        "name": name or f"{'VM ' if kind is Kind.MACHINE else 'CT'}{guest_id}", "status": "unknown",
+        "name": name_of(guest_id, kind, values), "status": "unknown",
     }  # fmt: skip
     found |= {key: values[key] for key in ("lock", "tags") if values.get(key)}
     if node is None or not (node.online or node.local):
@@ -29,7 +28,11 @@ def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s
     if kind is Kind.CONTAINER:
         found["maxswap"] = whole(values.get("swap"), SWAP_MIB) << 20
         cores = whole(values.get("cores"), int(node.sample.values.get("maxcpu", 1)) if node.sample else 1)
-    return found | _figures(state, cores, memory, _disk(values), now_s)
+    return found | _figures(state, cores, memory, boot_disk_size(values), now_s)
+
+
+def name_of(guest_id: int, kind: Kind, values: Values) -> str:
+    return values.get(kind.name_key) or f"{'VM ' if kind is Kind.MACHINE else 'CT'}{guest_id}"
 
 
 def cores_and_memory(values: Values) -> tuple[int, int]:
@@ -53,7 +56,7 @@ def _figures(state: MachineState | None, cpus: int, memory: int, disk: int, now_
     }  # fmt: skip
 
 
-def _disk(values: Values) -> int:
+def boot_disk_size(values: Values) -> int:
     """The size of the boot disk: the first disk in the boot order, otherwise the first disk."""
     disks = [key for key in values if _is_data_disk(key, values[key])]
     order = parse_properties(values.get("boot", ""), "legacy").get("order", values.get("bootdisk", "")).split(";")

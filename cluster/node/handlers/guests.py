@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cluster.control import guest_requests as ask
@@ -15,6 +16,7 @@ from cluster.guests.drives import is_address, read_wish
 from cluster.guests.keys import Kind, is_drive
 from cluster.node.guests import cloud_init
 from cluster.node.guests.holders import Account
+from cluster.node.guests.inventory import Inventory
 from cluster.node.guests.listing import row
 from cluster.node.guests.power import release
 from cluster.node.guests.settings import Wanted, changed_values
@@ -30,6 +32,9 @@ if TYPE_CHECKING:
 
 def handlers(node: Parts) -> dict[type[Request], Handler]:
     guests = node.guests
+    inventory = Inventory(
+        guests.files, node.jobs.files, lambda guest_id: node.availability.report.of_guest(guest_id).get("hastate", "")
+    )
 
     async def listed(request: ask.Guests) -> Any:
         state, now_s = node.publisher.state, time.time()
@@ -51,6 +56,18 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
             | node.availability.report.of_guest(guest_id)
             | ({"adopted": 1} if guest_id in guests.files.adopted(kind) else {})
             for guest_id, (name, kind) in seen
+        ]
+
+    async def list_inventory(request: ask.GuestInventory) -> Any:
+        may, now_s = partial(node.access.rights.may, request.user), time.time()
+        pools = {name for name in node.access.directory.users().pools if may(f"/pool/{name}", "Pool.Audit")}
+        return [
+            each
+            | {
+                "pool": each["pool"] if each["pool"] in pools else "",
+            }
+            for each in (inventory.one(request.vmid, now_s) if request.vmid else inventory.all(now_s))
+            if may(f"/vms/{each['vmid']}", "VM.Audit")
         ]
 
     async def config(request: ask.GuestConfig) -> Any:
@@ -230,7 +247,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     table: dict[type[Request], Handler] = {
         ask.Guests: listed, ask.GuestConfig: config, ask.GuestSnapshots: kept, ask.NextGuestId: next_id,
-        ask.GuestUsage: usage,
+        ask.GuestUsage: usage, ask.GuestInventory: list_inventory,
         ask.CreateGuest: create, ask.ChangeGuest: change, ask.DestroyGuest: destroy, ask.CloneGuest: clone,
         ask.MakeTemplate: template, ask.TakeSnapshot: take, ask.DeleteSnapshot: forget, ask.RollBack: roll_back,
         ask.DescribeSnapshot: describe, ask.StartGuest: start, ask.EndGuest: end, ask.SuspendGuest: suspend,

@@ -1,0 +1,74 @@
+"""What the store holds about every guest, for the web UI's lists. Usage is not included: it comes with node status."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from cluster.backup import coverage
+from cluster.guests.config import Values
+from cluster.guests.keys import Kind
+from cluster.node.guests import addresses, listing
+from cluster.node.guests.files import GuestFiles
+from cluster.node.jobs.files import JobFiles
+
+Row = dict[str, Any]
+CACHE_S = 60  # a backup's status also changes with time
+
+
+class Inventory:
+    """All open pages request the rows after a change, so they are computed once per version of the store."""
+
+    def __init__(self, files: GuestFiles, jobs: JobFiles, ha_state: Callable[[int], str]) -> None:
+        self._files, self._jobs, self._ha_state = files, jobs, ha_state
+        self._version: tuple[int, ...] = ()
+        self._rows: list[Row] = []
+        self._configured: dict[int, tuple[Values, Row]] = {}
+
+    def all(self, now_s: float) -> list[Row]:
+        """By ID. The rows are shared: do not change them."""
+        tree = self._jobs.store.tree
+        version = (id(tree), tree.version, int(now_s // CACHE_S))
+        if version != self._version:
+            self._rows, self._version = self._build(self._jobs.guests(), now_s), version
+            self._configured = {row["vmid"]: self._configured[row["vmid"]] for row in self._rows}
+        return self._rows
+
+    def one(self, guest_id: int, now_s: float) -> list[Row]:
+        """Empty if there is no such guest."""
+        return self._build(self._jobs.guests(lambda each, _node: each == guest_id), now_s)
+
+    def _build(self, guests: list[coverage.Guest], now_s: float) -> list[Row]:
+        job_file, adopted = self._jobs.read(), self._files.all_adopted()
+        jobs = coverage.jobs_by_guest(job_file, guests)
+        return [
+            {
+                **self._from_config(guest.guest_id, Kind(guest.kind)),
+                "node": guest.node,
+                "pool": guest.pool,
+                "adopted": guest.guest_id in adopted,
+                "ha": self._ha_state(guest.guest_id),
+                "backup_s": guest.record.good.time if guest.record.good else 0,
+                "backup_status": coverage.standing(guest, jobs[guest.guest_id], job_file, now_s),
+            }
+            for guest in guests
+        ]
+
+    def _from_config(self, guest_id: int, kind: Kind) -> Row:
+        values, cached = self._files.settings(guest_id), self._configured.get(guest_id)
+        if cached is None or cached[0] is not values:
+            cpus, memory = listing.cores_and_memory(values)
+            row = {
+                "vmid": guest_id,
+                "type": kind.value,
+                "name": listing.name_of(guest_id, kind, values),
+                "template": values.get("template") == "1",
+                "lock": values.get("lock", ""),
+                "tags": values.get("tags", "").replace(",", " ").replace(";", " ").split(),
+                "cpus": cpus if kind is Kind.MACHINE else listing.whole(values.get("cores"), 0),
+                "maxmem": memory,
+                "maxdisk": listing.boot_disk_size(values),
+                "addresses": addresses.configured(values),
+            }
+            cached = self._configured[guest_id] = (values, row)
+        return cached[1]
