@@ -65,6 +65,8 @@ class Abilities:
     kvm: bool = False
     version: str = ""
     lacked: frozenset[str] = frozenset()
+    simulated: bool = False
+    host_memory: int = 0  # of a simulated host, in bytes; 0 if the host is real
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,6 @@
-"""Pretended machines: the interface of `base.py` in memory, for a simulated cluster and for tests.
+"""Simulated VMs: the interface of `base.py` in memory, for demos and tests.
 
-A machine runs at once, ends when it is asked to, and uses what its number makes it use. `refuse` makes a call fail.
+A VM starts and shuts down at once. Its load comes from `simulated_load.py`. `refuse` makes a call fail.
 """
 
 from __future__ import annotations
@@ -18,9 +18,8 @@ from cluster.hypervisor.base import Abilities, Adopted, Foreign, Happening, Run,
 from cluster.hypervisor.migrator import Migrator
 from cluster.hypervisor.pretended_console import PretendedScreen, PretendedSerial
 from cluster.hypervisor.simulated_backups import SimulatedBackups
+from cluster.hypervisor.simulated_load import Workload
 from cluster.hypervisor.simulated_migration import SimulatedMigrator
-
-_SHARE = 17  # of a hundred, for the load of neighbours to differ
 
 
 @dataclass(slots=True)
@@ -29,6 +28,7 @@ class _Machine:
     run: Run
     since_s: float
     memory: int
+    workload: Workload
     said: list[tuple[str, Any]] = field(default_factory=list)
     consoles: list[PretendedScreen | PretendedSerial] = field(default_factory=list)
 
@@ -36,9 +36,9 @@ class _Machine:
 class SimulatedHypervisor:
     opens_disks = False
 
-    def __init__(self, now_s: Callable[[], float], *, listens: bool = True) -> None:
+    def __init__(self, now_s: Callable[[], float], *, listens: bool = True, host_memory: int = 0) -> None:
         """With `listens` off, no guest ends when it is asked to."""
-        self._now_s, self._listens = now_s, listens
+        self._now_s, self._listens, self._host_memory = now_s, listens, host_memory
         self._machines: dict[int, _Machine] = {}
         self._callbacks: list[Callable[[Happening], None]] = []
         self._saved: dict[str, str] = {}
@@ -47,7 +47,7 @@ class SimulatedHypervisor:
         self.backups: MachineBackups = SimulatedBackups(self.monitor)
 
     async def abilities(self) -> Abilities:
-        return Abilities(kvm=True, version="7.2.0")
+        return Abilities(kvm=True, version="7.2.0", simulated=True, host_memory=self._host_memory)
 
     async def running(self) -> dict[int, Run]:
         return {guest_id: machine.run for guest_id, machine in self._machines.items()}
@@ -56,8 +56,11 @@ class SimulatedHypervisor:
         self._check("start")
         if guest_id in self._machines:
             raise TaskFailed(f"domain 'quire-{guest_id}' already exists")
-        memory = int(ET.fromstring(xml).findtext("memory", "0")) << 20
-        self._machines[guest_id] = _Machine(xml, Run.PAUSED if paused else Run.RUNNING, self._now_s(), memory)
+        domain = ET.fromstring(xml)
+        memory = int(domain.findtext("memory", "0")) << 20
+        cores = next((each.get("current") or each.text for each in domain.iterfind("vcpu")), None)
+        workload = Workload(guest_id, int(cores or 1), memory)
+        self._machines[guest_id] = _Machine(xml, Run.PAUSED if paused else Run.RUNNING, self._now_s(), memory, workload)
         self._tell(guest_id, self._machines[guest_id].run)
 
     async def shut_down(self, guest_id: int) -> None:
@@ -190,13 +193,24 @@ class SimulatedHypervisor:
             callback(Happening(guest_id, run, reason))
 
     def _usage(self, guest_id: int, machine: _Machine) -> Usage:
-        runs_s = self._now_s() - machine.since_s if machine.run is Run.RUNNING else 0.0
-        share = guest_id * _SHARE % 100 / 100
+        now_s = self._now_s()
+        used = machine.workload.between(machine.since_s if machine.run is Run.RUNNING else now_s, now_s)
         return Usage(
-            guest_id=guest_id, run=machine.run, cpu_ns=int(runs_s * share * 1e9), memory_host=machine.memory,
-            memory_guest=int(machine.memory * (0.2 + share / 2)), disk_read=int(runs_s * share * 2e5),
-            disk_written=int(runs_s * share * 1e5), net_in=int(runs_s * share * 5e4), net_out=int(runs_s * share * 3e4),
-        )  # fmt: skip
+            guest_id=guest_id,
+            run=machine.run,
+            cpu_ns=int(used.cpu_s * 1e9),
+            memory_host=machine.memory,
+            memory_guest=machine.workload.memory_used(now_s),
+            disk_read=int(used.disk_read),
+            disk_written=int(used.disk_written),
+            net_in=int(used.net_in),
+            net_out=int(used.net_out),
+        )
+
+
+def address_of(guest_id: int, nic: int) -> str:
+    """The IPv4 address that a simulated guest gets by DHCP."""
+    return f"10.{guest_id >> 8 & 255}.{guest_id & 255}.{nic + 1}"
 
 
 def _interfaces(guest_id: int, xml: str) -> list[dict[str, Any]]:
@@ -204,7 +218,7 @@ def _interfaces(guest_id: int, xml: str) -> list[dict[str, Any]]:
     found = [{"name": "lo", "hardware-address": "00:00:00:00:00:00", "ip-addresses": [_address("127.0.0.1", 8)]}]
     for number, card in enumerate(ET.fromstring(xml).iterfind("devices/interface")):
         mac = card.find("mac")
-        address = _address(f"10.{guest_id >> 8 & 255}.{guest_id & 255}.{number + 1}", 8)
+        address = _address(address_of(guest_id, number), 8)
         found.append({"name": f"ens{18 + number}", "hardware-address": "" if mac is None else mac.get("address", ""),
                       "ip-addresses": [address]})  # fmt: skip
     return found

@@ -33,6 +33,8 @@ class Options:
     scrub_every_s: float = 3600.0
     simulated_nodes: int = 3
     simulated_links: int = 2
+    simulated_stable: bool = False
+    simulated_hardware: bool = False
     seed: int = 1
     hypervisor: str = ""
     watchdog: str = ""

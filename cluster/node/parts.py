@@ -18,7 +18,7 @@ from cluster.core.membership import Membership, View
 from cluster.corosync import conf
 from cluster.engine.base import Delivered, Engine, EngineEvent, EngineLost, GroupChanged, QuorumChanged
 from cluster.errors import QuireError
-from cluster.model import Change, ClusterState, TaskState
+from cluster.model import Change, ClusterState, Sample, TaskState
 from cluster.node import interpreter, state_folder
 from cluster.node.access.assembly import Access
 from cluster.node.access.keys import Keys
@@ -63,6 +63,7 @@ from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.peer_lines import PeerLines
 from cluster.node.power.assembly import HostPower
 from cluster.node.replication.assembly import Replication
+from cluster.node.simulation.hardware import SimulatedServer, SimulatedSize
 from cluster.node.simulation.storages import SimulatedLook
 from cluster.node.simulation.world import World
 from cluster.node.status.board import Board
@@ -157,7 +158,9 @@ class Parts:
         self.volumes = NodeVolumes(self.storages, pretend=options.engine == "simulated")
         self.downloads = Downloads(WebFiles(), self.uploads, self.volumes, self.storages.room)
         self.board.greetings.append(self.storages.tell)
-        self.hypervisor = make_hypervisor(options.machines_by)
+        self.server = SimulatedServer(options.name, options.seed) if options.simulated_hardware else None
+        simulated_host = self.backend.host if isinstance(self.backend, World) else self.server
+        self.hypervisor = make_hypervisor(options.machines_by, simulated_host.memory if simulated_host else 0)
         self.health = StoreHealth(
             self.local_store, self.board, options.scrub_every_s, lambda: self.workflows.busy,
             lambda said: self.say(encode(said)), self._in_trouble,
@@ -247,8 +250,7 @@ class Parts:
             lambda: self.tasks.close(STOP_TIMEOUT_S), self.power.shutdown.before_exit,
         ]  # fmt: skip
         departing = Departures(self.local_store, self.document, self.host)
-        read = self.backend.sample if isinstance(self.backend, World) else None
-        sampling = Sampling(lambda said: self.say(encode(said)), lambda: self.timeline.recorder.newest, read)
+        sampling = Sampling(lambda said: self.say(encode(said)), lambda: self.timeline.recorder.newest, self._sampler())
         parts = (
             sampling, self.timeline, self.alerting, self.links, self.archive, self.files, self.workflows, self.removed,
             departing, self.local_store, self.health, self.access, self.link_changes, self.expected, self.witness,
@@ -306,7 +308,14 @@ class Parts:
     def _look_at_storage(self, storage: Storage) -> Looks:
         if isinstance(self.backend, World):
             return SimulatedLook(storage, self.options.name, self.options.seed, time.time)
-        return Measured(storage)
+        return SimulatedSize(storage, self.options.name, self.options.seed) if self.server else Measured(storage)
+
+    def _sampler(self) -> Callable[[float], Sample] | None:
+        """None if the host is real."""
+        if isinstance(self.backend, World):
+            return self.backend.host.sample
+        server = self.server
+        return server and (lambda now_s: server.sample_with_states(now_s, self.guests.watcher.states()))
 
     def _contact(self) -> str:
         return catch_up.contact_of(self.options.address, self.options.port, self.served.fingerprint)

@@ -1,23 +1,24 @@
-"""Pretended containers: pretended machines that have no file systems. With a `problem`, none at all."""
+"""Simulated containers: simulated VMs without file systems. With a `problem`, containers are unavailable."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
 from cluster.control.line import Line
 from cluster.errors import Conflict
 from cluster.guests.config import GuestConfig, Values
-from cluster.guests.container import MEMORY_MIB
+from cluster.guests.container import MEMORY_MIB, series
 from cluster.hypervisor.base import Abilities, Adopted, Happening, Run, Usage
 from cluster.hypervisor.containers.base import ForeignContainer, Paths, Seed
-from cluster.hypervisor.simulated import SimulatedHypervisor
+from cluster.hypervisor.simulated import SimulatedHypervisor, address_of
 
 
 class SimulatedContainers:
     def __init__(self, now_s: Callable[[], float], problem: str = "") -> None:
         self.pretended, self._problem = SimulatedHypervisor(now_s), problem
+        self._nics: dict[int, list[dict[str, Any]]] = {}
 
     async def abilities(self) -> Abilities:
         return Abilities(self._problem)
@@ -32,8 +33,9 @@ class SimulatedContainers:
         return self.pretended.subscribe(callback)
 
     async def start(self, guest_id: int, config: GuestConfig, paths: Paths) -> list[str]:
-        memory = int(config.main.get("memory", MEMORY_MIB))
-        await self.pretended.start(guest_id, f"<domain><memory>{memory}</memory></domain>")
+        memory, cores = int(config.main.get("memory", MEMORY_MIB)), int(config.main.get("cores", 1))
+        self._nics[guest_id] = [_nic(guest_id, *each) for each in series(config.main, "net").items()]
+        await self.pretended.start(guest_id, f"<domain><memory>{memory}</memory><vcpu>{cores}</vcpu></domain>")
         return []
 
     async def shut_down(self, guest_id: int) -> None:
@@ -58,11 +60,10 @@ class SimulatedContainers:
         return await self.pretended.console(guest_id, Path(mode))
 
     async def interfaces(self, guest_id: int) -> list[dict[str, Any]]:
-        address = {"family": "inet", "local": "127.0.0.1", "prefixlen": 8}
-        return [{"ifname": "lo", "address": "00:00:00:00:00:00", "addr_info": [address]}]
+        return [_interface("lo", "00:00:00:00:00:00", "127.0.0.1/8"), *self._nics.get(guest_id, ())]
 
     async def entering(self, guest_id: int) -> list[str]:
-        raise Conflict("A pretended container has no network.")
+        raise Conflict("A simulated container has no network.")
 
     async def unpack(self, config: GuestConfig, paths: Paths, seed: Seed) -> Values:
         return {"ostype": "unmanaged", "arch": "amd64"}
@@ -77,3 +78,15 @@ class SimulatedContainers:
         return
 
     flush = format = renew_identity = grow = close = _nothing
+
+
+def _nic(guest_id: int, number: int, options: Mapping[str, str]) -> dict[str, Any]:
+    cidr = f"{address_of(guest_id, number)}/8" if options.get("ip") == "dhcp" else options.get("ip", "")
+    return _interface(options.get("name", f"eth{number}"), options.get("hwaddr", "").lower(), cidr)
+
+
+def _interface(name: str, mac: str, cidr: str) -> dict[str, Any]:
+    """In the format of `ip -json address`."""
+    address, _, prefix = cidr.partition("/")
+    addresses = [{"family": "inet", "local": address, "prefixlen": int(prefix)}] if prefix.isdecimal() else []
+    return {"ifname": name, "address": mac, "addr_info": addresses}

@@ -56,10 +56,10 @@ from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
 
 
-def make_hypervisor(kind: str) -> Hypervisor:
+def make_hypervisor(kind: str, host_memory: int = 0) -> Hypervisor:
     if kind == "libvirt":
         return LibvirtHypervisor()
-    return SimulatedHypervisor(time.time) if kind == "simulated" else NoHypervisor()
+    return SimulatedHypervisor(time.time, host_memory=host_memory) if kind == "simulated" else NoHypervisor()
 
 
 class Guests:

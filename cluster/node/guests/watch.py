@@ -28,7 +28,8 @@ class GuestWatch:
         )
 
     def tell(self) -> None:
-        self._say(Machines(self._states(), self._said[0].problem, self._said[0].emulated, self._waiting))
+        vms = self._said[0]
+        self._say(Machines(self.states(), vms.problem, vms.emulated, self._waiting, vms.simulated))
 
     def show_waiting(self, waiting: Mapping[int, str]) -> None:
         """What guests are waiting for after a boot. It is sent once, however many change in this turn of the loop."""
@@ -40,11 +41,11 @@ class GuestWatch:
             self.tell()
 
     def running(self) -> frozenset[int]:
-        return frozenset(each.guest_id for each in self._states())
+        return frozenset(each.guest_id for each in self.states())
 
     def memory_used(self, guest_id: int) -> int:
         """Of the host's, in bytes; 0 before it is measured."""
-        return next((each.memory_host for each in self._states() if each.guest_id == guest_id), 0)
+        return next((each.memory_host for each in self.states() if each.guest_id == guest_id), 0)
 
     async def watch(self) -> None:
         """For ever."""
@@ -52,7 +53,7 @@ class GuestWatch:
             for each in self._watches:
                 group.create_task(each.watch())
 
-    def _states(self) -> tuple[MachineState, ...]:
+    def states(self) -> tuple[MachineState, ...]:
         return self._said[0].machines + self._said[1].machines
 
     def _hear(self, which: int, said: Machines) -> None:
@@ -72,7 +73,8 @@ class MachineWatch:
 
     def tell(self) -> None:
         problem = self.abilities.problem
-        self._say(Machines(tuple(self._states.values()), problem, emulated=not problem and not self.abilities.kvm))
+        emulated, simulated = not problem and not self.abilities.kvm, self.abilities.simulated
+        self._say(Machines(tuple(self._states.values()), problem, emulated=emulated, simulated=simulated))
 
     def _hear(self, happening: Happening) -> None:
         """Told before it is measured, which waits for every QEMU."""

@@ -43,8 +43,10 @@ async def this_host(name: str, hypervisor: Hypervisor, containers: ContainerHost
         tuple(int(part) for part in abilities.version.split(".") if part), read_processor(_cpuinfo(), abilities.lacked),
         memory.total, memory.available, storages=spaces, lacks=lacks, loads_tpm=True, tags_nics=True,
     )  # fmt: skip
-    if not hypervisor.opens_disks:  # pretended machines take pretended memory
-        return replace(host, memory_free=memory.total - sum(each.memory_host for each in await hypervisor.usage()))
+    if not hypervisor.opens_disks:  # simulated guests use none of the real memory
+        total = abilities.host_memory or memory.total
+        used = sum(each.memory_host for each in await hypervisor.usage())
+        return replace(host, memory=total, memory_free=total - used)
     return replace(host, bridges=frozenset(await iproute.links()))
 
 

@@ -18,14 +18,14 @@ BOOTED_DAYS_MAX = 200
 
 
 class Host:
-    """One pretended host."""
+    """One simulated host."""
 
     def __init__(self, name: str, seed: int) -> None:
         self.name = name
         self._salt = f"{seed}/{name}"
         dice = random.Random(self._salt)
-        self._cores = dice.choice((8, 16, 24, 32, 64))
-        self._memory = dice.choice((32, 64, 128, 256)) * GIB
+        self.cores = dice.choice((8, 16, 24, 32, 64))
+        self.memory = dice.choice((32, 64, 128, 256)) * GIB
         self._disk = dice.choice((100, 200, 500)) * GIB
         self._base, self._swing = dice.uniform(0.04, 0.3), dice.uniform(0.1, 0.45)
         self._hour = dice.uniform(0.0, DAY_S)
@@ -34,11 +34,14 @@ class Host:
         self._traffic = dice.uniform(0.5e6, 40e6)
 
     def sample(self, now_s: float) -> Sample:
-        """What this host would say at this moment (unix)."""
-        cpu = self._cpu(now_s)
-        load = cpu * self._cores * (0.9 + 0.3 * self._noise(now_s, 60.0, "load"))
+        """The host's metrics at this Unix time."""
         filled = self._filled + 0.08 * self._wave(now_s, DAY_S) + 0.03 * self._noise(now_s, 900.0)
-        used = self._memory * min(0.96, filled)
+        return self.sample_at(now_s, self._cpu(now_s), filled)
+
+    def sample_at(self, now_s: float, cpu: float, filled: float) -> Sample:
+        """The metrics that go with this share of CPU and memory in use."""
+        load = cpu * self.cores * (0.9 + 0.3 * self._noise(now_s, 60.0, "load"))
+        used = self.memory * min(0.96, filled)
         root = self._disk * min(0.97, self._occupied + 0.02 * self._wave(now_s, WEEK_S))
         traffic = self._traffic * (0.3 + 2 * cpu) * (0.6 + 0.8 * self._noise(now_s, 20.0, "net"))
         waits = max(0.0, self._noise(now_s, 40.0, "io") - 0.7) * 20
@@ -47,14 +50,14 @@ class Host:
             {
                 "cpu": cpu,
                 "wait": min(1.0, waits / 100),
-                "maxcpu": self._cores,
+                "maxcpu": self.cores,
                 "loadavg1": load,
-                "loadavg5": self._cpu(now_s - 150) * self._cores,
-                "loadavg15": self._cpu(now_s - 450) * self._cores,
-                "memtotal": self._memory,
+                "loadavg5": cpu * self.cores * (0.9 + 0.3 * self._noise(now_s, 300.0, "load")),
+                "loadavg15": cpu * self.cores,
+                "memtotal": self.memory,
                 "memused": used,
-                "memfree": (self._memory - used) * 0.4,
-                "memavailable": self._memory - used,
+                "memfree": (self.memory - used) * 0.4,
+                "memavailable": self.memory - used,
                 "swaptotal": 8 * GIB,
                 "swapused": 8 * GIB * max(0.0, self._filled - 0.4) * 0.3,
                 "swapfree": 8 * GIB * (1 - max(0.0, self._filled - 0.4) * 0.3),
@@ -67,8 +70,8 @@ class Host:
                 "pressurecpusome": max(0.0, cpu - 0.5) * 30,
                 "pressureiosome": waits,
                 "pressureiofull": waits * 0.6,
-                "pressurememorysome": max(0.0, used / self._memory - 0.85) * 40,
-                "pressurememoryfull": max(0.0, used / self._memory - 0.9) * 40,
+                "pressurememorysome": max(0.0, used / self.memory - 0.85) * 40,
+                "pressurememoryfull": max(0.0, used / self.memory - 0.9) * 40,
             },
         )
 

@@ -22,8 +22,19 @@ from cluster.errors import QuireError, Unavailable
 from cluster.model import Node
 from cluster.node.engine.connection import Connection, NoService
 from cluster.node.simulation.figures import Host
+from cluster.node.simulation.guests import PeerGuests
 from cluster.node.simulation.storages import states
-from cluster.node.status.messages import GROUP, Announcement, Linked, LogEntry, Logged, Sampled, Stored, encode
+from cluster.node.status.messages import (
+    GROUP,
+    Announcement,
+    Linked,
+    LogEntry,
+    Logged,
+    Machines,
+    Sampled,
+    Stored,
+    encode,
+)
 from cluster.node.store.driver import Driver
 from cluster.node.store.local_store import votes_of
 from cluster.storage.definition import PATH as STORAGES
@@ -51,6 +62,7 @@ class SimulatedPeer:
         self._members: tuple[object, ...] = ()
         self._entries = 0
         self._since_s = 0.0
+        self._guests = PeerGuests(node.name, lambda: self.serve()[1].machine.tree, time.time())
 
     @property
     def alive(self) -> bool:
@@ -91,6 +103,7 @@ class SimulatedPeer:
             defined = storages(self.driver.replica.machine.tree.read(STORAGES) or b"")
             told = states(defined, self.node.name, self._world.seed, sample.time_s, self._since_s)
             self._say(encode(Stored(told)))
+            self._say(encode(Machines(self._guests.states(sample.time_s), simulated=True)))
 
     def log(self, message: str, tag: str = "quire", priority: int = INFORMATION) -> None:
         self._entries += 1

@@ -19,7 +19,7 @@ from cluster.core.machine import Machine
 from cluster.engine.base import Engine, LinkCount, Measured
 from cluster.engine.simulated import SimulatedEngine, SimulatedNetwork
 from cluster.errors import Unavailable
-from cluster.model import LinkState, Sample
+from cluster.model import LinkState
 from cluster.node.metrics.archive import Archive
 from cluster.node.options import Options
 from cluster.node.simulation import events, history, plan
@@ -63,7 +63,7 @@ class World:
         self.peers = [SimulatedPeer(self, node, start, plan.LINEAGE) for node in listed[1:]]
         self.failed_links: set[tuple[int, int]] = set()
         self._dice = random.Random(self.seed)
-        self._host = Host(options.name, self.seed)
+        self.host, self._is_stable = Host(options.name, self.seed), options.simulated_stable
         self._running: set[asyncio.Task[None]] = set()
 
     # --- the backend --------------------------------------------------------------------------------------------------
@@ -75,7 +75,9 @@ class World:
         if not self._running:
             for peer in self.peers:
                 await peer.rise()
-            works = (self._pass_time(), self._tell_figures(), events.live(self, self.peers, random.Random(self.seed)))
+            works = [self._pass_time(), self._tell_figures()]
+            if not self._is_stable:
+                works.append(events.live(self, self.peers, random.Random(self.seed)))
             self._running = {asyncio.get_running_loop().create_task(work) for work in works}
             for task in self._running:
                 task.add_done_callback(_report)
@@ -111,13 +113,9 @@ class World:
     async def check(self, conf: bytes) -> str:
         return ""
 
-    def sample(self, now_s: float) -> Sample:
-        """This node's own figures: invented as well, for the whole of the cluster is."""
-        return self._host.sample(now_s)
-
     async def fill(self, archive: Archive) -> None:
         """A past for every node, as if this had run for years; in the background, for it takes a moment."""
-        hosts = [self._host, *(peer.host for peer in self.peers)]
+        hosts = [self.host, *(peer.host for peer in self.peers)]
         for host in hosts:
             await asyncio.to_thread(history.fill, archive.rings(host.name), host, time.time())
 

@@ -57,6 +57,7 @@ class Card:
     machines: tuple[MachineState, ...] = ()
     no_machines: str = ""
     emulates: bool = False
+    simulates: bool = False
     waiting: tuple[tuple[int, str], ...] = ()
 
 
@@ -153,6 +154,7 @@ class Board:
                 is_same = (runs(card.machines), card.waiting) == (runs(message.machines), message.waiting)
                 show, card.waiting = self.measured if is_same else self.changed, message.waiting
                 card.machines, card.no_machines, card.emulates = message.machines, message.problem, message.emulated
+                card.simulates = message.simulated
                 show()
             case Linked():
                 self._links_said(node_id, self.card(node_id), message)

@@ -101,6 +101,7 @@ def _node_state(node: Node, me: Self, board: Board, trends: Trends) -> NodeState
         machines=card.machines,
         no_machines=card.no_machines,
         emulates=card.emulates,
+        simulates=card.simulates,
         waiting=card.waiting,
     )
 

@@ -155,6 +155,7 @@ class Machines(msgspec.Struct, array_like=True, tag=True, frozen=True):
     problem: str = ""
     emulated: bool = False
     waiting: tuple[tuple[int, str], ...] = ()  # guests that are due to start after a boot, and what each waits for
+    simulated: bool = False
 
 
 class IdReserved(msgspec.Struct, array_like=True, tag=True, frozen=True):

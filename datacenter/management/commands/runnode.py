@@ -43,8 +43,10 @@ class Command(BaseCommand):
         opt.add(parser, "state", "where this node keeps its own state", "/var/lib/quire")
         opt.add(parser, "socket", "the control socket (default: control.sock in the state directory)")
         opt.add(parser, "engine", "corosync, loopback for several nodes on one machine, or simulated", "corosync")
-        opt.add(parser, "simulated", "simulated: how many nodes the pretended cluster has", "3")
+        opt.add(parser, "simulated", "simulated: how many nodes the cluster has", "3")
         opt.add(parser, "simulated-links", "simulated: how many links each of its nodes has", "2")
+        opt.add_flag(parser, "simulated-stable", "simulated: no node or link fails")
+        opt.add_flag(parser, "simulated-hardware", "report simulated CPU, memory and storage sizes, for demos")
         opt.add(parser, "seed", "simulated: what loads and faults are drawn from", "1")
         opt.add(parser, "hypervisor", "what runs machines: libvirt, simulated or none (default: as the engine allows)")
         opt.add(parser, "watchdog", "the device that resets this host for high availability, or none", "none")
@@ -77,6 +79,8 @@ def read_options(given: dict[str, Any]) -> Options:
     if state is None:
         raise CommandError("--state: say a directory.")
     web_user = opt.web_user(given["web_user"])
+    if given["simulated_hardware"] and given["hypervisor"] != "simulated":
+        raise CommandError("--simulated-hardware requires --hypervisor simulated.")
     return Options(
         name=name,
         state_dir=state,
@@ -92,6 +96,8 @@ def read_options(given: dict[str, Any]) -> Options:
         scrub_every_s=opt.seconds("scrub-every", given["scrub_every"]),
         simulated_nodes=opt.whole("simulated", given["simulated"], 1, SIMULATED_MAX),
         simulated_links=opt.whole("simulated-links", given["simulated_links"], 1, LINKS_MAX),
+        simulated_stable=given["simulated_stable"],
+        simulated_hardware=given["simulated_hardware"],
         hypervisor=opt.choice("hypervisor", given["hypervisor"], ("", *HYPERVISORS)),
         watchdog="" if given["watchdog"] == "none" else str(opt.path(given["watchdog"]) or ""),
         seed=opt.whole("seed", given["seed"], 0, 2**31),
