@@ -5,6 +5,7 @@ from __future__ import annotations
 import calendar
 import hashlib
 import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
@@ -22,20 +23,49 @@ def read(act: Act, form: QueryDict) -> dict[str, Any]:
     """Raises InvalidInput naming the field, for what has no way of writing it in the API."""
     given: dict[str, Any] = dict(act.fixed or {})
     given.update({key: form.get(key, "")[:VALUE_CHARS_MAX] for key in act.keys})
+    values = shown_values(act.fields, lambda field: _value(field, form))
+    if missing := [field.name for field in act.fields if field.required and values.get(field.name) == ""]:
+        raise InvalidInput("missing input", fields=dict.fromkeys(missing, gettext("This field is required.")))
     for field in act.fields:
-        value = _value(field, form)
-        if value != "" or not field.optional:
-            given[field.name] = value
+        if field.kind != "info" and field.name in values and (values[field.name] != "" or not field.optional):
+            given[field.name] = values[field.name]
     if act.confirms and form.get(act.confirms):
         given[act.confirms] = form[act.confirms]
     return act.given(given) if act.given else given
+
+
+def shown_values(fields: Iterable[Field], value_of: Callable[[Field], str]) -> dict[str, str]:
+    """The values of the fields whose `when` holds. static/js/forms.js applies the same rule while the user types."""
+    values: dict[str, str] = {}
+    for field in fields:
+        if not field.when or values.get(field.when[0]) in field.when[1:]:
+            values[field.name] = value_of(field)
+    return values
+
+
+def errors_by_field(fields: Sequence[Field], errors: Mapping[str, str]) -> dict[str, str]:
+    """Move each of the API's errors to the field that caused it. An error without such a field keeps its name."""
+    names = {field.name for field in fields if field.kind != "hidden"}
+    by_parameter = {field.parameter: field.name for field in reversed(fields) if field.parameter}
+    found: dict[str, list[str]] = {}
+    for parameter, reasons in errors.items():
+        owners = (each.name for each in fields if each.parameter.partition(".")[0] == parameter)
+        fallback = parameter if parameter in names else by_parameter.get(parameter) or next(owners, parameter)
+        name = fallback
+        # A property string reports its options as "tag must be …; rate must be …".
+        for reason in reasons.split("; "):
+            option, _, rest = reason.partition(" ")
+            if owner := by_parameter.get(f"{parameter}.{option}"):
+                name, reason = owner, rest
+            found.setdefault(name, []).append(reason)
+    return {name: "; ".join(reasons) for name, reasons in found.items()}
 
 
 def _value(field: Field, form: QueryDict) -> str:
     text = form.get(field.name, "")[:VALUE_CHARS_MAX]
     if field.kind == "check":
         return "1" if text else "0"
-    if field.kind == "several":
+    if field.kind in ("several", "order"):
         return ",".join(form.getlist(field.name))
     if field.kind == "moment":
         return _seconds(field, text)
@@ -47,7 +77,7 @@ def _seconds(field: Field, text: str) -> str:
     try:
         return str(calendar.timegm(time.strptime(text, MOMENT))) if text else "0"
     except (ValueError, OverflowError):
-        raise InvalidInput("no time", fields={field.name: gettext("must be a day and a time")}) from None
+        raise InvalidInput("no time", fields={field.name: gettext("Enter a date and a time.")}) from None
 
 
 def filled(field: Field, values: Values) -> Any:
@@ -55,7 +85,7 @@ def filled(field: Field, values: Values) -> Any:
     value = values.get(field.name, field.value)
     if field.kind == "moment":
         return time.strftime(MOMENT, time.gmtime(int(value))) if value else ""
-    if field.kind == "several":
+    if field.kind in ("several", "order"):
         return [each for each in value.split(",") if each] if isinstance(value, str) else list(value)
     return value
 

@@ -15,7 +15,11 @@ from datacenter.sheets.own import Own
 Values = Mapping[str, Any]
 Choices = tuple[tuple[str, str], ...]  # value and words
 ChoiceSource = Callable[[Any], Awaitable[dict[str, Choices]]]  # takes the request
-Kind = Literal["text", "password", "check", "choice", "several", "moment", "area", "hidden", "number", "asked"]
+Kind = Literal[
+    "text", "password", "check", "choice", "several", "moment", "area", "hidden", "number", "asked",
+    "order",  # like "several", but the user also sorts the choices
+    "info",  # displays its value and submits nothing
+]  # fmt: skip
 Shape = Literal[
     "text", "name", "words", "said", "flag", "moment", "tags", "usage", "places", "size", "setting", "branch", "rule",
     "drawn",  # by the template that the value names as its `template`
@@ -36,9 +40,15 @@ class Field:
     choices: str | Choices = ()
     value: Any = ""  # to begin with
     autocomplete: str = "off"
-    suggests: str = ""  # choices one may take or leave
+    suggests: str | Choices = ""  # choices one may take or leave
     advanced: bool = False  # has a good value: it is folded away
     beside: bool = False  # short: it shares a row with those next to it
+    placeholder: str = ""
+    required: bool = False
+    group: str = ""  # the heading of consecutive fields
+    when: tuple[str, ...] = ()  # an earlier field's name, then the values for which this field is shown and submitted
+    parameter: str = ""  # the API parameter whose errors appear here: `net0`, or `net0.tag` for one of its options
+    presets: Mapping[str, Values] | None = None  # by choice, the values of other fields that the user has not edited
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,6 +89,13 @@ class Act:
     may: Callable[[Own, Values], bool] = lambda own, row: True
     why: str = ""
     plan: str = ""
+    submit: str = ""  # the label of the submit button, if it differs from `label`
+    menu: str = ""  # above a table, acts with the same `menu` share one drop-down button with that label
+    prominent: bool = False  # in a row, always a button and never in the menu
+    # Builds the act for one object, both when the dialog opens and when it is submitted. Takes the request and the act.
+    prepare: Callable[[Any, Act, Values], Awaitable[Act]] | None = None
+    # Replaces the single API call. Takes the request and the submitted values.
+    run: Callable[[Any, dict[str, Any]], Awaitable[Any]] | None = None
 
 
 @dataclass(frozen=True, slots=True)

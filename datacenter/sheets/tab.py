@@ -37,7 +37,7 @@ class Room:
         """Raises NotFound."""
         every = {each.name: each for more in self.above.values() for each in more} | dict(self.sheets)
         if name not in every:
-            raise NotFound(gettext("There is no such page."))
+            raise NotFound(gettext("Page not found."))
         return every[name]
 
     async def page(self, request: Any, name: str) -> HttpResponse:

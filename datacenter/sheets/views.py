@@ -16,7 +16,7 @@ from datacenter.api import internal_call
 from datacenter.pages import fragment
 from datacenter.sheets import forms
 from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, ChoiceSource, Field, Sheet, Values, no_choices
+from datacenter.sheets.sheet import Act, Choices, ChoiceSource, Field, Sheet, Values, no_choices
 
 NOTHING: Values = {}
 
@@ -48,18 +48,18 @@ def offered(act: Act, own: Own, row: Values) -> dict[str, Any]:
 async def dialog(
     request: Any, sheet: Sheet, act_name: str, address: str, about: Values = NOTHING, changed: str = ""
 ) -> HttpResponse:
-    """GET: the dialog. POST: what it asks for is done, and the list is shown as it is now; or `changed`, a template
-    that closes the dialog, where the page looks for itself what is new."""
+    """GET returns the dialog and POST runs it. On success the response is the updated table, or the template
+    `changed`, which closes the dialog on a page that refreshes itself."""
     act = sheet.act(act_name)
     if act is None:
-        raise NotFound(gettext("There is nothing like that to do here."))
+        raise NotFound(gettext("This action does not exist."))
     if request.method == "GET":
         return await _opened(request, sheet, act, f"{address}/{act.name}", about)
     try:
-        known = {name: value for name, value in about.items() if f"{{{name}}}" in act.path}
-        answer = await internal_call.ask(request, act.method, act.path, {**forms.read(act, request.POST), **known})
+        act = await _prepared(request, act, {**_keys(act, request.POST), **about})
+        answer = await _run(request, act, about)
     except QuireError as error:
-        return fragment(request, "sheets/_errors.html", status=422, error=error)
+        return refusal(request, act, error)
     if act.leaves:
         return HttpResponse(status=204, headers={"HX-Redirect": act.leaves})
     if template := act.shows(answer):
@@ -84,23 +84,47 @@ async def standalone(
     return await dialog(request, sheet, act.name, "", changed="sheets/_closed.html")
 
 
+def refusal(request: Any, act: Act, error: QuireError) -> HttpResponse:
+    """Only the messages are returned, so the dialog keeps its input."""
+    located = QuireError(error.message, fields=forms.errors_by_field(act.fields, error.fields))
+    return fragment(request, "sheets/_errors.html", status=422, error=located)
+
+
+def _keys(act: Act, query: Values) -> dict[str, str]:
+    return {key: query.get(key, "") for key in act.keys}
+
+
+async def _prepared(request: Any, act: Act, values: Values) -> Act:
+    return await act.prepare(request, act, values) if act.prepare else act
+
+
+async def _run(request: Any, act: Act, about: Values) -> Any:
+    known = {name: value for name, value in about.items() if f"{{{name}}}" in act.path}
+    values = {**forms.read(act, request.POST), **known}
+    return await (act.run(request, values) if act.run else internal_call.ask(request, act.method, act.path, values))
+
+
 async def _opened(request: Any, sheet: Sheet, act: Act, url: str, about: Values) -> HttpResponse:
-    keys = {key: request.GET.get(key, "") for key in act.keys}
-    values: Values = await _row(request, sheet, keys) if keys else about
+    keys = _keys(act, request.GET)
+    if act.prepare is not None:  # its fields come with their values, and its title names the object
+        act, values, subject = await act.prepare(request, act, {**keys, **about}), NOTHING, []
+    else:
+        values = await _row(request, sheet, keys) if keys else about
+        subject = [value for value in keys.values() if value]
     if act.fill is not None:
         values = {**values, **await act.fill(request, values)}
-    offered = (
-        await sheet.choices(request) if any(isinstance(one.choices, str) or one.suggests for one in act.fields) else {}
-    )
+    has_sources = any(isinstance(each, str) and each for one in act.fields for each in (one.choices, one.suggests))
+    fields = _fields(act, values, await sheet.choices(request) if has_sources else {})
     context: dict[str, Any] = {
         "act": act,
         "sheet": sheet,
         "keys": keys,
+        "subject": subject,
         "values": values,
-        "fields": [
-            _field(one, values, offered) | {"first": one is act.fields[0]} for one in act.fields if not one.advanced
-        ],
-        "advanced": [_field(one, values, offered) for one in act.fields if one.advanced],
+        "fields": [one for one in fields if not one["field"].advanced],
+        "advanced": [one for one in fields if one["field"].advanced],
+        "has_focus": any(one["first"] for one in fields),
+        "is_sortable": any(one.kind == "order" for one in act.fields),
         "confirms": act.confirms,
         "url": url,
     }
@@ -111,15 +135,31 @@ async def _row(request: Any, sheet: Sheet, keys: dict[str, str]) -> Values:
     for row in await sheet.rows(request):
         if all(str(row.get(key)) == value for key, value in keys.items()):
             return row
-    raise NotFound(gettext("It is not there any more."))
+    raise NotFound(gettext("This item no longer exists."))
 
 
-def _field(field: Field, values: Values, offered: Any) -> dict[str, Any]:
+def _fields(act: Act, values: Values, offered: Values) -> list[dict[str, Any]]:
+    """The context of sheets/_field.html for each field."""
+    found = {field.name: _field(field, values, offered) for field in act.fields}
+    visible = forms.shown_values(act.fields, lambda field: _as_submitted(**found[field.name]))
+    editable = (one for one in act.fields if one.kind not in ("hidden", "asked", "info") and not one.advanced)
+    first = next((one.name for one in editable if one.name in visible), None)
+    return [one | {"first": name == first, "hidden": name not in visible} for name, one in found.items()]
+
+
+def _field(field: Field, values: Values, offered: Values) -> dict[str, Any]:
     choices = {**values, **offered}.get(field.choices, ()) if isinstance(field.choices, str) else field.choices
-    return {
-        "field": field, "value": forms.filled(field, values), "choices": choices,
-        "suggested": offered.get(field.suggests, ()),
-    }  # fmt: skip
+    suggested = offered.get(field.suggests, ()) if isinstance(field.suggests, str) else field.suggests
+    value = forms.filled(field, values)
+    if field.kind == "order":
+        choices = sorted(choices, key=lambda choice: value.index(choice[0]) if choice[0] in value else len(value))
+    return {"field": field, "value": value, "choices": choices, "suggested": suggested}
+
+
+def _as_submitted(field: Field, value: Any, choices: Choices, **_context: Any) -> str:
+    if field.kind == "check":
+        return "1" if value else "0"
+    return choices[0][0] if field.kind == "choice" and choices and value not in dict(choices) else str(value)
 
 
 def _instead(response: HttpResponse, target: str, how: str) -> HttpResponse:

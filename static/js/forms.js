@@ -17,7 +17,27 @@ document.addEventListener("htmx:afterSwap", (event) => {
   if (!event.target.matches(".form-errors")) return;
   for (const field of form.elements) judge(field, field.getAttribute("aria-invalid") !== "true");
   for (const field of form.querySelectorAll("[aria-invalid=true]")) field.refused = field.value;
-  form.querySelector("[aria-invalid=true]")?.focus();
+  event.target.firstElementChild?.scrollIntoView({ block: "nearest" });
+  const first = form.querySelector("[aria-invalid=true]");
+  first?.focus();
+  first?.closest(".field")?.scrollIntoView({ block: "nearest" });
+});
+
+// A choice can preset fields that the user has not edited, and show or hide others.
+document.addEventListener("change", ({ target }) => {
+  const form = target.form;
+  if (!form) return;
+  target.edited = true;
+  for (const [name, value] of Object.entries(JSON.parse(target.dataset.presets ?? "{}")[target.value] ?? {})) {
+    const field = form.elements[name];
+    if (field && !field.edited) field[field.type === "checkbox" ? "checked" : "value"] = value;
+  }
+  for (const field of form.querySelectorAll("[data-shown-when]")) {
+    const [name, ...values] = JSON.parse(field.dataset.shownWhen);
+    const source = form.elements[name];
+    const value = source.type === "checkbox" ? String(Number(source.checked)) : source.value;
+    field.hidden = Boolean(source.closest("[hidden]")) || !values.includes(value);
+  }
 });
 
 // The button that sends is disabled until there is an answer, and a key that pressed it would be left with nothing.
@@ -82,5 +102,5 @@ function linkPlaces(form, number) {
 // Inside a closed <details> counts as shown: it is opened. The other way of a form with two ways does not.
 function isShown(element) {
   const way = element.closest(".only-assisted, .only-manual");
-  return !way || way.getClientRects().length > 0;
+  return !element.closest(".field[hidden]") && (!way || way.getClientRects().length > 0);
 }

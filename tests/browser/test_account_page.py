@@ -85,7 +85,7 @@ def test_a_key_and_an_authenticator_are_added_and_asked_for(browser: Browser) ->
 def add_key(page: Page) -> None:
     dialog = pages.open_dialog(page, "Security key")
     dialog.get_by_label("Description").fill("blue key")
-    dialog.get_by_label("Your own password").fill(PASSWORD)
+    dialog.get_by_label("Your current password").fill(PASSWORD)
     dialog.get_by_role("button", name="Go on").click()
     expect(page.get_by_role("row", name="webauthn")).to_contain_text("blue key")
     expect(pages.dialog(page)).to_have_count(0)
@@ -95,7 +95,7 @@ def add_authenticator(page: Page) -> str:
     """→ its secret. A wrong code is told beside the field."""
     dialog = pages.open_dialog(page, "Authenticator")
     secret = dialog.get_by_label("Secret", exact=True).input_value()
-    dialog.get_by_label("Your own password").fill(PASSWORD)
+    dialog.get_by_label("Your current password").fill(PASSWORD)
     dialog.get_by_label("Code it shows now").fill("000000")
     page.keyboard.press("Enter")
     expect(dialog.get_by_text("Is not the code it shows now.")).to_be_visible()
