@@ -48,27 +48,27 @@ def problem(request: Any, status: int, headline: str, sentence: str) -> HttpResp
 
 def not_found(request: HttpRequest, exception: Exception | None = None) -> HttpResponse:
     return problem(
-        request, 404, gettext("There is nothing here"), gettext("The address is wrong, or what it named is gone.")
+        request, 404, gettext("Page not found"), gettext("The URL is incorrect, or the item has been deleted.")
     )
 
 
 def bad_request(request: HttpRequest, exception: Exception | None = None) -> HttpResponse:
-    return problem(request, 400, gettext("This request is not understood"), gettext("Reload the page and try again."))
+    return problem(request, 400, gettext("Bad request"), gettext("Reload the page and try again."))
 
 
 def broken(request: HttpRequest) -> HttpResponse:
     """Django has logged the exception; the number finds it there."""
     number = secrets.token_hex(4)
     logger.error("a page failed; its reader was told the number %s", number)
-    sentence = gettext("The reason is in this node's log, under the number {number}.").format(number=number)
-    return problem(request, 500, gettext("This page could not be made"), sentence)
+    sentence = gettext("For details, search this node's log for error ID {number}.").format(number=number)
+    return problem(request, 500, gettext("Internal server error"), sentence)
 
 
 def _headline(error: QuireError) -> str:
     if isinstance(error, Unavailable):
-        return gettext("This node's service does not answer")
+        return gettext("The Quire service on this node is not responding")
     return {
-        401: gettext("Sign in first"),
-        403: gettext("This is not allowed"),
-        404: gettext("There is nothing here"),
-    }.get(error.http_status, gettext("This did not work"))
+        401: gettext("Sign-in required"),
+        403: gettext("Permission denied"),
+        404: gettext("Page not found"),
+    }.get(error.http_status, gettext("Request failed"))

@@ -26,7 +26,7 @@ SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 CSRF_HEADER = "CSRFPreventionToken"
 CSRF_FIELD = "csrf_token"  # in forms that are sent without a script
 API, METRICS = "/api2/", "/metrics"  # the only places where API tokens and the cookie of programs are taken
-REFUSED = _("This request did not come from a page of this site, or the page is too old. Reload it and try again.")
+REFUSED = _("The page has expired, or the request came from another site. Reload the page and try again.")
 
 
 class TicketMiddleware:
@@ -79,8 +79,8 @@ class TicketMiddleware:
             if await is_from_our_page(request, token):
                 return None
         except QuireError as error:
-            return problem(request, error.http_status, gettext("This request could not be checked"), error.message)
-        return problem(request, 403, gettext("This is not allowed"), reverse_proxy.changed(request) or gettext(REFUSED))
+            return problem(request, error.http_status, gettext("Request verification failed"), error.message)
+        return problem(request, 403, gettext("Permission denied"), reverse_proxy.changed(request) or gettext(REFUSED))
 
 
 def _is_for_programs(path: str) -> bool:

@@ -14,13 +14,12 @@ from django.utils.translation import gettext_noop as _
 
 ORIGIN_CHARS_MAX = 200
 HOST = _(
-    "The page is at {page}, and its request arrived as one for {site}. Is there a proxy in front of this node? It must "
-    "pass on the header Host as it came, with the port."
+    "The page was opened at {page}, but the request arrived for {site}. Configure your reverse proxy to forward the original Host header, including the port."
 )
 SCHEME = _(
-    "The page was opened at {page}. This node serves pages over https alone, and so must a proxy in front of it."
+    "The page was opened at {page}. This node requires HTTPS, also on a reverse proxy."
 )
-UPGRADE = _("A proxy in front of this node does not pass on the headers Upgrade and Connection, which live pages need.")
+UPGRADE = _("Live updates are unavailable. Configure your reverse proxy to forward the Upgrade and Connection headers.")
 
 
 def site(request: Any) -> str:

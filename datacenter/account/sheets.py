@@ -38,33 +38,33 @@ async def _me(request: Any) -> list[dict[str, Any]]:
 
 def _twice(given: dict[str, Any]) -> dict[str, Any]:
     if given.pop("again") != given["password"]:
-        raise InvalidInput(gettext("not the same"), fields={"again": gettext("is not the same password")})
+        raise InvalidInput(gettext("Passwords do not match"), fields={"again": gettext("Passwords do not match")})
     return given
 
 
 ME = Sheet(
     "me", _("My account"), "user",
     (
-        Column("userid", _("User"), "name"), Column("name", _("Name")), Column("email", _("E-mail")),
+        Column("userid", _("User"), "name"), Column("name", _("Name")), Column("email", _("Email")),
         Column("groups", _("Groups"), "tags"), Column("expire", _("Expires"), "moment"),
     ),
     _me,
-    (_("There is no such user any more"), _("Sign in again.")),
+    (_("User not found"), _("Sign in again.")),
     (),
     (
         Act(
-            "password", _("Change password"), _("Change my password"), "PUT", "/access/password",
+            "password", _("Change password"), _("Change password"), "PUT", "/access/password",
             (
                 Field("password", _("New password"), "password", _("8 to 64 characters."), autocomplete="new-password"),
-                Field("again", _("The same once more"), "password", autocomplete="new-password"),
+                Field("again", _("Confirm password"), "password", autocomplete="new-password"),
             ),
             ("userid",), given=_twice, confirms="confirmation-password", leaves=HERE,
-            lead=_("All your sessions end, this one too: sign in with the new password then."),
+            lead=_("You will be signed out of all sessions, including this one."),
             may=lambda own, row: own.user.endswith("@pve"),
-            why=_("The password of this user is kept by its realm, not here."),
+            why=_("This user's password is managed by the realm."),
         ),
     ),
-    links=(Link(_("What I may"), "/datacenter/permissions/rights?userid=", "userid"),),
+    links=(Link(_("My permissions"), "/datacenter/permissions/rights?userid=", "userid"),),
 )  # fmt: skip
 
 # --- second factors ---------------------------------------------------------------------------------------------------
@@ -83,29 +83,29 @@ async def _new_authenticator(request: Any, _row: Values) -> Values:
     return {"totp": address, "secret": secret, "qr": code_of(address)}
 
 
-_DESCRIPTION = Field("description", _("Description"), hint=_("To tell it from your others, for instance: my phone."))
+_DESCRIPTION = Field("description", _("Description"), hint=_("Example: work phone"))
 
 FACTORS = Sheet(
-    "factors", _("Second factors"), "check", ways_in.FACTOR_COLUMNS, _factors,
-    (_("You have no second factor"), _("With one, a stolen password alone lets nobody in.")),
+    "factors", _("Two-factor authentication"), "check", ways_in.FACTOR_COLUMNS, _factors,
+    (_("Two-factor authentication is off"), _("Add TOTP or a security key to protect your account.")),
     (
         Act(
-            "totp", _("Authenticator"), _("Add an authenticator"), "POST", _FACTORS,
+            "totp", _("Add TOTP"), _("Add TOTP"), "POST", _FACTORS,
             (
                 Field("totp", "", "hidden"),
-                Field("value", _("Code it shows now"), "number", autocomplete="one-time-code"), _DESCRIPTION,
+                Field("value", _("Verification code"), "number", autocomplete="one-time-code"), _DESCRIPTION,
             ),
             fixed={"type": "totp"}, confirms="password", fill=_new_authenticator, template="account/_totp.html",
         ),
         Act(
-            "webauthn", _("Security key"), _("Add a security key"), "POST", _FACTORS,
+            "webauthn", _("Add security key"), _("Add security key"), "POST", _FACTORS,
             (_DESCRIPTION, Field("challenge", "", "asked", optional=True), Field("value", "", "asked", optional=True)),
             fixed={"type": "webauthn"}, confirms="password", template="account/_webauthn.html", into="#webauthn-ask",
             shows=lambda answer: "account/_webauthn_ask.html" if "challenge" in answer else "",
         ),
         Act(
-            "recovery", _("Recovery codes"), _("Make recovery codes"), "POST", _FACTORS, (), fixed={"type": "recovery"},
-            lead=_("Ten codes, each good once, for the day your other factor is lost. They are shown this once."),
+            "recovery", _("Recovery codes"), _("Generate recovery codes"), "POST", _FACTORS, (), fixed={"type": "recovery"},
+            lead=_("Ten single-use codes for signing in if you lose your second factor. They are shown only once."),
             confirms="password", shows=lambda answer: "account/_recovery.html",
         ),
     ),
@@ -125,7 +125,7 @@ TOKENS = Sheet(
     "tokens", _("API tokens"), "file", ways_in.TOKEN_COLUMNS, _tokens, ways_in.NO_TOKENS,
     (
         Act(
-            "add", _("Add token"), _("Add an API token"), "POST", "/access/users/{userid}/token/{tokenid}",
+            "add", _("Add token"), _("Add API token"), "POST", "/access/users/{userid}/token/{tokenid}",
             (ways_in.NAME_OF_TOKEN, *ways_in.ABOUT_TOKEN), shows=ways_in.once, confirms=ways_in.CONFIRMATION,
         ),
     ),
@@ -139,28 +139,28 @@ async def _sessions(request: Any) -> list[dict[str, Any]]:
     """The ticket is sent along to tell which session is this one."""
     user = request.quire_user
     found: list[dict[str, Any]] = await gateway.call(SessionList(user.username, user.username, user.ticket))
-    return [{**one, "which": _("this one") if one["current"] else ""} for one in found]
+    return [{**one, "which": _("Current session") if one["current"] else ""} for one in found]
 
 
 SESSIONS = Sheet(
-    "sessions", _("Where I am signed in"), "node",
+    "sessions", _("Sessions"), "node",
     (
-        Column("started", _("Since"), "moment"), Column("address", _("From"), "name"), Column("node", _("By way of")),
+        Column("started", _("Signed in"), "moment"), Column("address", _("IP address"), "name"), Column("node", _("Node")),
         Column("issued", _("Renewed"), "moment"), Column("which", "", "words"),
     ),
     _sessions,
-    (_("No session is listed"), _("It may take a second until one is.")),
+    (_("No sessions"), _("A new session can take a moment to appear.")),
     (
         Act(
-            "end-all", _("End all"), _("End all my sessions"), "DELETE", "/access/sessions", (), dangerous=True,
+            "end-all", _("End all sessions"), _("End all sessions"), "DELETE", "/access/sessions", (), dangerous=True,
             leaves="/", confirms=ways_in.CONFIRMATION,
-            lead=_("Everywhere, this one too. You then sign in again."),
+            lead=_("You will be signed out of all sessions, including this one."),
         ),
     ),
     (
         Act(
-            "end", _("End session"), _("End a session"), "DELETE", "/access/sessions/{id}", (), ("id",), dangerous=True,
-            lead=_("Whoever uses it has to sign in again."), applies=lambda row: not row["current"],
+            "end", _("End session"), _("End session"), "DELETE", "/access/sessions/{id}", (), ("id",), dangerous=True,
+            lead=_("The browser that uses this session is signed out."), applies=lambda row: not row["current"],
         ),
     ),
 )  # fmt: skip

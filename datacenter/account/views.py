@@ -26,7 +26,7 @@ ACTS = "account-sheet"
 async def account_page(request: Any, name: str = "") -> HttpResponse:
     """Nothing when the page shows that already."""
     if name and name not in SHEETS:
-        raise NotFound(gettext("There is no such part of an account."))
+        raise NotFound(gettext("Page not found."))
     own = await Own.of(request)
     shown = [await views.shown(request, sheet, own, reverse(ACTS, args=[sheet.name])) for sheet in SHEETS.values()]
     mark = mark_of([one["mark"] for one in shown])
@@ -40,6 +40,6 @@ async def account_page(request: Any, name: str = "") -> HttpResponse:
 @page
 async def act(request: Any, name: str, act: str) -> HttpResponse:
     if name not in SHEETS:
-        raise NotFound(gettext("There is no such part of an account."))
+        raise NotFound(gettext("Page not found."))
     about = {"userid": request.quire_user.username}
     return await views.dialog(request, SHEETS[name], act, reverse(ACTS, args=[name]), about)

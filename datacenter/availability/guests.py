@@ -16,24 +16,24 @@ from datacenter.sheets.sheet import Choices, Column, Field, Sheet, Values
 # Proxmox VE's word: ours, and its level.
 STATES = {
     "started": (_("Running"), "good"), "starting": (_("Starting"), "running"), "stopping": (_("Stopping"), "running"),
-    "stopped": (_("Stopped"), "unknown"), "disabled": (_("Disabled"), "unknown"), "queued": (_("Waiting"), "running"),
-    "ignored": (_("Left alone"), "unknown"), "not found": (_("No such guest"), "warning"),
-    "freeze": (_("Frozen"), "warning"), "fence": (_("Its node is silent"), "bad"),
-    "recovery": (_("No node can take it"), "bad"), "error": (_("Given up"), "bad"),
-    **dict.fromkeys(("migrate", "relocate", "request_start_balance"), (_("Moving"), "running")),
+    "stopped": (_("Stopped"), "unknown"), "disabled": (_("Disabled"), "unknown"), "queued": (_("Queued"), "running"),
+    "ignored": (_("Ignored"), "unknown"), "not found": (_("Guest not found"), "warning"),
+    "freeze": (_("Frozen"), "warning"), "fence": (_("Waiting for fencing"), "bad"),
+    "recovery": (_("No eligible node"), "bad"), "error": (_("Error"), "bad"),
+    **dict.fromkeys(("migrate", "relocate", "request_start_balance"), (_("Migrating"), "running")),
 }  # fmt: skip
 ARMED = {"": _("Armed"), "disarming": _("Disarming"), "disarmed": _("Disarmed")}
 WANTED = (
-    ("started", _("Running")), ("stopped", _("Stopped, but taken over")), ("disabled", _("Stopped, and stays")),
-    ("ignored", _("Left alone")),
+    ("started", _("Running")), ("stopped", _("Stopped (with failover)")), ("disabled", _("Disabled (stopped, no failover)")),
+    ("ignored", _("Ignored")),
 )  # fmt: skip
 SETTINGS = (
-    Field("state", _("Keep it"), "choice", choices=WANTED, value="started"),
-    Field("after", _("Start after"), hint=_("Guests, each with a port that must answer if you like: 101:5432, 102")),
+    Field("state", _("Requested state"), "choice", choices=WANTED, value="started"),
+    Field("after", _("Start after"), hint=_("Guest IDs, each with an optional TCP port to wait for. Example: 101:5432, 102")),
     Field("comment", _("Comment")),
-    Field("max_restart", _("Further tries on one node"), "number", value=1, advanced=True),
-    Field("max_relocate", _("Further nodes to try"), "number", value=1, advanced=True),
-    Field("failback", _("Go back to a better node by itself"), "check", value=1, advanced=True),
+    Field("max_restart", _("Max. restarts"), "number", value=1, advanced=True),
+    Field("max_relocate", _("Max. relocations"), "number", value=1, advanced=True),
+    Field("failback", _("Fail back to preferred node"), "check", value=1, advanced=True),
 )
 
 
@@ -41,7 +41,7 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     settings = {row["sid"]: row for row in await internal_call.ask(request, "GET", f"{PATH}/resources")}
     rows, only = [], guest_of(request).get("vmid")
     for told in (await overview(request))["services"]:
-        vmid, (words, level) = int(told["sid"][3:]), STATES.get(told["state"], (_("Waiting"), "running"))
+        vmid, (words, level) = int(told["sid"][3:]), STATES.get(told["state"], (_("Queued"), "running"))
         if only in (None, vmid) and told["sid"] in settings:
             drawn = {
                 "guest": {"template": "availability/_guest.html", "vmid": vmid, "name": told["name"]},
@@ -76,7 +76,7 @@ async def _lamps(request: Any) -> list[dict[str, Any]]:
 
 async def _own_row(request: Any) -> list[dict[str, Any]]:
     """One also for a guest that is not protected."""
-    alone = {"template": "availability/_state.html", "words": _("Not protected"), "level": "unknown"}
+    alone = {"template": "availability/_state.html", "words": _("HA not enabled"), "level": "unknown"}
     blank = {"sid": str(guest_of(request)["vmid"]), "standing": alone, "fate": {"template": "availability/_fate.html"}}
     return await _rows(request) or [blank]
 
@@ -88,46 +88,46 @@ async def _as_it_is(request: Any, _row: Values) -> Values:
     return {"state": "stopped" if is_off else "started"}
 
 
-_LEAD = _("When its node dies, it is started on another one. A node that is cut off from the majority stops it.")
+_LEAD = _("If the node fails or loses quorum, the guest is restarted on another node.")
 ADD = change(
-    "add", _("Add"), _("Keep a guest running"), "POST /resources",
+    "add", _("Add guest"), _("Enable HA"), "POST /resources",
     (Field("sid", _("Guest"), "choice", choices="guests"), *SETTINGS), lead=_LEAD,
 )  # fmt: skip
 OF_ROW = (
-    change("retry", _("Try again"), _("Try again"), "POST /resources/{sid}/retry", keys=("sid",),
-           lead=_("It is started anew where it is."), applies=lambda row: row.get("now") == "error"),
-    change("edit", _("Edit"), _("Keep a guest running"), "PUT /resources/{sid}", SETTINGS, keys=("sid",),
+    change("retry", _("Retry"), _("Retry"), "POST /resources/{sid}/retry", keys=("sid",),
+           lead=_("Clears the error and starts the guest on its current node."), applies=lambda row: row.get("now") == "error"),
+    change("edit", _("Edit"), _("Enable HA"), "PUT /resources/{sid}", SETTINGS, keys=("sid",),
            applies=lambda row: "now" in row),
-    change("remove", _("Remove"), _("Stop protecting"), "DELETE /resources/{sid}", keys=("sid",), dangerous=True,
-           lead=_("The guest stays as it is, and is not started elsewhere any more."),
+    change("remove", _("Remove"), _("Disable HA"), "DELETE /resources/{sid}", keys=("sid",), dangerous=True,
+           lead=_("The guest keeps its current state and no longer fails over."),
            applies=lambda row: "now" in row),
 )  # fmt: skip
-_COLUMNS = (Column("standing", _("State"), "drawn"), Column("fate", _("If its node dies"), "drawn"))
+_COLUMNS = (Column("standing", _("Status"), "drawn"), Column("fate", _("On node failure"), "drawn"))
 GUESTS = Sheet(
     "guests", _("Guests"), "shield",
     (Column("guest", _("Guest"), "drawn"), Column("node", _("Node"), "name"), *_COLUMNS,
      Column("comment", _("Comment"))),
-    _rows, (_("No guest is protected"), _("Add one, and it is started on another node when its own dies.")),
-    (ADD,), OF_ROW, _choices, notes=notes, noted=_("Not everything here has an effect:"),
+    _rows, (_("No HA guests"), _("Add a guest to restart it on another node when its node fails.")),
+    (ADD,), OF_ROW, _choices, notes=notes, noted=_("Some settings are ignored:"),
 )  # fmt: skip
 OF_GUEST = Sheet(
-    "availability", _("High availability"), "shield", _COLUMNS, _own_row, ("", ""), (),
+    "availability", _("High Availability"), "shield", _COLUMNS, _own_row, ("", ""), (),
     (
-        replace(ADD, label=_("Keep running"), fields=SETTINGS, keys=("sid",), fill=_as_it_is,
+        replace(ADD, label=_("Enable HA"), fields=SETTINGS, keys=("sid",), fill=_as_it_is,
                 applies=lambda row: "now" not in row),
         *OF_ROW,
     ),
     lead=_LEAD,
 )  # fmt: skip
 LAMPS = Sheet(
-    "lamps", _("High availability"), "shield",
-    (Column("armed", _("State"), "drawn"), Column("lamp", "N+1", "drawn"), Column("master", _("Decided on"), "name")),
+    "lamps", _("High Availability"), "shield",
+    (Column("armed", _("Status"), "drawn"), Column("lamp", "N+1", "drawn"), Column("master", _("HA master"), "name")),
     _lamps, ("", ""), (),
     (
-        change("disarm", _("Disarm"), _("Disarm high availability"), "POST /status/disarm-ha",
+        change("disarm", _("Disarm HA"), _("Disarm HA"), "POST /status/disarm-ha",
                fixed={"resource-mode": "freeze"}, applies=lambda row: not row["disarm"], dangerous=True,
-               lead=_("For work on the network: guests run on, no node stops them, and none takes them over.")),
-        change("arm", _("Arm"), _("Arm high availability"), "POST /status/arm-ha",
-               applies=lambda row: bool(row["disarm"]), lead=_("Guests are kept running again.")),
+               lead=_("Suspends fencing and failover, for example during network maintenance. Guests keep running.")),
+        change("arm", _("Arm HA"), _("Arm HA"), "POST /status/arm-ha",
+               applies=lambda row: bool(row["disarm"]), lead=_("Resumes fencing and failover.")),
     ),
 )  # fmt: skip

@@ -13,12 +13,12 @@ from datacenter.availability.told import change, overview
 from datacenter.sheets.sheet import Choices, Column, Field, Sheet
 
 STATES = {
-    "online": (_("Online"), "good"), "maintenance": (_("In maintenance"), "warning"), "fence": (_("Silent"), "bad"),
+    "online": (_("Online"), "good"), "maintenance": (_("Maintenance mode"), "warning"), "fence": (_("Fencing"), "bad"),
     "unknown": (_("Offline"), "bad"), "gone": (_("Removed"), "unknown"),
 }  # fmt: skip
 SWITCH_S, START_S, WIDTH = 2, 2, 300  # what a fence device and a start usually take; of the time line's drawing
 AGENTS = ("fence_ipmilan", "fence_redfish", "fence_idrac", "fence_ilo5", "fence_apc_snmp", "fence_virsh")
-ROOTS: dict[str, Any] = {"may": lambda own, row: own.is_root, "why": _("Only root@pam may do this.")}
+ROOTS: dict[str, Any] = {"may": lambda own, row: own.is_root, "why": _("Requires root@pam.")}
 
 
 def _time_line(node: dict[str, Any], known_s: float) -> dict[str, Any]:
@@ -68,48 +68,47 @@ async def _choices(_request: Any) -> dict[str, Choices]:
 
 
 _DEVICE = (
-    Field("agent", _("Fence agent"), suggests="agents", hint=_("A program of Debian's package fence-agents.")),
+    Field("agent", _("Fence agent"), suggests="agents", hint=_("From the Debian package fence-agents.")),
     Field("options", _("Options"), "area", hint=_("One a line, like ip=192.0.2.21 and username=admin.")),
     Field("password", _("Password"), "password", optional=True, autocomplete="new-password",
-          hint=_("Left empty, it stays as it is.")),
+          hint=_("Leave empty to keep the current value.")),
 )  # fmt: skip
 NODES = Sheet(
     "nodes", _("Nodes"), "node",
     (
-        Column("name", _("Node"), "name"), Column("state", _("State"), "drawn"),
-        Column("line", _("Seconds after its death"), "drawn"), Column("agent", _("Fence device")),
+        Column("name", _("Node"), "name"), Column("state", _("Status"), "drawn"),
+        Column("line", _("Failover time"), "drawn"), Column("agent", _("Fence device")),
     ),
     _rows, ("", ""), (),
     (
-        change("empty", _("Empty"), _("Move its protected guests away"), "POST /nodes/{name}/maintenance",
-               keys=("name",), lead=_("They come back when this is ended, also after a restart of the node."),
+        change("empty", _("Enter maintenance mode"), _("Enter maintenance mode"), "POST /nodes/{name}/maintenance",
+               keys=("name",), lead=_("HA guests migrate to other nodes and return when maintenance mode ends. The mode persists across reboots."),
                applies=lambda row: not row["maintenance"]),
-        change("fill", _("Bring back"), _("Bring its protected guests back"), "DELETE /nodes/{name}/maintenance",
+        change("fill", _("Exit maintenance mode"), _("Exit maintenance mode"), "DELETE /nodes/{name}/maintenance",
                keys=("name",), applies=lambda row: row["maintenance"]),
         change("device", _("Fence device"), _("Fence device"), "PUT /fence-devices/{name}", _DEVICE, keys=("name",),
-               lead=_("When this node is lost, another one switches it off by this. It then stays off."),
+               lead=_("If this node fails, another node uses this device to power it off. It is not powered on again automatically."),
                **ROOTS),
-        change("try", _("Test"), _("Ask the fence device"), "POST /fence-devices/{name}/status", keys=("name",),
-               lead=_("It is asked whether the node is on. Nothing is switched."),
+        change("try", _("Test"), _("Test fence device"), "POST /fence-devices/{name}/status", keys=("name",),
+               lead=_("Queries the node's power state without changing it."),
                applies=lambda row: bool(row["agent"]), shows=lambda answer: "availability/_tried.html",
                into="find .form-errors"),
-        change("forget", _("Remove"), _("Remove the fence device"), "DELETE /fence-devices/{name}", keys=("name",),
+        change("forget", _("Remove"), _("Remove fence device"), "DELETE /fence-devices/{name}", keys=("name",),
                applies=lambda row: bool(row["agent"]), dangerous=True, **ROOTS),
     ),
     _choices,
     lead=_("A guest is taken over only when it is certain that it runs no more: by a watchdog, or by a fence device."),
 )  # fmt: skip
 SILENT = Sheet(
-    "silent", _("Silent nodes"), "warning",
+    "silent", _("Unresponsive nodes"), "warning",
     (
         Column("name", _("Node"), "name"), Column("since", _("Since"), "moment"), Column("guests", _("Guests"), "tags"),
-        Column("next", _("What happens"), "drawn"),
+        Column("next", _("Failover"), "drawn"),
     ),
     _silent, ("", ""), (),
     (
-        change("off", _("It is off"), _("Start its guests elsewhere"), "POST /nodes/{name}/is-off",
-               (Field("confirm", _("Type the node's name")),), keys=("name",), dangerous=True,
-               lead=_("Go on only if you have seen that the node has no power. If it still runs a guest, the guest runs"
-                      " twice and its disks are destroyed.")),
+        change("off", _("Confirm node is powered off"), _("Confirm node is powered off"), "POST /nodes/{name}/is-off",
+               (Field("confirm", _("Enter the node name to confirm")),), keys=("name",), dangerous=True,
+               lead=_("Continue only if you have verified that the node is powered off. If it is still running, its guests will run twice and corrupt their disks.")),
     ),
 )  # fmt: skip

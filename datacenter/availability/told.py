@@ -11,7 +11,7 @@ from datacenter.api.ha import PATH
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Field, Values
 
-WHY = _("This takes the privilege Sys.Console.")
+WHY = _("Requires Sys.Console on /.")
 
 
 async def overview(request: Any) -> Any:

@@ -17,7 +17,7 @@ from datacenter.session.page import page
 from datacenter.sheets.sheet import Act, Column, Sheet, Values
 from datacenter.sheets.tab import Room
 
-HOW = {"recover": _("Taken over"), "migrate": _("Migrated"), "relocate": _("Restarted elsewhere")}
+HOW = {"recover": _("Failover"), "migrate": _("Migration"), "relocate": _("Relocation")}
 
 
 async def _decisions(request: Any) -> list[dict[str, Any]]:
@@ -45,14 +45,14 @@ async def _replayed(request: Any, row: Values) -> Values:
 
 
 DECISIONS = Sheet(
-    "decisions", _("Decisions"), "log",
+    "decisions", _("History"), "log",
     (
-        Column("time", _("When"), "moment"), Column("sid", _("Guest"), "name"), Column("how", _("What"), "words"),
-        Column("source", _("From"), "name"), Column("target", _("To"), "name"), Column("why", _("Why"), "said"),
+        Column("time", _("Time"), "moment"), Column("sid", _("Guest"), "name"), Column("how", _("Action"), "words"),
+        Column("source", _("Source node"), "name"), Column("target", _("Target node"), "name"), Column("why", _("Reason"), "said"),
     ),
-    _decisions, (_("No guest was moved"), _("Each move is kept here with all that it was decided on.")), (),
+    _decisions, (_("No failovers or migrations"), _("Each HA placement decision is recorded here with its inputs.")), (),
     (
-        Act("replay", _("Replay"), _("Replay"), "GET", f"{PATH}/decisions/{{serial}}", keys=("serial",), fill=_replayed,
+        Act("replay", _("Replay decision"), _("Replay decision"), "GET", f"{PATH}/decisions/{{serial}}", keys=("serial",), fill=_replayed,
             template="availability/_replay.html"),
     ),
 )  # fmt: skip

@@ -28,9 +28,9 @@ KEYS = ("node", "volume")
 ROWS_MAX = 500
 _OWNER = re.compile(r"vzdump-[a-z]+-([0-9]+)-")
 _DISK = re.compile(r"(?m)^((?:ide|sata|scsi|virtio|efidisk|tpmstate)[0-9]+): (?!.*(?:media=cdrom|backup=0))(.*)$")
-_NEW = ("new", _("As a new guest, with addresses of its own"))
-_OVER = ("over", _("In the place of the guest: what its disks hold now is lost"))
-_FORMER = ("former", _("Under its former ID"))
+_NEW = ("new", _("New guest, with new MAC addresses"))
+_OVER = ("over", _("Overwrite the existing guest (its current data is lost)"))
+_FORMER = ("former", _("Original guest ID"))
 
 
 async def _found(request: Any) -> tuple[list[dict[str, Any]], list[str]]:
@@ -108,7 +108,7 @@ async def rows(request: Any) -> list[dict[str, Any]]:
 
 async def notes(request: Any, _own: Own) -> list[str]:
     found, silent = await _found(request)
-    more = _("Older backups are left out here: the tab Backup of each guest has all of its own.")
+    more = _("Older backups are hidden. Open a guest's Backup section to see all of its backups.")
     return [*silent, *([more] if len(found) > ROWS_MAX and "vmid" not in request.resolver_match.kwargs else [])]
 
 
@@ -141,7 +141,7 @@ def _restored(key: str, typed: dict[str, Any]) -> dict[str, Any]:
 async def _targets(request: Any, row: Values) -> Values:
     content = "rootdir" if row["type"] == "lxc" else "images"
     places = (_NEW, _OVER) if row["is_here"] else (_NEW,) if row["is_there"] or not row["vmid"] else (_FORMER, _NEW)
-    targets = (("", _("Where the disks were")), *await storage_choices(request, content, row["node"]))
+    targets = (("", _("From backup configuration")), *await storage_choices(request, content, row["node"]))
     return {"targets": targets, "places": places, "vmid": ""}
 
 
@@ -156,53 +156,53 @@ async def _disks(request: Any, row: Values) -> Values:
 
 _TARGET = Field("storage", _("Storage"), "choice", choices="targets", optional=True)
 _RESTORE = (
-    Field("where", _("Restore it"), "choice", choices="places"), _TARGET,
-    Field("start", _("Start it afterwards"), "check"),
-    Field("vmid", _("ID of a new guest"), "number", hint=_("Empty: the next free one."), optional=True, advanced=True),
+    Field("where", _("Restore as"), "choice", choices="places"), _TARGET,
+    Field("start", _("Start after restore"), "check"),
+    Field("vmid", _("New guest ID"), "number", hint=_("Default: the next free ID."), optional=True, advanced=True),
 )  # fmt: skip
-_LIVE = Field("live-restore", _("Start it at once, while its disks are restored"), "check", advanced=True)
+_LIVE = Field("live-restore", _("Live restore"), "check", advanced=True)
 ACTS = (
     Act(
-        "restore", _("Restore"), _("Restore a virtual machine"), "POST", "/nodes/{node}/qemu", (*_RESTORE, _LIVE), KEYS,
+        "restore", _("Restore"), _("Restore VM"), "POST", "/nodes/{node}/qemu", (*_RESTORE, _LIVE), KEYS,
         given=lambda typed: _restored("archive", typed), fill=_targets, may=_may, why=guests.WHY,
         applies=lambda row: row["type"] == "qemu",
     ),
     Act(
-        "restore-container", _("Restore"), _("Restore a container"), "POST", "/nodes/{node}/lxc", _RESTORE, KEYS,
+        "restore-container", _("Restore"), _("Restore container"), "POST", "/nodes/{node}/lxc", _RESTORE, KEYS,
         fixed={"restore": "1"}, given=lambda typed: _restored("ostemplate", typed), fill=_targets, may=_may,
         why=guests.WHY, applies=lambda row: row["type"] != "qemu",
     ),
     Act(
-        "disk", _("One disk"), _("Restore one disk"), "POST", "/nodes/{node}/qemu/{vmid}/restore-disk",
+        "disk", _("Restore disk"), _("Restore disk"), "POST", "/nodes/{node}/qemu/{vmid}/restore-disk",
         (
             Field("disk", _("Disk"), "choice", choices="disks"), _TARGET,
-            Field("replace", _("Put it in the place of that disk; the machine must be stopped"), "check"),
+            Field("replace", _("Replace the current disk (the VM must be stopped)"), "check"),
         ),
-        KEYS, lead=_("Nothing is overwritten: the disk that is not in use is listed under Hardware."),
+        KEYS, lead=_("No data is overwritten. The disk that is not attached appears under Hardware as unused."),
         given=lambda typed: _as("archive", _of_guest(typed)), fill=_disks, may=_may, why=guests.WHY,
         applies=lambda row: row["type"] == "qemu" and row["is_here"],
     ),
     Act(
-        "files", _("Files"), _("Files of a backup"), "GET", "/nodes/{node}/storage/{storage}/file-restore/list", (),
+        "files", _("File restore"), _("File restore"), "GET", "/nodes/{node}/storage/{storage}/file-restore/list", (),
         KEYS, template="backups/_files.html", may=_may, why=guests.WHY,
     ),
     Act(
-        "edit", _("Edit"), _("Notes and protection"), "PUT", f"{CONTENT}/{{volume}}",
-        (Field("notes", _("Notes"), "area"), Field("protected", _("Protected: nothing removes it"), "check")), KEYS,
+        "edit", _("Edit"), _("Edit backup"), "PUT", f"{CONTENT}/{{volume}}",
+        (Field("notes", _("Notes"), "area"), Field("protected", _("Protect from deletion and pruning"), "check")), KEYS,
         given=_on_storage, may=_may, why=guests.WHY,
     ),
     Act(
-        "remove", _("Remove"), _("Remove a backup"), "DELETE", f"{CONTENT}/{{volume}}", (), KEYS, dangerous=True,
-        lead=_("It cannot be brought back."), given=_on_storage, may=_may, why=guests.WHY,
+        "remove", _("Remove"), _("Delete backup"), "DELETE", f"{CONTENT}/{{volume}}", (), KEYS, dangerous=True,
+        lead=_("This cannot be undone."), given=_on_storage, may=_may, why=guests.WHY,
         applies=lambda row: not row["protected"],
     ),
 )  # fmt: skip
 COLUMNS = (
-    Column("ctime", _("Made"), "moment"), Column("place", _("Storage")), Column("size", _("Size"), "size"),
+    Column("ctime", _("Date"), "moment"), Column("place", _("Storage")), Column("size", _("Size"), "size"),
     Column("marks", _("Notes"), "drawn"), Column("acts", _("Actions"), "drawn"),
 )  # fmt: skip
 ARCHIVES = Sheet(
     "archives", _("Backups"), "restore", (Column("guest", _("Guest"), "drawn"), *COLUMNS), rows,
-    (_("There is no backup"), _("What jobs make is listed here, also when its guest is gone.")),
-    notes=notes, noted=_("Not everything is listed:"),
+    (_("No backups"), _("Backups on all storages appear here, including those of deleted guests.")),
+    notes=notes, noted=_("This list is incomplete:"),
 )  # fmt: skip

@@ -22,11 +22,11 @@ KEEP = {
     "keep-yearly": _("Keep yearly"),
 }
 KEEP_FIELDS = tuple(Field(name, label, "number", beside=True) for name, label in KEEP.items())
-AS_THE_NODE = ("", _("As the node has it"))
+AS_THE_NODE = ("", _("Node default"))
 MODE = Field(
-    "mode", _("A running guest"), "choice", optional=True, advanced=True, value="snapshot",
+    "mode", _("Mode"), "choice", optional=True, advanced=True, value="snapshot",
     choices=(
-        ("snapshot", _("Keeps running")), ("suspend", _("Is paused")), ("stop", _("Is shut down, and started again")),
+        ("snapshot", _("Snapshot (no downtime)")), ("suspend", _("Suspend")), ("stop", _("Stop and restart")),
         AS_THE_NODE,
     ),
 )  # fmt: skip

@@ -22,17 +22,17 @@ from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 
 COVERAGE, EXCUSE_PATH = "/cluster/backup-info/coverage", "/cluster/backup-info/excuses/{vmid}"
 DRILL_PATH, PRUNE_PATH = "/nodes/{node}/vzdump/drill", "/nodes/{node}/storage/{storage}/prunebackups"
-WHY = _("This needs VM.Backup on the guest.")
+WHY = _("Requires VM.Backup on the guest.")
 # The worst first, each with its level.
 STANDINGS = {
-    "failed": (_("The last backup failed"), "bad"), "drill-failed": (_("The drill failed"), "bad"),
-    "no-job": (_("In no job"), "warning"), "no-backup": (_("No backup yet"), "warning"),
-    "unproven": (_("Not proven yet"), "warning"), "proven": (_("Proven"), "good"), "saved": (_("Saved"), "good"),
-    "excused": (_("Excused"), "unknown"),
+    "failed": (_("Backup failed"), "bad"), "drill-failed": (_("Restore test failed"), "bad"),
+    "no-job": (_("No backup job"), "warning"), "no-backup": (_("No backup yet"), "warning"),
+    "unproven": (_("Not verified"), "warning"), "proven": (_("Verified"), "good"), "saved": (_("Backed up"), "good"),
+    "excused": (_("Excluded"), "unknown"),
 }  # fmt: skip
 OUTCOMES = {
-    "answered": _("It answered."), "still": _("It started, and its screen came to rest."),
-    "running": _("It started and kept running."),
+    "answered": _("The guest responded."), "still": _("The guest booted and its screen stopped changing."),
+    "running": _("The guest booted and kept running."),
 }  # fmt: skip
 
 
@@ -45,9 +45,9 @@ def proof_words(seconds: int, time_s: int, now_s: float) -> str:
     else:
         took = ngettext("%(count)s minute", "%(count)s minutes", minutes) % {"count": minutes}
     if ago <= 0:
-        return gettext("Restorable in %(took)s, proven today.") % {"took": took}
+        return gettext("Restore time: %(took)s, tested today.") % {"took": took}
     named = date_format(day, "l") if ago < 7 else day.isoformat()
-    return gettext("Restorable in %(took)s, proven on %(day)s.") % {"took": took, "day": named}
+    return gettext("Restore time: %(took)s, tested on %(day)s.") % {"took": took, "day": named}
 
 
 def _standing(guest: Values) -> dict[str, Any]:
@@ -114,42 +114,42 @@ BACK_UP = Act(
     "back-up", _("Back up now"), _("Back up now"), "POST", "/nodes/{node}/vzdump",
     (
         _STORAGE, Field("notes-template", _("Notes"), optional=True),
-        Field("protected", _("Protected: nothing removes it"), "check"), _VMID, MODE, COMPRESS,
-        Field("remove", _("Then remove what the storage's retention does not keep"), "check", advanced=True),
+        Field("protected", _("Protect from deletion and pruning"), "check"), _VMID, MODE, COMPRESS,
+        Field("remove", _("Prune older backups by the storage's retention"), "check", advanced=True),
     ),
     fill=_with_storages, may=may("VM.Backup"), why=WHY,
 )  # fmt: skip
 DRILL_NOW = Act(
-    "drill", _("Drill now"), _("Try the newest backup"), "POST", DRILL_PATH, (), KEYS, may=may("VM.Backup"), why=WHY,
-    lead=_("It is restored, started without a network, photographed and thrown away. The guest itself is not touched."),
+    "drill", _("Test restore"), _("Test restore"), "POST", DRILL_PATH, (), KEYS, may=may("VM.Backup"), why=WHY,
+    lead=_("Restores the latest backup to a temporary guest, boots it without a network and deletes it. The original guest is not affected."),
     applies=lambda row: "good" in row,
 )  # fmt: skip
 PRUNE = Act(
-    "prune", _("Remove old ones"), _("Remove old backups"), "DELETE", PRUNE_PATH, (_STORAGE, *KEEP_FIELDS), KEYS,
-    lead=_("Say how many to keep. With all fields empty, the storage's retention counts."), dangerous=True,
+    "prune", _("Prune"), _("Prune backups"), "DELETE", PRUNE_PATH, (_STORAGE, *KEEP_FIELDS), KEYS,
+    lead=_("Leave all fields empty to use the storage's retention."), dangerous=True,
     given=with_retention, fill=_with_storages, plan="backup-pruning", may=may("VM.Backup"), why=WHY,
     applies=lambda row: "good" in row,
 )  # fmt: skip
 EXCUSE = Act(
-    "excuse", _("Excuse"), _("Excuse a guest from backups"), "PUT", EXCUSE_PATH, (Field("reason", _("Reason")),),
-    ("vmid",), lead=_("Jobs leave it out unless they name it, and nobody is reminded of it."), may=jobs.may,
+    "excuse", _("Exclude"), _("Exclude from backups"), "PUT", EXCUSE_PATH, (Field("reason", _("Reason")),),
+    ("vmid",), lead=_("Jobs skip this guest unless they select it by ID, and it raises no backup alerts."), may=jobs.may,
     why=jobs.WHY, applies=lambda row: "excuse" not in row,
 )  # fmt: skip
 INCLUDE = Act(
-    "include", _("Include again"), _("Include a guest in backups again"), "DELETE", EXCUSE_PATH, (), ("vmid",),
+    "include", _("Include"), _("Include in backups"), "DELETE", EXCUSE_PATH, (), ("vmid",),
     may=jobs.may, why=jobs.WHY, applies=lambda row: "excuse" in row,
 )  # fmt: skip
 # Opened by its picture, not by a button of the row.
 SEE = Act(
-    "see", _("Drill"), _("The last drill"), "GET", DRILL_PATH, (), ("vmid",), template="backups/_drill.html",
+    "see", _("Restore test"), _("Last restore test"), "GET", DRILL_PATH, (), ("vmid",), template="backups/_drill.html",
     fill=_with_picture, applies=lambda row: False,
 )  # fmt: skip
 COLUMNS = (
-    Column("stands", _("State"), "drawn"), Column("age", _("Age of the backup"), "drawn"),
-    Column("jobs", _("Jobs"), "tags"), Column("seen", _("Drill"), "drawn"),
+    Column("stands", _("Status"), "drawn"), Column("age", _("Backup age"), "drawn"),
+    Column("jobs", _("Jobs"), "tags"), Column("seen", _("Restore test"), "drawn"),
 )  # fmt: skip
 GUESTS = Sheet(
     "guests", _("Guests"), "machine", (Column("guest", _("Guest"), "drawn"), *COLUMNS), rows,
-    (_("There is no guest"), _("Each one is listed here with the age of its backup, and whether that was proven.")),
+    (_("No guests"), _("The backup status of each guest appears here.")),
     of_row=(DRILL_NOW, EXCUSE, INCLUDE, SEE),
 )  # fmt: skip

@@ -18,43 +18,43 @@ from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
 ALL, ONE, DRILL_PATH = "/cluster/backup", "/cluster/backup/{id}", "/cluster/jobs/drill"
-WHY = _("This needs Sys.Modify on /.")
+WHY = _("Requires Sys.Modify on /.")
 NEW = {"schedule": "01:00", "which": "all", "enabled": 1, "keep-daily": 7, "keep-weekly": 4, "keep-monthly": 6}
 SCHEDULES = (
-    ("01:00", _("Every night")), ("2,22:30", _("Twice a day")), ("*/2:00", _("Every two hours")),
-    ("mon..fri 21:00", _("On working days")), ("sun 01:00", _("Every Sunday")),
-    ("sat *-1..7 15:00", _("On the first Saturday of a month")), ("monthly", _("On the first day of a month")),
+    ("01:00", _("Daily at 01:00")), ("2,22:30", _("Daily at 02:30 and 22:30")), ("*/2:00", _("Every two hours")),
+    ("mon..fri 21:00", _("Monday to Friday at 21:00")), ("sun 01:00", _("Sunday at 01:00")),
+    ("sat *-1..7 15:00", _("First Saturday of the month at 15:00")), ("monthly", _("First day of the month")),
 )  # fmt: skip
 WAYS = (
-    ("all", _("All that are not excused")), ("tag", _("Those with a tag")), ("pool", _("Those of a pool")),
-    ("vmid", _("Those chosen here")), ("none", _("No guests")),
+    ("all", _("All except excluded")), ("tag", _("By tag")), ("pool", _("By pool")),
+    ("vmid", _("Selected guests")), ("none", _("No guests")),
 )  # fmt: skip
 
-_SCHEDULE = Field("schedule", _("Schedule"), suggests="schedules", hint=_("By the clock of each node."))
+_SCHEDULE = Field("schedule", _("Schedule"), suggests="schedules", hint=_("In each node's time zone."))
 _ENABLED = Field("enabled", _("Enabled"), "check")
 _FIELDS = (
     Field("storage", _("Storage"), "choice", choices="storages"),
     _SCHEDULE,
     Field("which", _("Guests"), "choice", choices=WAYS),
-    Field("tag", _("Tags"), suggests="tags", hint=_("One of them is enough; commas between them.")),
+    Field("tag", _("Tags"), suggests="tags", hint=_("Comma-separated. Selects guests with any of these tags.")),
     Field("pool", _("Pool"), "choice", choices="pools"),
     Field("vmid", _("Guests"), "several", choices="guests"),
     Field(
-        "cluster-store", _("Also save the cluster's store"), "check",
-        hint=_("Users, settings and secrets, for when every node is lost. Only root can read it."),
+        "cluster-store", _("Include cluster configuration"), "check",
+        hint=_("Users, settings and secrets, for disaster recovery. Readable only by root."),
     ),
     *KEEP_FIELDS,
     Field("keep-all", _("Keep all backups"), "check"),
-    Field("node", _("Only on this node"), "choice", choices="nodes", advanced=True),
-    Field("exclude", _("Leave out"), hint=_("IDs of guests, with commas between them."), advanced=True),
+    Field("node", _("Node"), "choice", choices="nodes", advanced=True),
+    Field("exclude", _("Excluded guests"), hint=_("IDs of guests, with commas between them."), advanced=True),
     MODE, COMPRESS,
-    Field("bwlimit", _("Limit (KiB/s)"), "number", advanced=True),
-    Field("notes-template", _("Notes of each backup"), value="{{guestname}}", advanced=True),
-    Field("repeat-missed", _("Make up for a run that a node missed while it was off"), "check", advanced=True),
+    Field("bwlimit", _("Bandwidth limit (KiB/s)"), "number", advanced=True),
+    Field("notes-template", _("Notes template"), value="{{guestname}}", advanced=True),
+    Field("repeat-missed", _("Repeat missed runs"), "check", advanced=True),
     Field("comment", _("Comment"), advanced=True),
     Field("enabled", _("Enabled"), "check", advanced=True),
 )  # fmt: skip
-_NAME = Field("id", _("Name"), hint=_("Empty: one is made up."))
+_NAME = Field("id", _("Name"), hint=_("Leave empty to generate a name."))
 _SETTINGS = ("all", "prune-backups", *(one.name for one in _FIELDS if one.name not in ("which", "keep-all", *KEEP)))
 
 
@@ -148,7 +148,7 @@ def _made(typed: dict[str, Any]) -> dict[str, Any]:
     off = {(name, "0") for name in ("cluster-store", "repeat-missed")}
     given = {name: value for name, value in typed.items() if value and name not in unused and (name, value) not in off}
     if which in ("tag", "pool", "vmid") and which not in given:
-        raise wrong_field(which, gettext("is needed for this choice of guests"))
+        raise wrong_field(which, gettext("is required for this selection mode"))
     return with_retention(given) | {"schedule": typed["schedule"]} | ({"all": "1"} if which == "all" else {})
 
 
@@ -176,39 +176,39 @@ JOBS = Sheet(
     "jobs", _("Jobs"), "clock",
     (
         Column("named", _("Name"), "drawn"), Column("when", _("Schedule"), "drawn"),
-        Column("saves", _("Saves"), "drawn"), Column("target", _("Storage")), Column("keeps", _("Keeps"), "drawn"),
+        Column("saves", _("Selection"), "drawn"), Column("target", _("Storage")), Column("keeps", _("Retention"), "drawn"),
         Column("last", _("Last run"), "drawn"),
     ),
     _jobs,
-    (_("There is no backup job"), _("Add one for all guests: those that are made later are then saved as well.")),
+    (_("No backup jobs"), _("Add a job to back up guests on a schedule.")),
     (
-        Act("add", _("Add a job"), _("Add a backup job"), "POST", ALL, (_NAME, *_FIELDS), template=_FORM, given=_made,
+        Act("add", _("Add job"), _("Add backup job"), "POST", ALL, (_NAME, *_FIELDS), template=_FORM, given=_made,
             fill=_new, may=may, why=WHY),
     ),
     (
-        Act("run", _("Run now"), _("Run a backup job now"), "POST", f"{ONE}/run", (), ("id",), may=may, why=WHY,
+        Act("run", _("Run now"), _("Run backup job"), "POST", f"{ONE}/run", (), ("id",), may=may, why=WHY,
             fill=_volumes, template="backups/_run.html", shows=lambda answer: "backups/_begun.html"),
-        Act("edit", _("Edit"), _("Change a backup job"), "PUT", ONE, _FIELDS, ("id",), template=_FORM, given=_changed,
+        Act("edit", _("Edit"), _("Edit backup job"), "PUT", ONE, _FIELDS, ("id",), template=_FORM, given=_changed,
             fill=_filled, may=may, why=WHY),
-        Act("remove", _("Remove"), _("Remove a backup job"), "DELETE", ONE, (), ("id",), dangerous=True, may=may,
-            why=WHY, lead=_("The backups that it has made stay.")),
+        Act("remove", _("Remove"), _("Remove backup job"), "DELETE", ONE, (), ("id",), dangerous=True, may=may,
+            why=WHY, lead=_("Existing backups are kept.")),
     ),
-    _suggestions, notes=_notes, noted=_("Not everything here has an effect:"),
+    _suggestions, notes=_notes, noted=_("Some settings are ignored:"),
 )  # fmt: skip
 DRILL = Sheet(
-    "drill", _("Drill"), "restore",
-    (Column("when", _("Schedule"), "drawn"), Column("window", _("Minutes at most"))), _drill, ("", ""), (),
+    "drill", _("Restore test"), "restore",
+    (Column("when", _("Schedule"), "drawn"), Column("window", _("Time limit (minutes)"))), _drill, ("", ""), (),
     (
         Act(
-            "edit", _("Change"), _("Drill"), "PUT", DRILL_PATH,
+            "edit", _("Edit"), _("Restore test"), "PUT", DRILL_PATH,
             (
                 _SCHEDULE,
-                Field("window", _("Minutes at most"), "number", hint=_("Guests that are left come first next time.")),
+                Field("window", _("Time limit (minutes)"), "number", hint=_("Guests that were not tested in time go first in the next run.")),
                 _ENABLED,
             ),
             fill=_drill_filled, may=may, why=WHY, plan="backup-next-runs",
         ),
     ),
     _suggestions,
-    lead=_("Each guest's newest backup is restored, started without a network, photographed, timed and thrown away."),
+    lead=_("Restores each guest's latest backup to a temporary guest and boots it without a network."),
 )  # fmt: skip

@@ -16,6 +16,6 @@ SHEETS: tuple[Sheet, ...] = (
     ),
     replace(
         archives.ARCHIVES, columns=archives.COLUMNS, acts=(guests.BACK_UP,),
-        empty=(_("There is no backup"), _("Make one now, or add a job under Datacenter → Backup.")),
+        empty=(_("No backups"), _("Back up this guest now, or add a job under Datacenter → Backup.")),
     ),
 )  # fmt: skip

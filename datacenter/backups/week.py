@@ -14,7 +14,7 @@ from datacenter.sheets.sheet import Column, Sheet, Values
 
 HOUR_S = 3600
 STEPS = 6  # of a bar's height: ten minutes each
-KINDS = {"vzdump": _("Backup"), "drill": _("Drill"), "replication": _("Replication")}
+KINDS = {"vzdump": _("Backup"), "drill": _("Restore test"), "replication": _("Replication")}
 
 
 def _hour(number: int, told: Values | None) -> dict[str, Any]:
@@ -65,10 +65,10 @@ async def _days(request: Any) -> list[dict[str, Any]]:
 WEEK = Sheet(
     "calendar", _("Calendar"), "clock",
     (
-        Column("day", _("Day"), "drawn"), Column("hours", _("Hours"), "drawn"),
-        Column("peak", _("Busiest hour"), "drawn"),
+        Column("day", _("Day"), "drawn"), Column("hours", _("Load by hour"), "drawn"),
+        Column("peak", _("Peak hour"), "drawn"),
     ),
     _days,
-    (_("Nothing is scheduled this week"), _("Backup jobs, the drill and replication appear here, hour by hour.")),
-    lead=_("By the clock of this node. A bar shows how long the busiest node works in that hour, going by past runs."),
+    (_("No jobs scheduled this week"), _("Backup jobs, restore tests and replication jobs appear here.")),
+    lead=_("Estimated job time on the busiest node, in this node's time zone."),
 )  # fmt: skip

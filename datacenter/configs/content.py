@@ -65,11 +65,11 @@ class Shown:
     def why_not_editable(self) -> str:
         """A sentence; empty when the file can be edited here."""
         if len(self.data) > EDIT_BYTES_MAX:
-            return gettext("It is larger than {limit} KiB.").format(limit=EDIT_BYTES_MAX >> 10)
+            return gettext("The file is larger than {limit} KiB.").format(limit=EDIT_BYTES_MAX >> 10)
         if self.text is None:
-            return gettext("It is not text in UTF-8.")
+            return gettext("The file is not UTF-8 text.")
         if b"\r" in self.data:
-            return gettext("Its lines end in a way that a form would change.")
+            return gettext("The editor would change the file's line endings.")
         return ""
 
     @property

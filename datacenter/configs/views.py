@@ -176,7 +176,7 @@ async def _shown(request: Any, path: str, limit: int = 1) -> Shown:
             kept = {"data": read["data"], "digest": read["digest"], "mtime_s": read["mtime_s"]}
             return Shown(path, kind, folder, beside, **kept, **history)
     if not history["history"]:
-        raise NotFound(gettext("There is no {path} in the configuration.").format(path=path))
+        raise NotFound(gettext("Config file {path} does not exist.").format(path=path))
     return Shown(path, kind, folder, beside, **history)
 
 
@@ -195,9 +195,9 @@ async def _review(request: Any) -> HttpResponse:
     data = typed(text)
     if not path or path.endswith("/") or len(data) > EDIT_BYTES_MAX:
         sentence = (
-            gettext("Give the file a name.")
+            gettext("Enter a file name.")
             if not path
-            else gettext("A form carries {limit} KiB at most.").format(limit=EDIT_BYTES_MAX >> 10)
+            else gettext("The editor accepts at most {limit} KiB.").format(limit=EDIT_BYTES_MAX >> 10)
         )
         return fragment(request, "configs/_review.html", problem=sentence)
     try:

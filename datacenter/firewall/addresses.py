@@ -10,8 +10,8 @@ from datacenter.api.firewall import rows_of
 from datacenter.firewall.places import COMMENT, change, guest_of, problem, read
 from datacenter.sheets.sheet import Choices, Column, Field, Sheet
 
-NAME, ADDRESS = Field("name", _("Name")), Field("cidr", _("Address"), hint="192.0.2.7, 192.0.2.0/24")
-_COLUMNS = (Column("name", _("Name"), "name"), Column("address", _("Address")), Column("remark", _("Comment")))
+NAME, ADDRESS = Field("name", _("Name")), Field("cidr", _("IP/CIDR"), hint="192.0.2.7, 192.0.2.0/24")
+_COLUMNS = (Column("name", _("Name"), "name"), Column("address", _("IP/CIDR")), Column("remark", _("Comment")))
 
 
 def _shown(request: Any, row: dict[str, Any]) -> dict[str, Any]:
@@ -40,8 +40,8 @@ def aliases(path: str) -> Sheet:
     one = f"{path}/aliases/{{name}}"
     return Sheet(
         "aliases", _("Aliases"), "shield", _COLUMNS, _aliases,
-        (_("There is no alias"), _("An alias is a name for one address or network.")),
-        (change("add", _("Add an alias"), _("Add an alias"), f"POST {path}/aliases", (NAME, ADDRESS, COMMENT)),),
+        (_("No aliases"), _("An alias is a name for an IP address or network.")),
+        (change("add", _("Add alias"), _("Add alias"), f"POST {path}/aliases", (NAME, ADDRESS, COMMENT)),),
         (
             change("edit", _("Edit"), _("Edit"), f"PUT {one}", (ADDRESS, COMMENT), ("name",)),
             change("remove", _("Remove"), _("Remove"), f"DELETE {one}", (), ("name",)),
@@ -52,15 +52,15 @@ def aliases(path: str) -> Sheet:
 def sets(path: str, advice: str) -> Sheet:
     one = f"{path}/ipset/{{name}}"
     entry = (
-        Field("name", _("Set"), "choice", choices="sets"),
+        Field("name", _("IP set"), "choice", choices="sets"),
         ADDRESS,
-        Field("nomatch", _("As an exception"), "check"),
+        Field("nomatch", _("Exclude from the set (nomatch)"), "check"),
     )
     return Sheet(
-        "sets", _("Sets of addresses"), "shield", _COLUMNS, _sets, (_("There is no set"), advice),
+        "sets", _("IP sets"), "shield", _COLUMNS, _sets, (_("No IP sets"), advice),
         (
-            change("create", _("Create a set"), _("Create a set"), f"POST {path}/ipset", (NAME, COMMENT)),
-            change("add", _("Add an address"), _("Add an address"), f"POST {one}", (*entry, COMMENT)),
+            change("create", _("Create IP set"), _("Create IP set"), f"POST {path}/ipset", (NAME, COMMENT)),
+            change("add", _("Add address"), _("Add address"), f"POST {one}", (*entry, COMMENT)),
         ),
         (
             change("remove", _("Remove"), _("Remove"), f"DELETE {one}/{{cidr}}", (), ("name", "cidr"),

@@ -13,12 +13,12 @@ from datacenter.sheets.sheet import Act, Field, Values
 
 TRIAL_S = 60
 CLUSTER, NODE, GUEST = "/cluster/firewall", "/nodes/{node}/firewall", "/nodes/{node}/qemu/{vmid}/firewall"
-WHY = _("This needs Sys.Modify, and for a guest VM.Config.Network.")
+WHY = _("Requires Sys.Modify, or VM.Config.Network for a guest.")
 COMMENT = Field("comment", _("Comment"))
 _DIGEST = Field("digest", "", "hidden", optional=True)
 _CAUTION = (
-    Field("trial", _("Seconds on trial"), "number", value=TRIAL_S, advanced=True),
-    Field("anyway", _("Even if it shuts me out"), "check", advanced=True),
+    Field("trial", _("Confirmation timeout (seconds)"), "number", value=TRIAL_S, advanced=True),
+    Field("anyway", _("Apply even if it blocks my connection"), "check", advanced=True),
 )
 
 

@@ -13,27 +13,27 @@ from datacenter.firewall.places import CLUSTER, COMMENT, GUEST, NODE, change, gu
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
 ACTIONS: Choices = (("ACCEPT", _("Accept")), ("DROP", _("Drop")), ("REJECT", _("Reject")))
-WAYS: Choices = (("in", _("Incoming")), ("out", _("Outgoing")), ("forward", _("Forwarded")), ("group", _("Group")))
+WAYS: Choices = (("in", _("In")), ("out", _("Out")), ("forward", _("Forward")), ("group", _("Security group")))
 LEVELS: Choices = (
-    ("", _("No")), *((each, each) for each in ("debug", "info", "notice", "warning", "err", "crit", "alert", "emerg"))
+    ("", _("No logging")), *((each, each) for each in ("debug", "info", "notice", "warning", "err", "crit", "alert", "emerg"))
 )  # fmt: skip
 ENABLED = Field("enable", _("Enabled"), "check", value="1")
-IFACE = Field("iface", _("Interface"), hint=_("Empty: all. Of a guest: net0."), advanced=True)
-_ADDRESSES = _("Addresses, networks, an alias or a +set. Empty: all.")
+IFACE = Field("iface", _("Interface"), hint=_("Default: all. Example for a guest: net0"), advanced=True)
+_ADDRESSES = _("IP addresses, networks, an alias or a +ipset. Default: any.")
 _MATCH = (
     Field("action", _("Action"), "choice", choices=ACTIONS, beside=True),
-    Field("source", _("From"), hint=_ADDRESSES, suggests="names"),
+    Field("source", _("Source"), hint=_ADDRESSES, suggests="names"),
     Field("macro", _("Service"), suggests="macros", beside=True),
-    Field("proto", _("Or a protocol"), hint="TCP, UDP, ICMP …", beside=True),
-    Field("dport", _("Port"), hint="80,443, 8000:8080", beside=True), COMMENT, ENABLED,
-    Field("dest", _("To"), hint=_ADDRESSES, suggests="names", advanced=True),
-    Field("sport", _("Port of the sender"), advanced=True), Field("icmp-type", _("ICMP type"), advanced=True),
-    Field("log", _("Logged"), "choice", choices=LEVELS, advanced=True),
+    Field("proto", _("Protocol"), hint="TCP, UDP, ICMP …", beside=True),
+    Field("dport", _("Destination port"), hint="80,443, 8000:8080", beside=True), COMMENT, ENABLED,
+    Field("dest", _("Destination"), hint=_ADDRESSES, suggests="names", advanced=True),
+    Field("sport", _("Source port"), advanced=True), Field("icmp-type", _("ICMP type"), advanced=True),
+    Field("log", _("Log level"), "choice", choices=LEVELS, advanced=True),
 )  # fmt: skip
 _SERVICE = ("macro", "proto", "dport", "icmp-type")
 _COLUMNS = (
-    Column("pos", _("Position")), Column("rule", _("Rule"), "rule"), Column("source", _("From")),
-    Column("dest", _("To")), Column("comment", _("Comment")),
+    Column("pos", _("Position")), Column("rule", _("Rule"), "rule"), Column("source", _("Source")),
+    Column("dest", _("Destination")), Column("comment", _("Comment")),
 )  # fmt: skip
 
 
@@ -99,30 +99,30 @@ def _fields(path: str) -> tuple[Field, ...]:
 
 
 def _adding(path: str, *first: Field) -> tuple[Act, Act]:
-    group = (*first, Field("action", _("Group"), "choice", choices="groups"), IFACE, COMMENT, ENABLED)
+    group = (*first, Field("action", _("Security group"), "choice", choices="groups"), IFACE, COMMENT, ENABLED)
     return (
-        change("add", _("Add a rule"), _("Add a rule"), f"POST {path}", (*first, *_fields(path))),
-        change("insert", _("Insert a group"), _("Insert a group"), f"POST {path}", group, fixed={"type": "group"}),
+        change("add", _("Add rule"), _("Add rule"), f"POST {path}", (*first, *_fields(path))),
+        change("insert", _("Insert security group"), _("Insert security group"), f"POST {path}", group, fixed={"type": "group"}),
     )
 
 
 def _of_rule(path: str, *keys: str) -> tuple[Act, ...]:
     one, keys = f"{path}/{{pos}}", (*keys, "pos")
     return (
-        change("edit", _("Edit"), _("Edit a rule"), f"PUT {one}", _fields(path), keys,
+        change("edit", _("Edit"), _("Edit rule"), f"PUT {one}", _fields(path), keys,
                applies=lambda row: row["is_rule"] and row["type"] != "group"),
-        change("edit-group", _("Edit"), _("Edit a rule"), f"PUT {one}", (COMMENT, ENABLED, IFACE), keys,
+        change("edit-group", _("Edit"), _("Edit rule"), f"PUT {one}", (COMMENT, ENABLED, IFACE), keys,
                applies=lambda row: row.get("type") == "group"),
-        change("move", _("Move"), _("Move a rule"), f"PUT {one}", (Field("to", _("Position"), "number"),), keys,
+        change("move", _("Move"), _("Move rule"), f"PUT {one}", (Field("to", _("Position"), "number"),), keys,
                given=_moved, applies=lambda row: row["is_rule"]),
-        change("remove", _("Remove"), _("Remove a rule"), f"DELETE {one}", (), keys,
+        change("remove", _("Remove"), _("Remove rule"), f"DELETE {one}", (), keys,
                applies=lambda row: row["is_rule"]),
     )  # fmt: skip
 
 
 def _sheet(path: str) -> Sheet:
     return Sheet(
-        "rules", _("Rules"), "shield", _COLUMNS, _own, (_("There is no rule"), _("The policy decides alone.")),
+        "rules", _("Rules"), "shield", _COLUMNS, _own, (_("No rules"), _("Only the input and output policies apply.")),
         _adding(f"{path}/rules"), _of_rule(f"{path}/rules"), _choices,
         lead=_("The first rule that matches decides. A new one comes first."),
     )  # fmt: skip
@@ -131,19 +131,19 @@ def _sheet(path: str) -> Sheet:
 RULES = replace(_sheet(CLUSTER), lead=_("For all nodes; guests have their own. The first rule that matches decides."))
 GUEST_RULES = _sheet(GUEST)
 NODE_RULES = replace(
-    RULES, name="nodes", title=_("Rules of nodes"), columns=(Column("node", _("Node"), "name"), *_COLUMNS),
+    RULES, name="nodes", title=_("Node rules"), columns=(Column("node", _("Node"), "name"), *_COLUMNS),
     rows=_of_nodes, acts=_adding(f"{NODE}/rules", Field("node", _("Node"), "choice", choices="nodes")),
-    of_row=_of_rule(f"{NODE}/rules", "node"), lead=_("They come before those of the data center."),
-    empty=(_("There is no rule"), _("Those of the data center hold.")),
+    of_row=_of_rule(f"{NODE}/rules", "node"), lead=_("Node rules are evaluated before datacenter rules."),
+    empty=(_("No rules"), _("Those of the data center hold.")),
 )  # fmt: skip
 _GROUP = f"{CLUSTER}/groups/{{group}}"
 GROUPS = Sheet(
-    "groups", _("Groups"), "shield", (Column("group", _("Group"), "name"), *_COLUMNS), _of_groups,
-    (_("There is no group"), _("A group is a list of rules that nodes and guests share.")),
+    "groups", _("Security groups"), "shield", (Column("group", _("Security group"), "name"), *_COLUMNS), _of_groups,
+    (_("No security groups"), _("A security group is a set of rules that nodes and guests can share.")),
     (
-        change("create", _("Create"), _("Create a group"), f"POST {CLUSTER}/groups",
+        change("create", _("Create group"), _("Create security group"), f"POST {CLUSTER}/groups",
                (Field("group", _("Name")), COMMENT)),
-        _adding(_GROUP, Field("group", _("Group"), "choice", choices="groups"))[0],
+        _adding(_GROUP, Field("group", _("Security group"), "choice", choices="groups"))[0],
     ),
     (
         *_of_rule(_GROUP, "group"),

@@ -17,24 +17,24 @@ from datacenter.sheets.sheet import Act, Column, Field, Sheet
 
 LOG_ROWS = 100
 STATES = {
-    "on": _("In force"),
-    "off": _("Off"),
-    "failed": _("Not in force"),
-    "pretended": _("Simulated: nothing is filtered"),
+    "on": _("Active"),
+    "off": _("Disabled"),
+    "failed": _("Not applied"),
+    "pretended": _("Simulated (no filtering)"),
 }
 _POLICIES = (
-    Field("policy_in", _("Incoming, without a rule"), "choice", choices=ACTIONS),
-    Field("policy_out", _("Outgoing, without a rule"), "choice", choices=ACTIONS),
+    Field("policy_in", _("Input policy"), "choice", choices=ACTIONS),
+    Field("policy_out", _("Output policy"), "choice", choices=ACTIONS),
 )
 _LOGGING = (
-    Field("log_level_in", _("Log what the policy keeps out"), "choice", choices=LEVELS),
-    Field("log_level_out", _("Log what the policy keeps in"), "choice", choices=LEVELS, advanced=True),
+    Field("log_level_in", _("Input log level"), "choice", choices=LEVELS),
+    Field("log_level_out", _("Output log level"), "choice", choices=LEVELS, advanced=True),
 )
 _OF_GUEST = (
-    Field("macfilter", _("Only its own MAC address"), "check", advanced=True),
-    Field("ipfilter", _("Only the IP addresses of its settings"), "check", advanced=True),
+    Field("macfilter", _("MAC filter"), "check", advanced=True),
+    Field("ipfilter", _("IP filter"), "check", advanced=True),
     Field("dhcp", "DHCP", "check", advanced=True),
-    Field("radv", _("May act as an IPv6 router"), "check", advanced=True),
+    Field("radv", _("Router advertisements"), "check", advanced=True),
 )  # fmt: skip
 
 
@@ -107,42 +107,42 @@ def _options_sheet(path: str, more: tuple[Field, ...], lead: str) -> Sheet:
     fields = (ENABLED, *_POLICIES, *more)
     return Sheet(
         "policy", _("Firewall"), "shield", columns, _options, ("", ""), (),
-        (change("edit", _("Change"), _("Firewall"), f"PUT {path}/options", fields, fill=_filled),), lead=lead,
-        notes=_notes, noted=_("Not everything here has an effect:"),
+        (change("edit", _("Edit"), _("Firewall"), f"PUT {path}/options", fields, fill=_filled),), lead=lead,
+        notes=_notes, noted=_("Some settings are ignored:"),
     )  # fmt: skip
 
 
 POLICY = _options_sheet(
     CLUSTER,
     (),
-    _("The nodes always reach each other. Without a rule, their local network reaches these pages and SSH."),
+    _("Cluster traffic is always allowed. By default, the local network can reach the web UI and SSH."),
 )
 GUEST_POLICY = _options_sheet(GUEST, (*_LOGGING, *_OF_GUEST), "")
 NODES = Sheet(
     "state", _("Nodes"), "node",
     (
-        Column("node", _("Node"), "name"), Column("state", _("State"), "words"),
-        Column("enable", _("Filters its own traffic"), "flag"), Column("local_network", _("Local network")),
+        Column("node", _("Node"), "name"), Column("state", _("Status"), "words"),
+        Column("enable", _("Host firewall"), "flag"), Column("local_network", _("Local network")),
         Column("why", _("Notes"), "said"),
     ),
     _nodes, ("", ""), (),
     (change("edit", _("Edit"), _("Firewall"), f"PUT {NODE}/options", (ENABLED, *_LOGGING), ("node",)),),
 )  # fmt: skip
 TRIALS = Sheet(
-    "trials", _("On trial"), "clock",
-    (Column("label", _("Firewall"), "name"), Column("until", _("Goes again at"), "moment")), _trials, ("", ""), (),
+    "trials", _("Pending confirmation"), "clock",
+    (Column("label", _("Firewall"), "name"), Column("until", _("Reverts at"), "moment")), _trials, ("", ""), (),
     tuple(
         Act(name, label, label, method, f"{CLUSTER}/trials", (), ("place",), may=may, why=WHY)
-        for name, label, method in (("keep", _("Keep"), "POST"), ("undo", _("Take back"), "DELETE"))
+        for name, label, method in (("keep", _("Confirm"), "POST"), ("undo", _("Revert"), "DELETE"))
     ),
-    lead=_("Press Keep if all still works. Otherwise the former rules come back by themselves."),
+    lead=_("Confirm the change if everything still works. Otherwise it is reverted automatically."),
 )  # fmt: skip
 LOG = Sheet(
     "log", _("Log"), "log",
     (
-        Column("time", _("When"), "moment"), Column("at", _("Firewall"), "name"),
-        Column("way", _("Direction"), "words"), Column("verdict", _("Action"), "words"), Column("source", _("From")),
-        Column("dest", _("To")), Column("service", _("Service")),
+        Column("time", _("Time"), "moment"), Column("at", _("Firewall"), "name"),
+        Column("way", _("Direction"), "words"), Column("verdict", _("Action"), "words"), Column("source", _("Source")),
+        Column("dest", _("Destination")), Column("service", _("Service")),
     ),
-    _logged, (_("No packet was logged"), _("Rules and policies log only where that is switched on.")),
+    _logged, (_("No logged packets"), _("Set a log level on a rule or policy to log packets.")),
 )  # fmt: skip

@@ -20,24 +20,24 @@ from datacenter.session.page import page
 from datacenter.sheets.sheet import Act, Field
 from datacenter.sheets.tab import Room
 
-_END = _("A node, a guest's ID, or an address.")
+_END = _("A node name, guest ID or IP address.")
 OUTCOMES = {
-    "open": _("Tried: the connection was made."),
-    "refused": _("Tried: it was refused, by a firewall or because nothing listens there."),
-    "silent": _("Tried: nothing answered."),
-    "unreachable": _("Tried: there is no way there."),
+    "open": _("Test result: connected."),
+    "refused": _("Test result: connection refused, by a firewall or because the port is closed."),
+    "silent": _("Test result: timed out."),
+    "unreachable": _("Test result: no route to host."),
 }
 REACH = Act(
-    "reach", _("Try a connection"), _("Can A reach B?"), "GET", f"{CLUSTER}/reach",
+    "reach", _("Test connection"), _("Test connection"), "GET", f"{CLUSTER}/reach",
     (
-        Field("from", _("From"), hint=_END), Field("to", _("To"), hint=_END),
+        Field("from", _("Source"), hint=_END), Field("to", _("Destination"), hint=_END),
         Field("proto", _("Protocol"), "choice", choices=(("tcp", "TCP"), ("udp", "UDP"), ("ping", "Ping")),
               beside=True),
-        Field("dport", _("Port"), value="22", beside=True),
+        Field("dport", _("Destination port"), value="22", beside=True),
     ),
     plan="firewall-reach",
 )  # fmt: skip
-SETS = addresses.sets(CLUSTER, _("Those in management reach the pages and SSH; those in blacklist reach nothing."))
+SETS = addresses.sets(CLUSTER, _("The IP set “management” can reach the web UI and SSH. The IP set “blacklist” is blocked."))
 ROOM = Room(
     "firewall", "Firewall", "firewall-sheet",
     {each.name: each for each in (rules.RULES, rules.NODE_RULES, rules.GROUPS, SETS, state.LOG)},
@@ -48,7 +48,7 @@ ROOM = Room(
 )  # fmt: skip
 OF_GUEST = (
     state.TRIALS, state.GUEST_POLICY, rules.GUEST_RULES, addresses.aliases(GUEST),
-    addresses.sets(GUEST, _("A set ipfilter-net0 has the addresses that this card may send from.")), state.LOG,
+    addresses.sets(GUEST, _("The IP set “ipfilter-net0” lists the allowed source addresses of net0.")), state.LOG,
 )  # fmt: skip
 
 
@@ -94,7 +94,7 @@ async def _explained(request: Any, typed: Any) -> Any:
 
 async def _tried(request: Any, told: Any) -> str:
     if not told["node"] or request.POST["proto"] != "tcp":
-        return gettext("A connection is tried by TCP, from a node or a container.")
+        return gettext("A live test requires TCP and a node or container as the source.")
     asked = {name: told[name] for name in ("node", "dest", "dport", "vmid") if told[name]}
     try:
         return gettext(OUTCOMES[await internal_call.ask(request, "POST", f"{NODE}/try", asked)])

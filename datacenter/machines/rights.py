@@ -11,7 +11,7 @@ from datacenter.machines.turns import may
 from datacenter.permissions.rights import lists, role_choices, role_given
 from datacenter.sheets.sheet import Act, Column, Field, Sheet
 
-WHY = _("This needs Permissions.Modify on the machine.")
+WHY = _("Requires Permissions.Modify on the guest.")
 _may = may("Permissions.Modify")
 
 
@@ -32,16 +32,16 @@ def _given(values: dict[str, Any]) -> dict[str, Any]:
 PERMISSIONS = Sheet(
     "permissions", _("Permissions"), "check",
     (
-        Column("ugid", _("Who"), "name"), Column("type", _("To a")), Column("roleid", _("Role"), "name"),
-        Column("path", _("Given on"), "name"),
+        Column("ugid", _("User, group or API token"), "name"), Column("type", _("Type")), Column("roleid", _("Role"), "name"),
+        Column("path", _("Path"), "name"),
     ),
     _rows,
-    (_("No role is given on this machine"), _("root@pam may do anything. Give others a role on this machine alone.")),
+    (_("No permissions"), _("Only root@pam has access to this guest.")),
     (
         Act(
-            "add", _("Give a role"), _("Give a role on this machine"), "PUT", "/access/acl",
+            "add", _("Add permission"), _("Add permission"), "PUT", "/access/acl",
             (
-                Field("vmid", "", "hidden"), Field("who", _("Who"), "choice", choices="subjects"),
+                Field("vmid", "", "hidden"), Field("who", _("User, group or API token"), "choice", choices="subjects"),
                 Field("roleid", _("Role"), "choice", choices="roles", value="PVEVMUser"),
             ),
             given=_given, may=_may, why=WHY,
@@ -49,7 +49,7 @@ PERMISSIONS = Sheet(
     ),
     (
         Act(
-            "remove", _("Take away"), _("Take a role away"), "PUT", "/access/acl", (), ("vmid", "who", "roleid"),
+            "remove", _("Remove"), _("Remove permission"), "PUT", "/access/acl", (), ("vmid", "who", "roleid"),
             dangerous=True, fixed={"delete": "1"}, given=_given, may=_may, why=WHY,
             applies=lambda row: bool(row["is_own"]),
         ),

@@ -11,9 +11,9 @@ from datacenter.sheets.own import ROOT, Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Link, Sheet, Values
 
 GROUPS, REALM = "/access/groups", "/access/realm"
-_OVER = _("This needs User.Modify on all groups, or on a group the user is in.")
-_ADD = _("This needs Realm.AllocateUser on a realm and User.Modify on a group.")
-_ALLOCATE = _("This needs Group.Allocate on /access/groups.")
+_OVER = _("Requires User.Modify on /access/groups or on one of the user's groups.")
+_ADD = _("Requires Realm.AllocateUser on a realm and User.Modify on a group.")
+_ALLOCATE = _("Requires Group.Allocate on /access/groups.")
 
 
 async def users(request: Any) -> list[dict[str, Any]]:
@@ -62,10 +62,10 @@ def _may_remove(own: Own, row: Values) -> bool:
 _ABOUT = (
     Field("firstname", _("First name")),
     Field("lastname", _("Last name")),
-    Field("email", _("E-mail")),
+    Field("email", _("Email")),
     Field("groups", _("Groups"), "several", choices="groups"),
-    Field("expire", _("Expires"), "moment", _("A day and a time in UTC. Left empty, the user never expires.")),
-    Field("enable", _("Enabled: may sign in"), "check", value=True),
+    Field("expire", _("Expires"), "moment", _("In UTC. Default: never.")),
+    Field("enable", _("Enabled"), "check", value=True),
     Field("comment", _("Comment")),
 )
 _ROW = "/access/users/{userid}"
@@ -78,16 +78,16 @@ USERS = Sheet(
         _("Comment")),
     ),
     users,
-    (_("There is no user you may see"), _("Whoever holds User.Modify or Sys.Audit on a user's group sees the user.")),
+    (_("No users"), _("Viewing a user requires User.Modify or Sys.Audit on one of the user's groups.")),
     (
         Act(
-            "add", _("Add user"), _("Add a user"), "POST", "/access/users",
+            "add", _("Add user"), _("Add user"), "POST", "/access/users",
             (
-                Field("userid", _("User name"), hint=_("Without blanks, @ and slashes.")),
+                Field("userid", _("User name"), hint=_("No spaces, @ or slashes.")),
                 Field("realm", _("Realm"), "choice", _("Where the password is checked."), choices="realms",
                 value="pve"),
                 Field(
-                    "password", _("Password"), "password", _("8 to 64 characters; only in the realm pve."),
+                    "password", _("Password"), "password", _("8 to 64 characters. Only for the pve realm."),
                     optional=True,
                     autocomplete="new-password",
                 ),
@@ -98,32 +98,32 @@ USERS = Sheet(
         ),
     ),
     (
-        Act("edit", _("Edit"), _("Edit a user"), "PUT", _ROW, _ABOUT, ("userid",), may=_may_over, why=_OVER),
+        Act("edit", _("Edit"), _("Edit user"), "PUT", _ROW, _ABOUT, ("userid",), may=_may_over, why=_OVER),
         Act(
-            "password", _("Password"), _("Set a user's password"), "PUT", "/access/password",
+            "password", _("Password"), _("Change password"), "PUT", "/access/password",
             (
                 Field(
-                    "password", _("New password"), "password", _("8 to 64 characters. The user's sessions end."),
+                    "password", _("New password"), "password", _("8 to 64 characters. The user is signed out everywhere."),
                     autocomplete="new-password",
                 ),
             ),
             ("userid",), confirms="confirmation-password", may=_may_remove,
-            why=_("This needs Realm.AllocateUser on the user's realm and User.Modify over the user."),
+            why=_("Requires Realm.AllocateUser on the user's realm and User.Modify on one of the user's groups."),
             applies=lambda row: str(row["userid"]).endswith("@pve"),
         ),
         Act(
-            "unlock", _("Unlock"), _("Let locked second factors be tried again"), "PUT", f"{_ROW}/unlock-tfa", (),
+            "unlock", _("Unlock"), _("Unlock two-factor authentication"), "PUT", f"{_ROW}/unlock-tfa", (),
             ("userid",), applies=lambda row: bool(row["locked"]), may=_may_over, why=_OVER,
         ),
         Act(
-            "remove", _("Remove"), _("Remove a user"), "DELETE", _ROW, (), ("userid",), dangerous=True,
-            lead=_("The user's tokens, second factors, memberships and rights go as well, and all sessions end."),
+            "remove", _("Remove"), _("Remove user"), "DELETE", _ROW, (), ("userid",), dangerous=True,
+            lead=_("Also removes the user's API tokens, second factors, group memberships and permissions, and ends all of the user's sessions."),
             applies=lambda row: row["userid"] != ROOT, may=_may_remove,
-            why=_("This needs Realm.AllocateUser on the user's realm and User.Modify over the user."),
+            why=_("Requires Realm.AllocateUser on the user's realm and User.Modify on one of the user's groups."),
         ),
     ),
     _choices,
-    links=(Link(_("Rights"), "/datacenter/permissions/rights?userid=", "userid"),),
+    links=(Link(_("Effective permissions"), "/datacenter/permissions/rights?userid=", "userid"),),
 )  # fmt: skip
 
 _COMMENT = (Field("comment", _("Comment")),)
@@ -138,20 +138,19 @@ GROUPS_SHEET = Sheet(
     "groups", _("Groups"), "user",
     (Column("groupid", _("Group"), "name"), Column("users", _("Members"), "tags"), Column("comment", _("Comment"))),
     groups,
-    (_("There is no group"), _("Rights that are given to a group hold for all its members. Users are put into groups on"
-     " the page of users.")),
+    (_("No groups"), _("A group's permissions apply to all of its members. Edit a user to assign groups.")),
     (
         Act(
-            "add", _("Add group"), _("Add a group"), "POST", "/access/groups", (Field("groupid", _("Name")), *_COMMENT),
+            "add", _("Add group"), _("Add group"), "POST", "/access/groups", (Field("groupid", _("Name")), *_COMMENT),
             may=_may_groups, why=_ALLOCATE,
         ),
     ),
     (
-        Act("edit", _("Edit"), _("Edit a group"), "PUT", _GROUP, _COMMENT, ("groupid",), may=_may_groups,
+        Act("edit", _("Edit"), _("Edit group"), "PUT", _GROUP, _COMMENT, ("groupid",), may=_may_groups,
         why=_ALLOCATE),
         Act(
-            "remove", _("Remove"), _("Remove a group"), "DELETE", _GROUP, (), ("groupid",), dangerous=True,
-            lead=_("Its rights go as well; its members stay."), may=_may_groups, why=_ALLOCATE,
+            "remove", _("Remove"), _("Remove group"), "DELETE", _GROUP, (), ("groupid",), dangerous=True,
+            lead=_("The group's permissions are removed. Its users are kept."), may=_may_groups, why=_ALLOCATE,
         ),
     ),
 )  # fmt: skip

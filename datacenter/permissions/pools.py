@@ -11,9 +11,9 @@ from datacenter.api import internal_call
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
-WHY = _("This needs Pool.Allocate on the pool.")
+WHY = _("Requires Pool.Allocate on the pool.")
 _ONE = "/pools/{poolid}"
-_NAME = Field("poolid", _("Name"), hint=_("A pool in another one is written office/lab."))
+_NAME = Field("poolid", _("Name"), hint=_("Use a slash for nested pools. Example: office/lab"))
 _COMMENT = Field("comment", _("Comment"))
 
 
@@ -48,31 +48,31 @@ def _given(values: dict[str, Any]) -> dict[str, Any]:
 
 _MEMBERS = (
     Field("vms", _("Guests"), hint=_("Their numbers, with commas between."), optional=True),
-    Field("storage", _("Storages"), "several", choices="storages"),
+    Field("storage", _("Storage"), "several", choices="storages"),
 )
 
 POOLS = Sheet(
     "pools", _("Pools"), "folder",
     (Column("poolid", _("Pool"), "name"), Column("comment", _("Comment")), Column("members", _("Members"), "tags")),
     pools,
-    (_("There is no pool"), _("Who has a role on a pool has it on every guest and storage in it.")),
+    (_("No pools"), _("A permission on a pool applies to all of its guests and storages.")),
     (
         Act(
-            "add", _("Add pool"), _("Add a pool"), "POST", "/pools", (_NAME, _COMMENT), given=_given, may=_may, why=WHY
+            "add", _("Add pool"), _("Add pool"), "POST", "/pools", (_NAME, _COMMENT), given=_given, may=_may, why=WHY
         ),
     ),
     (
-        Act("edit", _("Edit"), _("Edit a pool"), "PUT", _ONE, (_COMMENT,), ("poolid",), may=_may, why=WHY),
+        Act("edit", _("Edit"), _("Edit pool"), "PUT", _ONE, (_COMMENT,), ("poolid",), may=_may, why=WHY),
         Act(
-            "put-in", _("Put in"), _("Put guests and storages in a pool"), "PUT", _ONE, _MEMBERS, ("poolid",),
+            "put-in", _("Add members"), _("Add pool members"), "PUT", _ONE, _MEMBERS, ("poolid",),
             given=_given, may=_may, why=WHY,
         ),
         Act(
-            "take-out", _("Take out"), _("Take guests and storages out of a pool"), "PUT", _ONE, _MEMBERS, ("poolid",),
+            "take-out", _("Remove members"), _("Remove pool members"), "PUT", _ONE, _MEMBERS, ("poolid",),
             fixed={"delete": "1"}, given=_given, may=_may, why=WHY, applies=lambda row: bool(row["members"]),
         ),
         Act(
-            "remove", _("Remove"), _("Remove a pool"), "DELETE", _ONE, (), ("poolid",), dangerous=True, may=_may,
+            "remove", _("Remove"), _("Remove pool"), "DELETE", _ONE, (), ("poolid",), dangerous=True, may=_may,
             why=WHY, lead=_("Only an empty pool can be removed."),
         ),
     ),

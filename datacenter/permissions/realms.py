@@ -21,53 +21,53 @@ from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 BUILT_IN = (_("Linux PAM standard authentication"), _("Quire's own users"))
 
 FILE = "domains.cfg"
-WHY = _("This needs Realm.Allocate on /access/realm.")
+WHY = _("Requires Realm.Allocate on /access/realm.")
 _MODES = (("ldap", _("Unencrypted")), ("ldaps", "TLS"), ("ldap+starttls", "STARTTLS"))
 _ONE = "/access/domains/{realm}"
 
 _COMMON = (
     Field("comment", _("Comment"), optional=True),
-    Field("default", _("Is chosen already on the sign-in page"), "check"),
+    Field("default", _("Default realm"), "check"),
 )
 _DEMAND = (
     Field(
         "tfa",
-        _("Ask everybody for the code of an authenticator"),
+        _("Require TOTP"),
         "check",
-        _("Whoever has none cannot sign in any more, administrators included."),
+        _("Users without TOTP cannot sign in, including administrators."),
     ),
 )
 _HAD_DEMAND = "had-tfa"
-_DEMANDED = {"oath": _("Authenticator, for everybody")}
+_DEMANDED = {"oath": _("TOTP required")}
 _SERVER = (
     Field("server1", _("Server")),
-    Field("server2", _("Server to ask when that one is silent"), optional=True),
-    Field("port", _("Port"), "number", _("Left empty: 389, or 636 with TLS."), optional=True),
-    Field("mode", _("Connection"), "choice", choices=_MODES, value="ldaps"),
-    Field("verify", _("Check the server's certificate"), "check", value=True),
+    Field("server2", _("Fallback server"), optional=True),
+    Field("port", _("Port"), "number", _("Default: 389, or 636 with TLS."), optional=True),
+    Field("mode", _("Encryption"), "choice", choices=_MODES, value="ldaps"),
+    Field("verify", _("Verify certificate"), "check", value=True),
     Field(
         "capath",
-        _("Certificates to trust"),
-        hint=_("A file on every node, or one below /etc/pve, which all have. Left empty: the system's."),
+        _("CA certificate file"),
+        hint=_("A path that exists on every node, such as one in /etc/pve. Default: the system's CAs."),
         optional=True,
     ),
 )
 _LDAP = (
     *_SERVER,
-    Field("base_dn", _("Base"), hint=_("For instance dc=example,dc=org")),
-    Field("user_attr", _("Attribute of the user's name"), value="uid"),
-    Field("filter", _("Filter"), optional=True),
-    Field("bind_dn", _("Bind as"), hint=_("Left empty: as nobody."), optional=True),
-    Field("password", _("Password to bind with"), "password", optional=True, autocomplete="new-password"),
+    Field("base_dn", _("Base DN"), hint=_("Example: dc=example,dc=org")),
+    Field("user_attr", _("User name attribute"), value="uid"),
+    Field("filter", _("User filter"), optional=True),
+    Field("bind_dn", _("Bind DN"), hint=_("Default: anonymous bind."), optional=True),
+    Field("password", _("Bind password"), "password", optional=True, autocomplete="new-password"),
 )
 _AD = (*_SERVER, Field("domain", _("Domain")))
 _OPENID = (
-    Field("issuer-url", _("Issuer"), hint=_("The provider's address: https://…")),
-    Field("client-id", _("Client id")),
-    Field("client-key", _("Client key"), "password", optional=True, autocomplete="new-password"),
-    Field("username-claim", _("Claim with the user's name"), hint=_("Left empty: sub."), optional=True),
-    Field("scopes", _("Scopes"), hint=_("Left empty: email profile."), optional=True),
-    Field("autocreate", _("Make a user who signs in for the first time"), "check"),
+    Field("issuer-url", _("Issuer URL"), hint=_("Example: https://id.example.org")),
+    Field("client-id", _("Client ID")),
+    Field("client-key", _("Client secret"), "password", optional=True, autocomplete="new-password"),
+    Field("username-claim", _("User name claim"), hint=_("Default: sub"), optional=True),
+    Field("scopes", _("Scopes"), hint=_("Default: email profile"), optional=True),
+    Field("autocreate", _("Create users at first sign-in"), "check"),
 )
 _FIELDS = {
     "ldap": (*_LDAP, *_DEMAND), "ad": (*_AD, *_DEMAND), "openid": _OPENID, "pam": _DEMAND, "pve": _DEMAND,
@@ -122,17 +122,17 @@ def _changed(kind: str) -> Any:
 
 _SYNC = (
     Field(
-        "scope", _("Take over"), "choice",
+        "scope", _("Scope"), "choice",
         choices=(("both", _("Users and groups")), ("users", _("Users")), ("groups", _("Groups"))),
     ),
-    Field("enable-new", _("New users may sign in at once"), "check", value=True),
+    Field("enable-new", _("Enable new users"), "check", value=True),
     Field(
-        "remove-vanished", _("Remove what the directory does not have any more"), "several",
+        "remove-vanished", _("Remove when deleted from the directory"), "several",
         choices=(
-            ("entry", _("Users and groups")), ("acl", _("Their rights")), ("properties", _("Other details of users")),
+            ("entry", _("Users and groups")), ("acl", _("Permissions")), ("properties", _("User properties")),
         ),
     ),
-    Field("dry-run", _("Only say in the task's log what would change"), "check"),
+    Field("dry-run", _("Dry run (log changes only)"), "check"),
 )  # fmt: skip
 
 
@@ -150,23 +150,23 @@ def _may(own: Own, _row: Values) -> bool:
 
 
 _ADD = {
-    "ldap": (_("Add LDAP"), _("Add a realm: LDAP")),
-    "ad": (_("Add Active Directory"), _("Add a realm: Active Directory")),
-    "openid": (_("Add OpenID Connect"), _("Add a realm: OpenID Connect")),
+    "ldap": (_("Add LDAP"), _("Add LDAP realm")),
+    "ad": (_("Add Active Directory"), _("Add Active Directory realm")),
+    "openid": (_("Add OpenID Connect"), _("Add OpenID Connect realm")),
 }
 
 
 def _add(kind: str) -> Act:
     return Act(
         f"add-{kind}", *_ADD[kind], "POST", "/access/domains",
-        (Field("realm", _("Name"), hint=_("Stands behind the @ of its users.")), *_FIELDS[kind], *_COMMON),
+        (Field("realm", _("Name"), hint=_("Users sign in as user@name.")), *_FIELDS[kind], *_COMMON),
         fixed={"type": kind}, given=_added, may=_may, why=WHY,
     )  # fmt: skip
 
 
 def _edit(kind: str) -> Act:
     return Act(
-        f"edit-{kind}", _("Edit"), _("Edit a realm"), "PUT", _ONE,
+        f"edit-{kind}", _("Edit"), _("Edit realm"), "PUT", _ONE,
         (*_FIELDS[kind], *_COMMON, Field("digest", "", "hidden"), Field(_HAD_DEMAND, "", "hidden")), ("realm",),
         fill=_settings, given=_changed(kind),
         applies=lambda row: row["type"] == kind, may=_may, why=WHY,
@@ -176,25 +176,25 @@ def _edit(kind: str) -> Act:
 REALMS = Sheet(
     "realms", _("Realms"), "folder",
     (
-        Column("realm", _("Realm"), "name"), Column("type", _("Kind")), Column("default", _("Chosen already"), "flag"),
-        Column("tfa", _("Second factor"), "words"), Column("comment", _("Comment"), "words"),
+        Column("realm", _("Realm"), "name"), Column("type", _("Type")), Column("default", _("Default"), "flag"),
+        Column("tfa", _("Two-factor authentication"), "words"), Column("comment", _("Comment"), "words"),
     ),
     realms,
-    (_("There is no realm"), _("pam and pve are always there.")),
+    (_("No realms"), _("The pam and pve realms are built in.")),
     tuple(_add(kind) for kind in _WORDS),
     (
         Act(
-            "sync", _("Synchronize"), _("Take over users and groups of the directory"), "POST", f"{_ONE}/sync", _SYNC,
+            "sync", _("Sync"), _("Sync users and groups"), "POST", f"{_ONE}/sync", _SYNC,
             ("realm",), given=_wanted, applies=lambda row: row["type"] in ("ldap", "ad"), may=_may_sync,
-            why=_("This needs Realm.AllocateUser on the realm and User.Modify on /access/groups."),
-            lead=_("Groups get the realm's name behind theirs. It runs as a task."),
+            why=_("Requires Realm.AllocateUser on the realm and User.Modify on /access/groups."),
+            lead=_("The realm name is appended to synced group names."),
         ),
         *(_edit(kind) for kind in _FIELDS),
         Act(
-            "remove", _("Remove"), _("Remove a realm"), "DELETE", _ONE, (), ("realm",), dangerous=True, may=_may,
+            "remove", _("Remove"), _("Remove realm"), "DELETE", _ONE, (), ("realm",), dangerous=True, may=_may,
             why=WHY,
-            applies=lambda row: row["type"] in _WORDS, lead=_("Its users stay, and cannot sign in any more."),
+            applies=lambda row: row["type"] in _WORDS, lead=_("The realm's users are kept but can no longer sign in."),
         ),
     ),
-    notes=_notes, noted=_("Not everything in domains.cfg could be read:"),
+    notes=_notes, noted=_("domains.cfg contains invalid entries:"),
 )  # fmt: skip

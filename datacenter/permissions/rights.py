@@ -18,8 +18,8 @@ from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 PATHS = ("/", "/access", "/access/groups", "/access/realm", "/nodes", "/pool", "/storage", "/vms", "/sdn", "/mapping")
 FILE = "user.cfg"
 NOTES_MAX = 20
-_SYS = _("This needs Sys.Modify on /access.")
-_GIVE = _("This needs Permissions.Modify on the path.")
+_SYS = _("Requires Sys.Modify on /access.")
+_GIVE = _("Requires Permissions.Modify on the path.")
 
 
 async def roles(request: Any) -> list[dict[str, Any]]:
@@ -41,25 +41,25 @@ _ROLE = "/access/roles/{roleid}"
 
 ROLES = Sheet(
     "roles", _("Roles"), "check",
-    (Column("roleid", _("Role"), "name"), Column("special", _("Built in"), "flag"), Column("privs", _("Privileges"),
+    (Column("roleid", _("Role"), "name"), Column("special", _("Built-in"), "flag"), Column("privs", _("Privileges"),
     "tags")),
     roles,
-    (_("There is no role"), _("A role is a name for privileges that are given together.")),
+    (_("No roles"), _("A role is a named set of privileges.")),
     (
         Act(
-            "add", _("Add role"), _("Add a role"), "POST", "/access/roles", (Field("roleid", _("Name")), _PRIVILEGES),
+            "add", _("Add role"), _("Add role"), "POST", "/access/roles", (Field("roleid", _("Name")), _PRIVILEGES),
             may=_may_roles, why=_SYS,
         ),
     ),
     (
         Act(
-            "edit", _("Edit"), _("Edit a role"), "PUT", _ROLE, (_PRIVILEGES,), ("roleid",),
+            "edit", _("Edit"), _("Edit role"), "PUT", _ROLE, (_PRIVILEGES,), ("roleid",),
             applies=lambda row: not row["special"], may=_may_roles, why=_SYS,
         ),
         Act(
-            "remove", _("Remove"), _("Remove a role"), "DELETE", _ROLE, (), ("roleid",), dangerous=True,
+            "remove", _("Remove"), _("Remove role"), "DELETE", _ROLE, (), ("roleid",), dangerous=True,
             applies=lambda row: not row["special"], may=_may_roles, why=_SYS,
-            lead=_("A role that is in use somewhere cannot be removed."),
+            lead=_("A role that is in use cannot be removed."),
         ),
     ),
     _privileges,
@@ -84,7 +84,7 @@ async def role_choices(request: Any) -> dict[str, Choices]:
         ),
     ]
     return {
-        "subjects": (("", _("Choose who")), *subjects),
+        "subjects": (("", _("Select…")), *subjects),
         "roles": tuple((one["roleid"], one["roleid"]) for one in await roles(request)),
         "paths": tuple((path, "") for path in PATHS),
     }
@@ -113,36 +113,36 @@ async def _notes(request: Any, own: Own) -> list[str]:
 LISTS = Sheet(
     "acl", _("Permissions"), "check",
     (
-        Column("path", _("Path"), "name"), Column("type", _("To a")), Column("ugid", _("Who"), "name"),
-        Column("roleid", _("Role"), "name"), Column("propagate", _("Holds below as well"), "flag"),
+        Column("path", _("Path"), "name"), Column("type", _("Type")), Column("ugid", _("User, group or API token"), "name"),
+        Column("roleid", _("Role"), "name"), Column("propagate", _("Propagate"), "flag"),
     ),
     lists,
     (
-        _("No role is given to anybody"),
-        _("Until then root@pam alone may do anything. Give a role to a user, a group or a token on a path."),
+        _("No permissions"),
+        _("Only root@pam has access. Add a permission to grant a role to a user, group or API token."),
     ),
     (
         Act(
-            "add", _("Give a role"), _("Give a role on a path"), "PUT", "/access/acl",
+            "add", _("Add permission"), _("Add permission"), "PUT", "/access/acl",
             (
                 Field(
-                    "path", _("Path"), hint=_("/ is everything; /nodes/alpha one node."), value="/", suggests="paths",
+                    "path", _("Path"), hint=_("Examples: / (everything), /nodes/alpha, /vms/100"), value="/", suggests="paths",
                 ),
-                Field("who", _("Who"), "choice", choices="subjects"),
+                Field("who", _("User, group or API token"), "choice", choices="subjects"),
                 Field("roleid", _("Role"), "choice", choices="roles", value="PVEAuditor"),
-                Field("propagate", _("Holds below the path as well"), "check", value=True),
+                Field("propagate", _("Propagate"), "check", value=True),
             ),
             given=role_given, why=_GIVE, may=lambda own, row: own.somewhere("Permissions.Modify"),
         ),
     ),
     (
         Act(
-            "remove", _("Take away"), _("Take a role away"), "PUT", "/access/acl", (), ("path", "who", "roleid"),
+            "remove", _("Remove"), _("Remove permission"), "PUT", "/access/acl", (), ("path", "who", "roleid"),
             dangerous=True, fixed={"delete": "1"}, given=role_given, why=_GIVE,
             may=lambda own, row: own.holds("Permissions.Modify", row["path"]),
         ),
     ),
-    role_choices, notes=_notes, noted=_("Not everything in user.cfg could be read:"),
+    role_choices, notes=_notes, noted=_("user.cfg contains invalid entries:"),
 )  # fmt: skip
 
 

@@ -19,7 +19,7 @@ def once(_answer: Any) -> str:
 
 _TOKEN, _TOKENS_OF = "/access/users/{userid}/token/{tokenid}", ("userid", "tokenid")
 CONFIRMATION = "confirmation-password"
-_OVER = _("This needs User.Modify on all groups, or on a group the user is in.")
+_OVER = _("Requires User.Modify on /access/groups or on one of the user's groups.")
 
 
 async def tokens(request: Any) -> list[dict[str, Any]]:
@@ -45,46 +45,46 @@ def may_over(own: Own, row: Values) -> bool:
 
 
 ABOUT_TOKEN = (
-    Field("privsep", _("Rights of its own: only what is given to the token itself"), "check", value=True),
-    Field("expire", _("Expires"), "moment", _("A day and a time in UTC. Left empty, the token never expires.")),
+    Field("privsep", _("Privilege separation"), "check", value=True),
+    Field("expire", _("Expires"), "moment", _("In UTC. Default: never.")),
     Field("comment", _("Comment")),
 )
-NAME_OF_TOKEN = Field("tokenid", _("Name"), hint=_("Begins with a letter; then letters, digits, . - _"))
+NAME_OF_TOKEN = Field("tokenid", _("Name"), hint=_("Letters, digits, dots, hyphens and underscores, starting with a letter."))
 TOKEN_COLUMNS = (
-    Column("full", _("Token"), "name"), Column("privsep", _("Rights of its own"), "flag"),
+    Column("full", _("Token"), "name"), Column("privsep", _("Privilege separation"), "flag"),
     Column("expire", _("Expires"), "moment"), Column("comment", _("Comment")),
 )  # fmt: skip
 TOKEN_ACTS = (
-    Act("edit", _("Edit"), _("Edit a token"), "PUT", _TOKEN, ABOUT_TOKEN, _TOKENS_OF, may=may_over, why=_OVER,
+    Act("edit", _("Edit"), _("Edit API token"), "PUT", _TOKEN, ABOUT_TOKEN, _TOKENS_OF, may=may_over, why=_OVER,
         confirms=CONFIRMATION,
     ),
     Act(
-        "regenerate", _("New value"), _("Give a token a new value"), "PUT", _TOKEN, (), _TOKENS_OF,
+        "regenerate", _("Regenerate secret"), _("Regenerate secret"), "PUT", _TOKEN, (), _TOKENS_OF,
         fixed={"regenerate": "1"}, confirms=CONFIRMATION,
-        lead=_("The value that is used now is refused from then on."), shows=once, may=may_over, why=_OVER,
+        lead=_("The current secret stops working immediately."), shows=once, may=may_over, why=_OVER,
     ),
     Act(
-        "remove", _("Remove"), _("Remove a token"), "DELETE", _TOKEN, (), _TOKENS_OF, dangerous=True, may=may_over,
+        "remove", _("Remove"), _("Remove API token"), "DELETE", _TOKEN, (), _TOKENS_OF, dangerous=True, may=may_over,
         why=_OVER,
-        lead=_("Programs that use it are refused from then on."),
+        lead=_("Clients that use this token lose access immediately."),
     ),
 )  # fmt: skip
 NO_TOKENS = (
-    _("There is no API token"),
-    _("A token lets a program in without anybody's password, and can be taken away alone."),
+    _("No API tokens"),
+    _("API tokens give scripts and tools access without a password."),
 )
 
 TOKENS = Sheet(
     "tokens", _("API tokens"), "file", TOKEN_COLUMNS, tokens, NO_TOKENS,
     (
         Act(
-            "add", _("Add token"), _("Add an API token"), "POST", _TOKEN,
+            "add", _("Add token"), _("Add API token"), "POST", _TOKEN,
             (Field("userid", _("User"), "choice", choices="users"), NAME_OF_TOKEN, *ABOUT_TOKEN), shows=once,
             confirms=CONFIRMATION,
         ),
     ),
     TOKEN_ACTS, _choices,
-    links=(Link(_("Rights"), "/datacenter/permissions/rights?userid=", "full"),),
+    links=(Link(_("Effective permissions"), "/datacenter/permissions/rights?userid=", "full"),),
 )  # fmt: skip
 
 
@@ -103,32 +103,32 @@ async def factors(request: Any) -> list[dict[str, Any]]:
 
 _FACTOR, _FACTOR_OF = "/access/tfa/{userid}/{id}", ("userid", "id")
 FACTOR_COLUMNS = (
-    Column("type", _("Kind")), Column("description", _("Description")), Column("enable", _("In use"), "flag"),
-    Column("created", _("Added"), "moment"),
+    Column("type", _("Type")), Column("description", _("Description")), Column("enable", _("Enabled"), "flag"),
+    Column("created", _("Created"), "moment"),
 )  # fmt: skip
 FACTOR_ACTS = (
     Act(
-        "edit", _("Edit"), _("Edit a second factor"), "PUT", _FACTOR,
-        (Field("description", _("Description")), Field("enable", _("In use: is asked for at sign-in"), "check")),
+        "edit", _("Edit"), _("Edit second factor"), "PUT", _FACTOR,
+        (Field("description", _("Description")), Field("enable", _("Enabled"), "check")),
         _FACTOR_OF,
         confirms="password", applies=lambda row: row["type"] not in ("recovery", "unread"), may=may_over, why=_OVER,
     ),
     Act(
-        "remove", _("Remove"), _("Remove a second factor"), "DELETE", _FACTOR, (), _FACTOR_OF, dangerous=True,
-        confirms="password", may=may_over, why=_OVER, lead=_("It is not asked for any more."),
+        "remove", _("Remove"), _("Remove second factor"), "DELETE", _FACTOR, (), _FACTOR_OF, dangerous=True,
+        confirms="password", may=may_over, why=_OVER, lead=_("This factor can no longer be used to sign in."),
     ),
 )  # fmt: skip
 
 FACTORS = Sheet(
-    "two-factor", _("Second factors"), "check",
+    "two-factor", _("Two-factor authentication"), "check",
     (Column("userid", _("User"), "name"), *FACTOR_COLUMNS, Column("locked", _("Locked"), "flag")),
     factors,
-    (_("Nobody has a second factor"), _("Everybody adds their own, on the page of their account.")),
+    (_("No second factors"), _("Users set up two-factor authentication under My account.")),
     (),
     (
         *FACTOR_ACTS,
         Act(
-            "unlock", _("Unlock"), _("Let locked second factors be tried again"), "PUT",
+            "unlock", _("Unlock"), _("Unlock two-factor authentication"), "PUT",
             "/access/users/{userid}/unlock-tfa",
             (), ("userid",), applies=lambda row: bool(row["locked"]), may=may_over, why=_OVER,
         ),

@@ -16,7 +16,7 @@ from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
 USUAL = "*/15"
-WHY = _("This needs VM.Replicate on the guest.")
+WHY = _("Requires VM.Replicate on the guest.")
 SCHEDULES = ("*/5", USUAL, "*/30", "hourly", "*/2:00", "mon..fri 7..18:00/15", "22:30")
 
 
@@ -96,51 +96,51 @@ def _may(own: Own, row: Values) -> bool:
 
 _SCHEDULE = Field(
     "schedule", _("Schedule"), value=USUAL, suggests="schedules",
-    hint=_("*/15 is every 15 minutes. What a guest has written since its last copy is lost with its node."),
+    hint=_("*/15 means every 15 minutes. A failover loses the changes since the last sync."),
 )  # fmt: skip
-_RATE = Field("rate", _("Rate limit in MB/s"), hint=_("Leave it empty for none."), advanced=True)
+_RATE = Field("rate", _("Rate limit (MB/s)"), hint=_("Default: unlimited."), advanced=True)
 _COMMENT = Field("comment", _("Comment"), advanced=True)
-_NEW = (Field("target", _("Copy on"), "choice", choices="nodes"), _SCHEDULE, replace(_RATE, optional=True), _COMMENT)
+_NEW = (Field("target", _("Target node"), "choice", choices="nodes"), _SCHEDULE, replace(_RATE, optional=True), _COMMENT)
 ADD = Act(
-    "add", _("Add a copy"), _("Keep a copy on another node"), "POST", JOBS,
+    "add", _("Add job"), _("Add replication job"), "POST", JOBS,
     (Field("id", _("Guest"), "choice", choices="guests"), *_NEW), fixed={"type": "local"}, fill=_to_add, may=_may,
-    why=WHY, lead=_("Its local disks are copied now, and from then on what has changed. Snapshots are not copied."),
+    why=WHY, lead=_("Replicates the guest's local disks incrementally. Snapshots are not replicated."),
 )  # fmt: skip
 LOG = Act(
-    "log", _("Log"), _("The last run"), "GET", f"{JOB_AT_NODE}/log", keys=("id",), fill=_log,
+    "log", _("Log"), _("Replication log"), "GET", f"{JOB_AT_NODE}/log", keys=("id",), fill=_log,
     template="replication/_log.html", applies=lambda row: row["is_online"],
 )  # fmt: skip
 _OF_ROW = (
     Act(
-        "now", _("Copy now"), _("Copy now"), "POST", f"{JOB_AT_NODE}/schedule_now", keys=("id", "node"), may=_may,
-        why=WHY, applies=lambda row: row["is_online"], lead=_("The guest runs on meanwhile."),
+        "now", _("Sync now"), _("Sync now"), "POST", f"{JOB_AT_NODE}/schedule_now", keys=("id", "node"), may=_may,
+        why=WHY, applies=lambda row: row["is_online"], lead=_("The guest keeps running."),
     ),
     LOG,
     Act(
-        "edit", _("Edit"), _("Change a replication job"), "PUT", JOB,
+        "edit", _("Edit"), _("Edit replication job"), "PUT", JOB,
         (_SCHEDULE, *(replace(each, advanced=False) for each in (_RATE, _COMMENT)),
-         Field("disable", _("Pause this job"), "check")),
+         Field("disable", _("Disabled"), "check")),
         ("id",), given=_emptied, may=_may, why=WHY,
     ),
     Act(
-        "remove", _("Remove"), _("Remove a replication job"), "DELETE", JOB,
-        (Field("keep", _("Leave the copy on its node"), "check"),), ("id",), dangerous=True, may=_may, why=WHY,
-        lead=_("The copy is deleted, and the guest stays as it is."),
+        "remove", _("Remove"), _("Remove replication job"), "DELETE", JOB,
+        (Field("keep", _("Keep the replica on the target node"), "check"),), ("id",), dangerous=True, may=_may, why=WHY,
+        lead=_("The replica is deleted. The guest is not affected."),
     ),
 )  # fmt: skip
 _COLUMNS = (
-    Column("target", _("Copy on"), "name"), Column("copy", _("Age of the copy"), "drawn"),
-    Column("state", _("Last run"), "drawn"), Column("next", _("Next run"), "drawn"),
+    Column("target", _("Target node"), "name"), Column("copy", _("Replica age"), "drawn"),
+    Column("state", _("Status"), "drawn"), Column("next", _("Next sync"), "drawn"),
     Column("schedule", _("Schedule"), "name"),
 )  # fmt: skip
-_EMPTY = _("With a copy of its local disks on another node, a guest can be started there when its own node fails.")
+_EMPTY = _("Replicate a guest's local disks to another node so that it can fail over without shared storage.")
 
 OF_CLUSTER = Sheet(
     "copies", _("Replication"), "copy",
     (Column("who", _("Guest"), "drawn"), *_COLUMNS, Column("comment", _("Comment"))),
-    _rows, (_("No guest is copied to another node"), _EMPTY), (ADD,), _OF_ROW, _choices,
+    _rows, (_("No replication jobs"), _EMPTY), (ADD,), _OF_ROW, _choices,
 )  # fmt: skip
 OF_GUEST = replace(
-    OF_CLUSTER, title=_("Copies on other nodes"), columns=_COLUMNS, empty=(_("There is no copy"), _EMPTY),
+    OF_CLUSTER, title=_("Replication"), columns=_COLUMNS, empty=(_("No replication jobs"), _EMPTY),
     acts=(replace(ADD, fields=(*_NEW, Field("id", "", "hidden"))),),
 )  # fmt: skip

@@ -27,7 +27,7 @@ from datacenter.session.page import from_own_page, sign_in_form
 
 COOKIE, PATH, COOKIE_S = "__Host-QuireOpenId", "/session/openid", 300
 SENT_CHARS_MAX = 8192
-FOREIGN = _("This browser did not begin to sign in here, or too long ago. Try again.")
+FOREIGN = _("The sign-in request has expired or was started in another browser. Try again.")
 
 
 @csrf_exempt

@@ -27,7 +27,7 @@ from datacenter.session.page import choices, from_own_page, page, sign_in_form
 logger = logging.getLogger(__name__)
 
 USERNAME_LENGTH_MAX, PASSWORD_LENGTH_MAX, CODE_LENGTH_MAX, ANSWER_LENGTH_MAX = 64, 1024, 64, 8192
-FOREIGN = _("This form did not come from a page of this node. Reload the page and try again.")
+FOREIGN = _("The form was submitted from another site. Reload the page and try again.")
 
 
 class Foreign(Unauthenticated):
