@@ -26,6 +26,7 @@ Application = Callable[[Any, Any, Any], Awaitable[None]]  # ASGI: scope, receive
 
 HTMX = Path(django_htmx.__file__).parent / "static" / "django_htmx"
 SCRIPTS = (HTMX / "htmx-2.min.js", HTMX / "ext" / "hx-ws-2.min.js")
+IDIOMORPH = "third-party/idiomorph.js"  # checked in: unlike static/vendor, pages cannot work without it
 STYLES = "css/quire.css"  # names all style sheets, in their order
 IMPORT = re.compile(r'^@import "([^"]+)";$', re.MULTILINE)
 WHOLE = "vendor/quire.js"  # all modules as one script
@@ -132,7 +133,7 @@ def page_scripts() -> tuple[str, ...]:
 def _bundles(folder: Path, made: bool) -> dict[str, bytes]:
     styles = [folder / MADE[1]] if made else style_sheets()
     return {
-        "htmx.js": b"\n".join(path.read_bytes() for path in SCRIPTS),
+        "htmx.js": b"\n".join(path.read_bytes() for path in (*SCRIPTS, folder / IDIOMORPH)),
         "quire.css": b"\n".join(path.read_bytes() for path in styles),
     }
 

@@ -27,10 +27,10 @@ from datacenter.api.permission import AUDIT, Permission, in_words, permitted
 from datacenter.live.picture import Picture, picture_of
 from datacenter.membership import words
 from datacenter.membership.read_only import read_only
+from datacenter.sections import datacenter_menu
 from datacenter.session import renewal
 from datacenter.session.page import View
 from datacenter.storage.filling import fullest
-from datacenter.tabs import tabs
 from datacenter.web.bodies import HOLDS_NO_SECRET
 
 TASKS_SHOWN = 25
@@ -84,9 +84,12 @@ async def show(
 ) -> HttpResponse:
     """A page, for a signed-in user. A whole page also renews the ticket, and carries its anti-forgery token, covered.
 
-    One whose content holds no secret travels compressed; that of a file, a log or a setting may."""
+    One whose content holds no secret travels compressed; that of a file, a log or a setting may.
+    `section_menu` replaces the Datacenter menu; `section_url` marks a section whose URL the page is not below."""
     may_look = await permitted(Call.of(request), AUDIT)
-    own = {"user": request.quire_user, "tabs": await tabs(request), "may_look": may_look}
+    menu = context.pop("section_menu", None) or await datacenter_menu(request)
+    own = {"user": request.quire_user, "may_look": may_look}
+    own |= {"section_menu": menu, "current_section": menu.current(context.pop("section_url", request.path))}
     context = {**shown(picture), **own, **context}
     if not may_look:
         context["tasks"] = [task for task in picture.tasks if task.user == request.quire_user.username][:TASKS_SHOWN]

@@ -59,6 +59,7 @@ TEMPLATES = [
             ],
             "builtins": [
                 "django.templatetags.i18n",
+                "datacenter.templatetags.components",
                 "datacenter.templatetags.quire",
                 "datacenter.templatetags.widgets",
             ],

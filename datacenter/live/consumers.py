@@ -1,21 +1,22 @@
-"""One open page's socket: who may have one, what it may say, and what is sent to it.
+"""The WebSocket of one open page: who may open it, what the page may send, and what it receives.
 
-A page says four things, as JSON: `{"seen": n}`, it has taken in n more messages; `{"watch": upid}`, it shows that
-task's log, or with `check:` before it a check; `{"node": name}`, it is about that node; `{"whole": true}`, it missed a
-change and wants all there is.
-Everything it hears is HTML fragments made by `render.py`. Where changes come from is `feed.py`.
+A page sends JSON with these keys: `seen`, how many more messages it has applied; `watch`, the task whose log it shows
+(or `check:` and the ID of a check); `node`, the node that it is about; `whole`, that it missed a change and needs a
+snapshot; `topics` and `restart`, its subscriptions. It receives HTML fragments from `render.py` and `topics.py`.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import io
 import logging
 from typing import Any
 from urllib.parse import parse_qs
 
 import msgspec
 from channels.generic.websocket import AsyncWebsocketConsumer
+from django.core.handlers.asgi import ASGIRequest
 from django.http import parse_cookie
 from django.utils import translation
 
@@ -29,7 +30,7 @@ from datacenter.access import cookie, rights, tickets
 from datacenter.api.call import Call
 from datacenter.api.permission import AUDIT, permitted
 from datacenter.language.middleware import known
-from datacenter.live import origin, render
+from datacenter.live import origin, render, topics
 from datacenter.live.feed import feed
 from datacenter.live.send_queue import Everything, Fragments, Item, LogLines, SendQueue
 from datacenter.tasks.log import Shown, read_log
@@ -42,6 +43,7 @@ INTERNAL_ERROR, TRY_AGAIN_LATER = 1011, 1013
 RIGHTS_CHANGED = 1012  # the page comes back by itself, and is told what is for its user now
 MESSAGE_CHARS_MAX, NAME_CHARS_MAX = 1024, 256
 CHECK = "check:"  # before the id of a check, where a page shows one instead of a task's log
+TOPICS_MAX = 8
 PULSE_S = 10.0  # a page hears something at least this often, to know that its socket lives
 RECHECK_S = 1.5  # a ticket that was ended, or a right that was taken away, ends its sockets within two seconds
 
@@ -53,6 +55,8 @@ class Said(msgspec.Struct, forbid_unknown_fields=True):
     watch: str | None = None
     node: str | None = None
     whole: bool = False
+    topics: list[str] | None = None
+    restart: list[str] = []
 
 
 class LiveConsumer(AsyncWebsocketConsumer):
@@ -69,6 +73,8 @@ class LiveConsumer(AsyncWebsocketConsumer):
         self.may_look = False
         self.at = ""  # what the page shows already: nothing else is sent to begin with when that is still so
         self._jobs: list[asyncio.Task[None]] = []
+        self._request: Any = None
+        self._subscriptions: dict[str, tuple[topics.Subscription, asyncio.Task[None]]] = {}
 
     async def connect(self) -> None:
         if not origin.is_own(self.scope["headers"]):
@@ -88,6 +94,8 @@ class LiveConsumer(AsyncWebsocketConsumer):
         self.at = asked.get("at", [""])[0]
         self.language = known(asked.get("language", [""])[0])
         translation.activate(self.language)  # for this socket's own tasks
+        self._request = ASGIRequest({**self.scope, "method": "GET", "scheme": "https"}, io.BytesIO())
+        self._request.quire_user = None
         self.outlet = await feed().open(self.language)
         await self._look_up(ticket)
         self._start(self._send_all(self.outlet), "send to a page")
@@ -96,12 +104,14 @@ class LiveConsumer(AsyncWebsocketConsumer):
     async def _look_up(self, ticket: Secret) -> None:
         """Whether the page's user may look at the cluster: what is told of it is for those alone."""
         with contextlib.suppress(QuireError):
-            self.user = (await tickets.signed_in(ticket)).username
+            self._request.quire_user = await tickets.signed_in(ticket)
+            self.user = self._request.quire_user.username
             self.may_look = await permitted(Call(self.user, ""), AUDIT)
 
     async def disconnect(self, code: int) -> None:
         outlet, self.outlet = self.outlet, None
-        jobs, self._jobs = self._jobs, []
+        jobs = [*self._jobs, *(task for _, task in self._subscriptions.values())]
+        self._jobs, self._subscriptions = [], {}
         for job in jobs:
             job.cancel()
         for job in jobs:
@@ -121,6 +131,8 @@ class LiveConsumer(AsyncWebsocketConsumer):
         self.outlet.seen(said.seen)
         if said.whole:
             self.outlet.offer(Everything())
+        if said.topics is not None:
+            self._subscribe(said.topics, said.restart)
         if said.node is not None:
             tells_nothing = said.node.startswith((render.MACHINE, render.MACHINES))  # but that there is news
             self.node = said.node if self.may_look or tells_nothing else ""
@@ -132,6 +144,24 @@ class LiveConsumer(AsyncWebsocketConsumer):
             may_follow = self.may_look or self._is_own(said.watch)
             self.log = Shown(said.watch) if said.watch and may_follow else None
             await self._send_each(self._task_window() + await self._refill())
+
+    # --- topics -------------------------------------------------------------------------------------------------------
+
+    def _subscribe(self, names: list[str], restart: list[str]) -> None:
+        for name in [name for name in self._subscriptions if name not in names or name in restart]:
+            self._subscriptions.pop(name)[1].cancel()
+        for name in names:
+            key, _, argument = name.partition("/")
+            if name not in self._subscriptions and (topic := topics.registered().get(key)):
+                subscription = topics.Subscription(topic, argument, self._request)
+                work = subscription.run(lambda: feed().picture, self._send_fragments)
+                self._subscriptions[name] = subscription, asyncio.create_task(work, name=f"live topic {key}")
+
+    async def _send_fragments(self, fragments: list[str]) -> None:
+        for message in render.packed(fragments):
+            if self.outlet is not None:
+                await self.outlet.writable()
+            await self._send_each((message,))
 
     # --- sending ------------------------------------------------------------------------------------------------------
 
@@ -150,6 +180,9 @@ class LiveConsumer(AsyncWebsocketConsumer):
             except TimeoutError:
                 await self._send_each((render.pulse(),))
                 continue
+            if not isinstance(item, LogLines):
+                for subscription, _ in self._subscriptions.values():
+                    subscription.notify(metrics_only=isinstance(item, Fragments) and item.metrics_only)
             await self._send_each(await self._messages(item))
 
     async def _send_each(self, messages: tuple[str, ...]) -> None:
@@ -277,6 +310,8 @@ def _read(text: str | None) -> Said:
     said = msgspec.json.decode(text, type=Said)
     if said.seen < 0 or max(len(said.watch or ""), len(said.node or "")) > NAME_CHARS_MAX:
         raise ValueError("out of range")
+    if len(said.topics or ()) > TOPICS_MAX:
+        raise ValueError("too many topics")
     return said
 
 

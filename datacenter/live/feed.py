@@ -217,7 +217,7 @@ class Feed:
         for language in {outlet.language for outlet in self._outlets}:
             with override(language):
                 fragments = make()
-            if not fragments.messages and not fragments.nodes:
+            if not fragments.messages and not fragments.nodes and fragments.metrics_only:
                 continue
             for outlet in self._outlets:
                 if outlet.language == language:

@@ -6,7 +6,7 @@ found by comparing two pictures, so that a row is touched only when something in
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -84,7 +84,13 @@ def difference(before: Picture, now: Picture, changes: Sequence[Change], told: i
         if change.topic in _BY_TOPIC:
             _BY_TOPIC[change.topic](parts, before, now, change.value or {})
     arrived = frozenset({EVENTS} if any(change.topic == "event" for change in changes) else ())
-    return Fragments(parts.messages(), arrived.union(_what_differs(before, now)))
+    changed = arrived.union(_what_differs(before, now))
+    state_changed = (
+        not changed.isdisjoint((CONFIGURATION, EVENTS, MACHINES, STORAGES))
+        or any(change.topic in ("cluster", "log") for change in changes)
+        or [(task.upid, task.status) for task in before.tasks] != [(task.upid, task.status) for task in now.tasks]
+    )
+    return Fragments(parts.messages(), changed, metrics_only=not state_changed)
 
 
 def _subject(change: Change) -> str:
@@ -181,13 +187,18 @@ class Parts:
 
     def unmarked(self) -> tuple[str, ...]:
         """What is not about a change but about now: a page takes it in whatever came before."""
-        messages: list[str] = []
-        for part in self._parts.values():
-            if not messages or len(messages[-1]) + len(part) > MESSAGE_CHARS:
-                messages.append(part)
-            else:
-                messages[-1] += part
-        return tuple(messages)
+        return packed(self._parts.values())
+
+
+def packed(fragments: Iterable[str]) -> tuple[str, ...]:
+    """Fragments joined into messages of a size that sockets accept."""
+    messages: list[str] = []
+    for fragment in fragments:
+        if not messages or len(messages[-1]) + len(fragment) > MESSAGE_CHARS:
+            messages.append(fragment)
+        else:
+            messages[-1] += fragment
+    return tuple(messages)
 
 
 # --- by topic ---------------------------------------------------------------------------------------------------------

@@ -22,6 +22,7 @@ class Fragments:
 
     messages: tuple[str, ...]
     nodes: frozenset[str] = frozenset()
+    metrics_only: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +48,7 @@ class SendQueue:
         self._waiting: deque[Item] = deque()
         self._ready = asyncio.Event()
         self._unseen = 0
+        self._acknowledged = asyncio.Event()
 
     def offer(self, item: Item) -> None:
         """Add to what waits. When it is too much, or everything is due anyway, one snapshot replaces it all."""
@@ -67,6 +69,12 @@ class SendQueue:
             self._waiting.clear()  # what came after it is part of it
         return item
 
+    async def writable(self) -> None:
+        """Wait until the page has acknowledged enough messages to be sent more."""
+        while self._unseen >= UNSEEN_MAX:
+            self._acknowledged.clear()
+            await self._acknowledged.wait()
+
     def sent(self, count: int) -> None:
         """So many messages are on the way to the page: many, one or none for an item, and those that answer it."""
         self._unseen += count
@@ -74,4 +82,5 @@ class SendQueue:
     def seen(self, count: int) -> None:
         """The page has taken in `count` more messages."""
         self._unseen = max(0, self._unseen - count)
+        self._acknowledged.set()
         self._ready.set()

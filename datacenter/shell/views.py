@@ -8,11 +8,11 @@ from django.http import HttpResponse
 from django.views.decorators.http import require_GET
 
 from datacenter.pages import fragment
+from datacenter.sections import datacenter_menu
 from datacenter.session.page import page
-from datacenter.tabs import tabs
 
 
 @require_GET
 @page
 async def palette(request: Any) -> HttpResponse:
-    return fragment(request, "shell/_palette.html", tabs=await tabs(request))
+    return fragment(request, "shell/_palette.html", menu=await datacenter_menu(request))

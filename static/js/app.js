@@ -4,9 +4,12 @@ import "./copy.js";
 import "./dialogs.js";
 import "./focus.js";
 import "./live.js";
+import "./menu.js";
+import "./morph.js";
 import "./session.js";
 import "./shell.js";
 import "./suppose.js";
+import "./table.js";
 import "./times.js";
 import "./words.js";
 

@@ -1,11 +1,12 @@
 // Dialogs arrive as fragments in a slot: one with [data-open] is shown as soon as it is there, and gone once closed.
 import { foundAgain, placeOf } from "./focus.js";
+import { menuTrigger } from "./menu.js";
 
 let opener = null;
 
 document.addEventListener("click", (event) => {
   const button = event.target.closest("[data-dialog]");
-  if (button) opener = placeOf(button);
+  if (button) opener = placeOf(menuTrigger(button) ?? button);
   if (event.target.closest("[data-close]")) event.target.closest("dialog")?.close();
 });
 

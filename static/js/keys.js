@@ -36,13 +36,13 @@ function goTo(key) {
   const link =
     key === "n"
       ? document.querySelector("#tree-list a[data-nav^='/nodes/']")
-      : document.querySelector(`.tabs a[href="${PLACES[key] ?? "-"}"], #palette-pages a[href="${PLACES[key] ?? "-"}"]`);
+      : document.querySelector(`#sections a[href="${PLACES[key] ?? "-"}"], #palette-pages a[href="${PLACES[key] ?? "-"}"]`);
   link?.click();
   return Boolean(link);
 }
 
 function nextTab(step) {
-  const tabs = [...document.querySelectorAll(".page-head .tabs a")];
+  const tabs = [...document.querySelectorAll("#sections a")];
   const here = tabs.findIndex((tab) => tab.hasAttribute("aria-current"));
   tabs[(here + step + tabs.length) % tabs.length]?.click();
   return tabs.length > 0;

@@ -1,6 +1,7 @@
 // The page's end of the live socket: shows when it is lost, tells the server what was taken in, heals by itself.
 // The socket itself and the swapping are htmx's ws extension; what arrives is made by datacenter/live/.
 // Every message about a change says which one came before: after a gap the page asks for the whole, twice is dropped.
+import { morph } from "./morph.js";
 import { recover } from "./session.js";
 import { t } from "./words.js";
 
@@ -22,6 +23,7 @@ document.addEventListener("htmx:wsOpen", (event) => {
   socket = event.detail.socketWrapper;
   heardAt = Date.now();
   unseen = unopened = 0;
+  subscribed = "";
   sayWhy("");
   show("open");
   watch();
@@ -60,8 +62,8 @@ function sayWhy(sentence) {
   document.querySelector("[data-socket-why]").textContent = sentence;
 }
 
-// Every page is sent everything; what this one does not show is taken out before htmx would look for its place, and what
-// needs nothing of htmx is put there at once: figures are many, and all that htmx does for each of them costs more.
+// Fragments for elements that this page does not have are dropped, and the others are morphed in place. Only fragments
+// with another swap style, such as lines added to a log, are left to htmx.
 htmx.defineExtension("quire-live", {
   transformResponse: (text, request) => (request ? text : onlyWhatIsShown(text)),
 });
@@ -74,20 +76,13 @@ function onlyWhatIsShown(html) {
     const place = piece.getAttribute("hx-swap-oob")?.split(":#")[1] ?? piece.id;
     const here = document.getElementById(place);
     if (!here) piece.remove();
-    else if (piece.getAttribute("hx-swap-oob") === "true" && !has(piece, "[hx-trigger]")) put(piece, here);
+    else if (piece.getAttribute("hx-swap-oob") === "true") {
+      piece.remove();
+      piece.removeAttribute("hx-swap-oob");
+      morph(here, piece);
+    }
   }
   return message.innerHTML;
-}
-
-const OF_HTMX = "a, form, [hx-get], [hx-post], [hx-ext], [hx-boost], [ws-connect]";
-const has = (piece, what) => piece.matches(what) || piece.querySelector(what) !== null;
-
-// What says the same as before is left alone: a button that is being pressed stays the same button.
-function put(piece, here) {
-  piece.removeAttribute("hx-swap-oob");
-  if (here.isEqualNode(piece)) piece.remove();
-  else if (has(piece, OF_HTMX)) piece.setAttribute("hx-swap-oob", "true");
-  else here.replaceWith(piece);
 }
 
 // --- nothing missed, nothing twice ---
@@ -141,6 +136,17 @@ function watch(event) {
     if (event ? shows[name] !== told[name] : shows[name]) tell({ [name]: shows[name] });
   }
   told = shows;
+  subscribe(!event || event.target?.id === "content");
+}
+
+// Live topics (datacenter/live/topics.py). A new page restarts its topics: it may be older than their last update.
+let subscribed = "";
+function subscribe(restart) {
+  const namesIn = (root) => [...root.querySelectorAll("[data-live]")].flatMap(({ dataset }) => dataset.live.split(" "));
+  const topics = [...new Set(namesIn(document))];
+  const restarted = restart ? namesIn(document.getElementById("content")) : [];
+  if (String(topics) !== subscribed || restarted.length) tell({ topics, restart: restarted });
+  subscribed = String(topics);
 }
 
 // A log that was read to its end stays there when lines are added.

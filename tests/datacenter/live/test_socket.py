@@ -17,9 +17,11 @@ from cluster.control import requests as ask
 from cluster.control.requests import as_plain
 from cluster.errors import Unavailable
 from cluster.model import Change, MachineState
-from datacenter.live import consumers
+from datacenter.api.permission import SIGNED_IN
+from datacenter.live import consumers, topics
 from datacenter.live.send_queue import UNSEEN_MAX
 from datacenter.routing import sockets
+from datacenter.sheets.own import Own
 from datacenter.templatetags.quire import mark
 from tests.datacenter.conftest import cookie_of, ticket
 from tests.datacenter.fake_daemon import FakeDaemon
@@ -293,3 +295,25 @@ async def test_bytes_are_not_understood(daemon: FakeDaemon, opened: Open) -> Non
     while (heard := await socket.receive_output(WAIT_S))["type"] != "websocket.close":
         pass
     assert heard["code"] == consumers.NOT_UNDERSTOOD
+
+
+# --- topics -----------------------------------------------------------------------------------------------------------
+
+
+async def test_a_topic_is_rendered_for_its_user_and_sends_only_what_changed(
+    daemon: FakeDaemon, opened: Open, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def offline(update: topics.Update) -> list[str]:
+        own = await Own.of(update.request)
+        names = [node.name for node in update.picture.cluster.nodes if node.online is False]
+        return [f"<p>{update.argument} for {own.user}</p>", f"<p>offline: {names}</p>"]
+
+    monkeypatch.setitem(topics.registered(), "offline", topics.Topic(offline, SIGNED_IN, 60))
+    daemon.form(3)
+    socket = await opened()
+    await socket.send_json_to({"topics": ["offline/report", "no-such-topic"]})
+    assert await hear(socket, "offline: ") == "<p>report for root@pam</p><p>offline: []</p>"
+    daemon.set_online("gamma", False)
+    assert await hear(socket, "offline: ") == "<p>offline: ['gamma']</p>"
+    await socket.send_json_to({"topics": ["offline/report"], "restart": ["offline/report"]})
+    assert "report for root@pam" in await hear(socket, "offline: ")

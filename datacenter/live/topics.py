@@ -1,0 +1,133 @@
+"""Live topics: fragments that are rendered for one user and pushed to the pages that subscribe to them.
+
+A package registers a topic in its `live.py` with `@topic("name")`, and a page subscribes with `data-live="name"` or
+`data-live="name/argument"`. The function runs with the user's permissions, so it can share code with the page's view.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import importlib
+import logging
+import time
+from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from django.template.loader import render_to_string
+
+from cluster.deadline import time_limit
+from cluster.errors import QuireError
+from datacenter.api.call import Call
+from datacenter.api.permission import SIGNED_IN, Permission, permitted
+from datacenter.live.picture import Picture
+from datacenter.pages import shown
+
+logger = logging.getLogger(__name__)
+
+PAUSE_S_MIN = 0.02  # between two updates; a slow topic pauses for as long as its last update took
+
+
+@dataclass(frozen=True, slots=True)
+class Update:
+    """What a topic's function works with.
+
+    `before` is the picture of the previous update, None in the first one. `metrics_only` means that nothing but usage
+    figures and task progress has changed since. `state` belongs to the function and lasts as long as the subscription.
+    """
+
+    request: Any
+    argument: str
+    picture: Picture
+    before: Picture | None
+    metrics_only: bool
+    state: dict[str, Any]
+
+    def render(self, template: str, **context: Any) -> str:
+        """A fragment whose root element has an id and `{% oob %}`."""
+        common = {**shown(self.picture), "user": self.request.quire_user, "pushed": True}
+        return render_to_string(template, {**common, **context})
+
+
+Renderer = Callable[[Update], Awaitable[Iterable[str]]]
+
+
+@dataclass(frozen=True, slots=True)
+class Topic:
+    """A registered function. Changes of metrics alone reach it at most once in `interval_s`."""
+
+    render: Renderer
+    permission: Permission
+    interval_s: float
+
+
+_topics: dict[str, Topic] = {}
+
+
+def topic(name: str, *, permission: Permission = SIGNED_IN, interval_s: float = 1.0) -> Callable[[Renderer], Renderer]:
+    def register(render: Renderer) -> Renderer:
+        _topics[name] = Topic(render, permission, interval_s)
+        return render
+
+    return register
+
+
+@cache
+def registered() -> dict[str, Topic]:
+    for path in sorted(Path(__file__).parent.parent.glob("*/live.py")):
+        importlib.import_module(f"datacenter.{path.parent.name}.live")
+    return _topics
+
+
+class Subscription:
+    """One page's subscription to one topic. Changes that arrive during an update are merged into the next one."""
+
+    def __init__(self, topic: Topic, argument: str, request: Any) -> None:
+        self._topic, self._argument, self._request = topic, argument, request
+        self._changed, self._state_changed = asyncio.Event(), asyncio.Event()
+        self._before: Picture | None = None
+        self._state: dict[str, Any] = {}
+        self._sent: set[str] = set()
+        self.notify(metrics_only=False)
+
+    def notify(self, *, metrics_only: bool) -> None:
+        self._changed.set()
+        if not metrics_only:
+            self._state_changed.set()
+
+    async def run(self, latest: Callable[[], Picture | None], send: Callable[[list[str]], Awaitable[None]]) -> None:
+        while True:
+            await self._changed.wait()
+            metrics_only, began_s = not self._state_changed.is_set(), time.process_time()
+            self._changed.clear()
+            self._state_changed.clear()
+            picture = latest()
+            fragments = await self._update(picture, metrics_only) if picture is not None else []
+            pause_s = max(PAUSE_S_MIN, min(time.process_time() - began_s, self._topic.interval_s))
+            if fragments:
+                await send(fragments)
+            await asyncio.sleep(pause_s)
+            with contextlib.suppress(TimeoutError):
+                async with time_limit(self._topic.interval_s - pause_s):
+                    await self._state_changed.wait()
+
+    async def _update(self, picture: Picture, metrics_only: bool) -> list[str]:
+        """The fragments that differ from those of the previous update."""
+        metrics_only = metrics_only and self._before is not None
+        update = Update(self._request, self._argument, picture, self._before, metrics_only, self._state)
+        try:
+            if not await permitted(Call.of(self._request), self._topic.permission):
+                return []
+            fragments = list(await self._topic.render(update))
+        except QuireError:
+            self._before = None  # the daemon is unreachable or the object is gone: start over with the next change
+            return []
+        except Exception:
+            logger.exception("a live topic failed")
+            self._before = None
+            return []
+        known, self._sent, self._before = self._sent, set(fragments), picture
+        return [fragment for fragment in fragments if fragment not in known]
