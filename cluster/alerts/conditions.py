@@ -17,12 +17,12 @@ from cluster.core.health import certificate_ends
 from cluster.model import ClusterState
 
 KINDS = {
-    "quorum-lost": "Quorum lost", "node-gone": "Node gone", "link-down": "Link down", "latency": "Latency too high",
-    "store-read-only": "Store read-only", "disk": "Disk full or failing", "certificate": "Certificate near its end",
-    "clock": "Clocks apart", "witness-gone": "Witness gone", "task-failed": "Task failed",
-    "configuration": "corosync.conf damaged", "backup-failed": "Backup job failed",
-    "backup-unproven": "Guests without a proven backup", "replication-failed": "Replication failed",
-    "ha-failed": "Protected guest not running", "ha-unprotected": "Guests would not survive a node",
+    "quorum-lost": "Quorum lost", "node-gone": "Node offline", "link-down": "Link down", "latency": "High link latency",
+    "store-read-only": "Configuration read-only", "disk": "Disk failing or full", "certificate": "Certificate expiring",
+    "clock": "Clock skew", "witness-gone": "QDevice offline", "task-failed": "Task failed",
+    "configuration": "Invalid corosync.conf", "backup-failed": "Backup job failed",
+    "backup-unproven": "Guests without a verified backup", "replication-failed": "Replication failed",
+    "ha-failed": "HA guest not running", "ha-unprotected": "HA failover not possible",
 }  # fmt: skip
 DISK_EASED_PERCENT = 2.0  # what is wrong is over this far below its threshold, and not before
 THRESHOLDS = {"latency": 10, "disk": 95, "certificate": 14, "clock": 10}  # ms, percent, days, s
@@ -58,13 +58,13 @@ def _own(
         yield _one("configuration", me, state.configuration_fault, "corosync.conf")
     if quorum is not None and not quorum.quorate:
         votes = f"{quorum.total_votes} of {quorum.expected_votes} votes, {quorum.quorum} needed"
-        yield _one("quorum-lost", me, f"{me} is without quorum: {votes}.")
+        yield _one("quorum-lost", me, f"{me} has lost quorum: {votes}.")
     if store is not None and not store.writable and (quorum is None or quorum.quorate):
-        yield _one("store-read-only", me, f"The store of {me} cannot be written. {store.reason}")
+        yield _one("store-read-only", me, f"The configuration on {me} is read-only. {store.reason}")
     if store is not None and store.trouble:
         yield _one("disk", me, f"{me}: {store.trouble}")
     elif facts.disk_percent is not None and facts.disk_percent >= full_percent:
-        yield _one("disk", me, f"The disk of {me} is full to {facts.disk_percent:.0f} %.")
+        yield _one("disk", me, f"The disk of {me} is {facts.disk_percent:.0f} % full.")
     yield from _witness(state, facts)
     if facts.certificate_days is not None and facts.certificate_days < thresholds["certificate"]:
         yield _one("certificate", me, certificate_ends(me, facts.certificate_days))
@@ -78,8 +78,8 @@ def _witness(state: ClusterState, facts: Facts) -> Iterator[Condition]:
     own = dict(witness.seen).get(state.local_node)
     if own is None or own.connected or own.since_s is None or facts.now_s - own.since_s < WITNESS_S:
         return
-    counts = "Its vote counts all the same." if witness.votes else "Its vote is missing."
-    sentence = f"The witness {witness.host} does not answer {state.local_node}. {counts}"
+    counts = "Its vote still counts." if witness.votes else "Its vote is missing."
+    sentence = f"QDevice {witness.host} is unreachable from {state.local_node}. {counts}"
     yield _one("witness-gone", state.local_node, sentence, witness.host)
 
 
@@ -90,12 +90,14 @@ def _others(
     own = state.node(state.local_node)
     for node in state.nodes:
         if not node.local and node.online is False:
-            yield _one("node-gone", node.name, f"{node.name} is gone.")
+            yield _one("node-gone", node.name, f"Node {node.name} is offline.")
         elif not node.local and node.online and node.sample is not None:
             apart_s = node.sample.time_s - facts.now_s
             if abs(apart_s) > thresholds["clock"]:
                 yield _one(
-                    "clock", node.name, f"The clock of {node.name} is {apart_s:+.0f} s from {state.local_node}'s."
+                    "clock",
+                    node.name,
+                    f"The clocks of {node.name} and {state.local_node} differ by {abs(apart_s):.0f} s.",
                 )
     if own is not None:
         yield from link_conditions(state.local_node, own.link_states, names, thresholds["latency"], before)

@@ -74,10 +74,10 @@ def _step_ms(latency_ms: float, threshold_ms: float) -> float:
 def _of_two(kind: str, number: int, me: str, peer: str, least_ms: float) -> str:
     if kind == DOWN:
         return f"Link {number} between {me} and {peer} is down."
-    return f"Link {number} from {me} to {peer} takes more than {least_ms:g} ms."
+    return f"High latency on link {number} from {me} to {peer} (over {least_ms:g} ms)."
 
 
 def _of_node(kind: str, number: int, me: str, peers: str, least_ms: float) -> str:
     if kind == DOWN:
-        return f"Link {number} of {me} is down towards {peers}."
-    return f"Link {number} of {me} takes more than {least_ms:g} ms to {peers}."
+        return f"Link {number} of {me} is down to {peers}."
+    return f"High latency on link {number} of {me} (over {least_ms:g} ms to {peers})."

@@ -33,7 +33,7 @@ class Message:
     @property
     def title(self) -> str:
         words = KINDS.get(self.first.kind, self.first.kind)
-        return words if self.word == "raised" else f"Over: {words}"
+        return words if self.word == "raised" else f"Resolved: {words}"
 
     @property
     def text(self) -> str:
@@ -62,7 +62,7 @@ def shortened(text: str, link: str, bytes_max: int) -> bytes:
     whole = text.encode()
     if len(whole) <= bytes_max:
         return whole
-    more = (f"\nThe rest: {link}" if link else "\n…").encode()
+    more = (f"\nMore: {link}" if link else "\n…").encode()
     kept = whole[: bytes_max - len(more)]
     lines = kept.rpartition(b"\n")[0] or kept.decode(errors="ignore").encode()
     return lines + more

@@ -73,26 +73,26 @@ def _faults(of_nodes: list[Rule], positive: list[Rule], negative: list[Rule], no
 
     for sid, several in homes.items():
         if len(several) > 1:
-            yield f"{sid} is in more than one rule about nodes.", several
+            yield f"{sid} is in more than one node affinity rule.", several
     for rule in (*positive, *negative):
         if len(rule.resources) < 2:
-            yield "A rule among guests takes at least two.", [rule]
+            yield "A guest affinity rule requires at least two guests.", [rule]
         if ranked := [home for home in homes_of(rule.resources) if len(set(home.nodes.values())) > 1]:
-            yield "Nodes of several priorities do not go with a rule among the same guests.", [rule, *ranked]
+            yield "Node priorities cannot be combined with a guest affinity rule for the same guests.", [rule, *ranked]
     bundles = _bundles(positive)
     bundle_of = {sid: number for number, (bundle, _) in enumerate(bundles) for sid in bundle}
     for bundle, joined in bundles:
         if len(several := homes_of(bundle)) > 1:
-            yield "Guests that stay together are in different rules about nodes.", [*joined, *several]
+            yield "Guests in an affinity rule have different node affinity rules.", [*joined, *several]
     for rule in negative:
         if len(rule.resources) > node_count:
-            yield "More guests are to stay apart than there are nodes.", [rule]
+            yield "The anti-affinity rule has more guests than the cluster has nodes.", [rule]
         shared = [bundle_of[sid] for sid in rule.resources if sid in bundle_of]
         for number in {each for each in shared if shared.count(each) > 1}:
-            yield "The same guests are to stay together and apart.", [rule, *bundles[number][1]]
+            yield "The same guests are in both an affinity and an anti-affinity rule.", [rule, *bundles[number][1]]
         several = homes_of(rule.resources)
         if len({node for home in several for node in home.nodes}) < sum(sid in homes for sid in rule.resources):
-            yield "Guests that stay apart have too few nodes to choose from.", [rule, *several]
+            yield "The guests in the anti-affinity rule have too few eligible nodes.", [rule, *several]
 
 
 def _bundles(positive: Iterable[Rule]) -> list[tuple[frozenset[str], list[Rule]]]:

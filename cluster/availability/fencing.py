@@ -13,11 +13,11 @@ from cluster.availability.status import UNHEARD, Fence, Status
 
 RELEASED, WATCHDOG, DEVICE, CONFIRMED, GONE = "released", "watchdog", "device", "confirmed", "gone"
 PROOFS = {
-    RELEASED: "{node} had stopped its guests and given its lease back.",
-    WATCHDOG: "The lease of {node} ran out, and its watchdog vouches for that.",
-    DEVICE: "A fence device switched {node} off.",
-    CONFIRMED: "Somebody confirmed that {node} is off.",
-    GONE: "{node} was removed from the cluster, and its lease ran out.",
+    RELEASED: "{node} stopped its guests and released its HA lease.",
+    WATCHDOG: "The HA lease of {node} expired, and its watchdog fenced it.",
+    DEVICE: "A fence device powered off {node}.",
+    CONFIRMED: "An administrator confirmed that {node} is powered off.",
+    GONE: "{node} was removed from the cluster, and its HA lease expired.",
 }
 
 

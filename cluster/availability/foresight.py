@@ -11,12 +11,12 @@ from cluster.availability import master
 from cluster.availability.situation import Situation
 from cluster.availability.status import UNHEARD
 
-NO_MAJORITY = "The other nodes have no majority, so nothing is taken over."
-NO_PROOF = "{node} has neither a watchdog nor a fence device: somebody has to confirm that it is off."
-NOT_PLEDGED = "{node} has not taken the guest under its lease yet."
+NO_MAJORITY = "The remaining nodes have no quorum, so failover is not possible."
+NO_PROOF = "{node} has no watchdog or fence device, so failover requires manual confirmation."
+NOT_PLEDGED = "The HA lease of {node} does not cover the guest yet."
 DISARMED = "High availability is disarmed."
-IN_ERROR = "It has been given up. Try again once the cause is gone."
-DISABLED = "It is disabled."
+IN_ERROR = "The guest is in the error state. Fix the cause, then retry."
+DISABLED = "HA is disabled for the guest."
 
 
 @dataclass(frozen=True, slots=True)

@@ -132,7 +132,7 @@ class _Round:
                 if self.placing.blocking(sid, node):
                     return False
                 for each in self.placing.bundle(sid):
-                    self._note(each, cmd=(how, node, "It was asked for."))
+                    self._note(each, cmd=(how, node, "Requested by a user."))
             case _:
                 return False
         return True
@@ -143,7 +143,7 @@ class _Round:
             self.outcome.is_uneven = False
             if move := balance.best_move(self.now, self.placing):
                 for each in self.placing.bundle(move[0]):
-                    self._note(each, cmd=(_way_of(each), move[1], "The load was uneven."))
+                    self._note(each, cmd=(_way_of(each), move[1], "The load was unbalanced."))
 
     # --- states -------------------------------------------------------------------------------------------------------
 
@@ -167,7 +167,7 @@ class _Round:
         if choice.node in ("", service.node):
             self._enter(sid, "started")
         else:
-            self._move(sid, "request_start_balance", choice, "It is being started.")
+            self._move(sid, "request_start_balance", choice, "Placement at guest start.")
 
     def _started(self, sid: str, service: Service) -> None:
         if not fencing.is_online(self.now, service.node):
@@ -194,12 +194,12 @@ class _Round:
         choice = self.placing.choose(sid, "stay")
         if choice.node not in ("", service.node):
             is_away = self.status.node_status[service.node] == "maintenance"
-            cause = f"{service.node} is in maintenance." if is_away else "There is a better node for it."
+            cause = f"{service.node} is in maintenance." if is_away else "A more suitable node is available."
             self._move(sid, _way_of(sid), choice, cause)
         return None
 
     def _try_elsewhere(self, sid: str, service: Service, result: Result) -> None:
-        cause = f"It did not start on {service.node}: {result.error}"
+        cause = f"Failed to start on {service.node}: {result.error}"
         failed = self._note(sid, failed_nodes=(*service.failed_nodes, service.node), running=0).failed_nodes
         if len(failed) > self.now.resources[sid].max_relocate:
             self._enter(sid, "error", reason=cause)
@@ -230,7 +230,7 @@ class _Round:
         if result is not None and result.exit_code == OK:
             self._enter(sid, "stopped", source="")
         elif result is not None:
-            self._enter(sid, "error", reason=f"It did not stop on {service.node}: {result.error}")
+            self._enter(sid, "error", reason=f"Failed to stop on {service.node}: {result.error}")
         elif not fencing.is_online(self.now, service.node):
             self._revoke(sid, service)
 
@@ -250,7 +250,7 @@ class _Round:
         elif result is not None and result.exit_code == RUNS_ALREADY:
             self._go_on(sid, service)
         elif result is not None and result.exit_code != OK:
-            reason = f"It did not move to {service.target}: {result.error}"
+            reason = f"Failed to migrate to {service.target}: {result.error}"
             self._go_on(sid, self._note(sid, moves_s=self.now.now_s + int(MOVE_AGAIN_S)), reason)
         elif not fencing.is_online(self.now, service.node):
             self._revoke(sid, service)
@@ -306,7 +306,7 @@ class _Round:
 
     def _revoke(self, sid: str, service: Service) -> None:
         self._mark(service.node)
-        self._enter(sid, "fence", reason=f"{service.node} is silent.")
+        self._enter(sid, "fence", reason=f"{service.node} is not responding.")
 
     def _mark(self, node: str) -> None:
         self.status.fences.setdefault(node, Fence(self.status.serial + 1, self.now.now_s))

@@ -106,7 +106,7 @@ def read(data: bytes) -> JobFile:
     drill = Job(DRILL, NIGHTLY, {**DRILL_DEFAULTS, **written})
     excuses = {int(one.name): one.values.get("comment", "") for one in every if one.kind == EXCUSE and _is_id(one.name)}
     never = [
-        f"{each.name} never runs: its schedule cannot be read." for each in (*jobs.values(), drill) if not each.event
+        f"{each.name} never runs because its schedule is invalid." for each in (*jobs.values(), drill) if not each.event
     ]
     return JobFile(jobs, drill, excuses, (*map(str, parsed.notes), *never))
 
@@ -159,7 +159,7 @@ def with_excuse(data: bytes, guest_id: int, reason: str | None) -> bytes:
     if reason is None:
         return written(data, EXCUSE, str(guest_id), None)
     if not 0 < len(reason := reason.strip()) <= COMMENT_MAX:
-        raise wrong_field("reason", f"say in at most {COMMENT_MAX} characters why it needs no backup")
+        raise wrong_field("reason", f"enter a reason of at most {COMMENT_MAX} characters")
     return written(data, EXCUSE, str(guest_id), {"comment": reason})
 
 

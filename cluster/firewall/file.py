@@ -62,7 +62,7 @@ def parse(data: bytes) -> FirewallFile:
             rows.append(row | ({"comment": comment} if comment else {}))
         else:
             kind = "" if text.startswith("[") else kind  # what follows belongs to no section that is known
-            found.notes.append(f"Line {number} cannot be read, and does nothing.")
+            found.notes.append(f"Line {number} is invalid and is ignored.")
             found.comments.append(line.strip())
     return found
 

@@ -18,7 +18,7 @@ from cluster.firewall.options import options_of
 
 TIMED_S = 60  # `enable` may be a time, and holds that long after it
 ADMIN_PORTS, TRANSFER_PORTS, WITNESS_PORTS = "22,3128,5900:5999", "60000:60050", "5402:5403"
-CLUSTERS_OWN, ALWAYS = "The cluster's own ports are always open.", "The network needs such packets."
+CLUSTERS_OWN, ALWAYS = "Cluster ports are always allowed.", "Essential network control traffic is allowed."
 _NEIGHBOURS, _NO_SENDERS = service("icmpv6", "130:136,143"), written("224.0.0.0/4,255.255.255.255,ff00::/8")
 _NOISE = (Match(dest=_NO_SENDERS), service("udp", "135,137:139,445,1900"), service("tcp", "135,139,445"))
 _ERRORS = (service("icmp", "3/4"), service("icmp", "11"), service("icmpv6", "2:3"))
@@ -83,7 +83,7 @@ class Filters:
             first += [*(self._strangers() if way == "in" else ()), Step(service("igmp"), "ACCEPT", ALWAYS)]
         return [
             *first, *self._rules(self._own.rules, way, "the node", self._context),
-            *self._rules(self._cluster.rules, way, "the data center", self._context), *self._administration(way),
+            *self._rules(self._cluster.rules, way, "the datacenter", self._context), *self._administration(way),
             *self._nat_services(way), *_policy(self.options, way),
         ]  # fmt: skip
 
@@ -97,10 +97,18 @@ class Filters:
         steps += [Step(service("udp", *each), "ACCEPT", "DHCP is allowed.") for each in ports if options["dhcp"] == "1"]
         if way == "out":
             if options["radv"] != "1":
-                steps.append(Step(service("icmpv6", "134,137"), "DROP", "The guest may not act as a router."))
+                steps.append(
+                    Step(service("icmpv6", "134,137"), "DROP", "Router advertisements are disabled for the guest.")
+                )
             for card in cards:
                 if card.filtered and (own := self.own_addresses(file, card)) is not None:
-                    steps.append(Step(Match(iface=card.key, not_from=own), "DROP", "That is not the card's address."))
+                    steps.append(
+                        Step(
+                            Match(iface=card.key, not_from=own),
+                            "DROP",
+                            "The source address does not belong to the NIC.",
+                        )
+                    )
             steps += self._connections()
         steps += [Step(_NEIGHBOURS, "ACCEPT", ALWAYS)] * (options["ndp"] == "1")
         return [*steps, *self._rules(file.rules, way, "the guest", context), *_policy(options, way)]
@@ -118,7 +126,7 @@ class Filters:
         corosync and the join check both send from the port that they listen on. So a peer that is not listed here yet
         (a joining node, a new link, a link given by name) passes as a tracked connection once this node contacts it."""
         network, nodes = self._network, written(",".join(self._network.nodes))
-        yield Step(Match(iface="lo"), "ACCEPT", "A node always reaches itself.")
+        yield Step(Match(iface="lo"), "ACCEPT", "Loopback traffic is always allowed.")
         links = written(",".join(network.links)) if way == "in" else None
         yield Step(service("udp", network.corosync)._replace(source=links), "ACCEPT", CLUSTERS_OWN)
         yield Step(_of_others(service("tcp", str(network.port)), nodes, way), "ACCEPT", CLUSTERS_OWN)
@@ -131,15 +139,15 @@ class Filters:
             yield Step(Match(state="invalid"), "DROP", "")
 
     def _strangers(self) -> Iterator[Step]:
-        yield Step(Match(source=self._names.own_set("blacklist")), "DROP", "The sender is in the set blacklist.")
+        yield Step(Match(source=self._names.own_set("blacklist")), "DROP", "The source is in the IP set blacklist.")
         if self.options["nosmurfs"] == "1":
-            yield Step(Match(source=_NO_SENDERS), "DROP", "Nobody sends from such an address.")
+            yield Step(Match(source=_NO_SENDERS), "DROP", "The source address is invalid.")
 
     def _administration(self, way: str) -> Iterator[Step]:
         if way != "forward":
             ports = f"{self._network.port},{ADMIN_PORTS}" + f",{TRANSFER_PORTS}" * (way == "in")
             match = _of_others(service("tcp", ports), self._names.own_set("management"), way)
-            yield Step(match, "ACCEPT", "This port is open for the local network and the set management.")
+            yield Step(match, "ACCEPT", "This port is open to the local network and the IP set management.")
 
     def _nat_services(self, way: str) -> Iterator[Step]:
         """DHCP replies need a rule of their own: they are not tracked as answers to a broadcast."""
@@ -156,7 +164,7 @@ class Filters:
                 found = matches(rule, context)
             except InvalidInput:
                 continue  # shown at the rule
-            why, log = f"Rule {position} of {whose} says so.", rule.get("log", "nolog").lower()
+            why, log = f"Matches rule {position} of {whose}.", rule.get("log", "nolog").lower()
             yield from (Step(each, rule["action"], why, rule, log) for each in found)
             name, iface = rule["action"].lower(), rule.get("iface", "")
             if rule["type"] == "group" and (name, iface) not in entered:
@@ -166,7 +174,7 @@ class Filters:
     def _group(self, name: str, way: str) -> list[Step]:
         if (name, way) not in self._groups:
             rules, context = self._cluster.groups[name].rows, self._context._replace(level="group")
-            self._groups[name, way] = [*self._rules(rules, way, f"the group {name}", context)]
+            self._groups[name, way] = [*self._rules(rules, way, f"the security group {name}", context)]
         return self._groups[name, way]
 
 
@@ -175,7 +183,7 @@ def _of_others(match: Match, others: Addresses, way: str) -> Match:
 
 
 def _policy(options: Row, way: str) -> Iterator[Step]:
-    policy, log, why = options[f"policy_{way}"], options[f"log_level_{way}"], "No rule matches, so the policy decides."
+    policy, log, why = options[f"policy_{way}"], options[f"log_level_{way}"], "No rule matches, so the policy applies."
     if policy != "ACCEPT":
         yield from (Step(each, "ACCEPT", ALWAYS) for each in _ERRORS)
         if policy == "REJECT" or log != "nolog":

@@ -44,7 +44,7 @@ def normal(level: Level, key: str, text: str) -> str:
 def unused(file: FirewallFile, level: Level) -> list[str]:
     """A sentence for each that does nothing."""
     return [
-        f"The option {key} is kept and does nothing."
+        f"Option {key} is not supported and is ignored."
         for key, text in file.options.items()
         if (key not in USED[level] and text not in ("0", "nolog") and key not in ("nftables", "ebtables"))
         or not normal(level, key, text)

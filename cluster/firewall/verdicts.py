@@ -10,7 +10,7 @@ from cluster.firewall.addresses import Addresses, Ranges
 from cluster.firewall.filters import Step
 from cluster.firewall.matches import Match
 
-UNFILTERED = Step(Match(), "ACCEPT", "The firewall is off there.")
+UNFILTERED = Step(Match(), "ACCEPT", "The firewall is disabled.")
 
 
 @dataclass(frozen=True, slots=True)

@@ -40,13 +40,13 @@ def copied_disks(config: GuestConfig, guest_id: int, shared: Collection[str]) ->
     """Raises Conflict where there is nothing to copy, or something that cannot be."""
     title = f"{config.kind.title} {guest_id}"
     if adoption.is_adopted(config):
-        raise Conflict(f"{title} is adopted, and its disks cannot be copied. Convert it first.")
+        raise Conflict(f"{title} is adopted and cannot be replicated. Convert it first.")
     wanted = [disk for disk in local_disks(config, shared) if disk.is_wanted]
     if not wanted:
-        raise Conflict(f"{title} has no disk to copy: those on shared storages, or with replicate=0, are left out.")
+        raise Conflict(f"{title} has no disk to replicate. Disks on shared storage or with replicate=0 are skipped.")
     for disk in wanted:
         if disk.volume.endswith(".subvol") or owner_of(disk.volume) != guest_id:
-            raise Conflict(f"{disk.volume} is no image of this guest's own. Move the disk, or give it replicate=0.")
+            raise Conflict(f"{disk.volume} is not owned by this guest. Move the disk or set replicate=0.")
     return wanted
 
 

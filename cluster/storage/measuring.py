@@ -69,7 +69,7 @@ def why_not_mounted(storage: Storage, there: Sequence[Mount]) -> str:
     export = storage.properties.get("export", "")
     server, colon, exported = found.source.rpartition(":")
     if storage.kind == "nfs" and colon and server and exported.rstrip("/") != export.rstrip("/"):
-        return f"At {place} another share is mounted: {found.source}."
+        return f"A different share is mounted at {place}: {found.source}."
     return ""
 
 

@@ -50,7 +50,7 @@ class Device:
             if path:
                 self._open(path)
             else:
-                self.problem = "No watchdog is named: set QUIRE_WATCHDOG."
+                self.problem = "No watchdog is configured. Set QUIRE_WATCHDOG."
         except OSError as error:
             self.close()
             self.problem = f"{path} cannot be used: {error.strerror}."

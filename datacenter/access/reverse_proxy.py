@@ -14,11 +14,10 @@ from django.utils.translation import gettext_noop as _
 
 ORIGIN_CHARS_MAX = 200
 HOST = _(
-    "The page was opened at {page}, but the request arrived for {site}. Configure your reverse proxy to forward the original Host header, including the port."
+    "The page was opened at {page}, but the request arrived for {site}. Configure your reverse proxy to forward"
+    " the original Host header, including the port."
 )
-SCHEME = _(
-    "The page was opened at {page}. This node requires HTTPS, also on a reverse proxy."
-)
+SCHEME = _("The page was opened at {page}. This node requires HTTPS, also on a reverse proxy.")
 UPGRADE = _("Live updates are unavailable. Configure your reverse proxy to forward the Upgrade and Connection headers.")
 
 

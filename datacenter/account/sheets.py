@@ -86,31 +86,57 @@ async def _new_authenticator(request: Any, _row: Values) -> Values:
 _DESCRIPTION = Field("description", _("Description"), hint=_("Example: work phone"))
 
 FACTORS = Sheet(
-    "factors", _("Two-factor authentication"), "check", ways_in.FACTOR_COLUMNS, _factors,
+    "factors",
+    _("Two-factor authentication"),
+    "check",
+    ways_in.FACTOR_COLUMNS,
+    _factors,
     (_("Two-factor authentication is off"), _("Add TOTP or a security key to protect your account.")),
     (
         Act(
-            "totp", _("Add TOTP"), _("Add TOTP"), "POST", _FACTORS,
+            "totp",
+            _("Add TOTP"),
+            _("Add TOTP"),
+            "POST",
+            _FACTORS,
             (
                 Field("totp", "", "hidden"),
-                Field("value", _("Verification code"), "number", autocomplete="one-time-code"), _DESCRIPTION,
+                Field("value", _("Verification code"), "number", autocomplete="one-time-code"),
+                _DESCRIPTION,
             ),
-            fixed={"type": "totp"}, confirms="password", fill=_new_authenticator, template="account/_totp.html",
+            fixed={"type": "totp"},
+            confirms="password",
+            fill=_new_authenticator,
+            template="account/_totp.html",
         ),
         Act(
-            "webauthn", _("Add security key"), _("Add security key"), "POST", _FACTORS,
+            "webauthn",
+            _("Add security key"),
+            _("Add security key"),
+            "POST",
+            _FACTORS,
             (_DESCRIPTION, Field("challenge", "", "asked", optional=True), Field("value", "", "asked", optional=True)),
-            fixed={"type": "webauthn"}, confirms="password", template="account/_webauthn.html", into="#webauthn-ask",
+            fixed={"type": "webauthn"},
+            confirms="password",
+            template="account/_webauthn.html",
+            into="#webauthn-ask",
             shows=lambda answer: "account/_webauthn_ask.html" if "challenge" in answer else "",
         ),
         Act(
-            "recovery", _("Recovery codes"), _("Generate recovery codes"), "POST", _FACTORS, (), fixed={"type": "recovery"},
+            "recovery",
+            _("Recovery codes"),
+            _("Generate recovery codes"),
+            "POST",
+            _FACTORS,
+            (),
+            fixed={"type": "recovery"},
             lead=_("Ten single-use codes for signing in if you lose your second factor. They are shown only once."),
-            confirms="password", shows=lambda answer: "account/_recovery.html",
+            confirms="password",
+            shows=lambda answer: "account/_recovery.html",
         ),
     ),
     ways_in.FACTOR_ACTS,
-)  # fmt: skip
+)
 
 # --- tokens -----------------------------------------------------------------------------------------------------------
 
@@ -143,26 +169,46 @@ async def _sessions(request: Any) -> list[dict[str, Any]]:
 
 
 SESSIONS = Sheet(
-    "sessions", _("Sessions"), "node",
+    "sessions",
+    _("Sessions"),
+    "node",
     (
-        Column("started", _("Signed in"), "moment"), Column("address", _("IP address"), "name"), Column("node", _("Node")),
-        Column("issued", _("Renewed"), "moment"), Column("which", "", "words"),
+        Column("started", _("Signed in"), "moment"),
+        Column("address", _("IP address"), "name"),
+        Column("node", _("Node")),
+        Column("issued", _("Renewed"), "moment"),
+        Column("which", "", "words"),
     ),
     _sessions,
     (_("No sessions"), _("A new session can take a moment to appear.")),
     (
         Act(
-            "end-all", _("End all sessions"), _("End all sessions"), "DELETE", "/access/sessions", (), dangerous=True,
-            leaves="/", confirms=ways_in.CONFIRMATION,
+            "end-all",
+            _("End all sessions"),
+            _("End all sessions"),
+            "DELETE",
+            "/access/sessions",
+            (),
+            dangerous=True,
+            leaves="/",
+            confirms=ways_in.CONFIRMATION,
             lead=_("You will be signed out of all sessions, including this one."),
         ),
     ),
     (
         Act(
-            "end", _("End session"), _("End session"), "DELETE", "/access/sessions/{id}", (), ("id",), dangerous=True,
-            lead=_("The browser that uses this session is signed out."), applies=lambda row: not row["current"],
+            "end",
+            _("End session"),
+            _("End session"),
+            "DELETE",
+            "/access/sessions/{id}",
+            (),
+            ("id",),
+            dangerous=True,
+            lead=_("The browser that uses this session is signed out."),
+            applies=lambda row: not row["current"],
         ),
     ),
-)  # fmt: skip
+)
 
 SHEETS = {sheet.name: sheet for sheet in (ME, FACTORS, TOKENS, SESSIONS)}

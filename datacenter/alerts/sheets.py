@@ -86,9 +86,10 @@ def _fields(kind: str) -> tuple[Field, ...]:
             Field("mailto", _("Recipients"), hint=_("Comma-separated.")),
         )  # fmt: skip
     else:
-        hint = {"ntfy": _("Include the topic. Example: https://ntfy.example/alerts"), "gotify": _("The server URL, without /message.")}.get(
-            kind, ""
-        )
+        hint = {
+            "ntfy": _("Include the topic. Example: https://ntfy.example/alerts"),
+            "gotify": _("The server URL, without /message."),
+        }.get(kind, "")
         own = (Field("url", _("URL"), hint=hint),)
     if kind == "webhook":
         hint = _("JSON. Variables: {{ title }}, {{ text }}, {{ kind }}, {{ node }}, {{ cluster }}, {{ word }}")

@@ -24,12 +24,18 @@ STATES = {
 }  # fmt: skip
 ARMED = {"": _("Armed"), "disarming": _("Disarming"), "disarmed": _("Disarmed")}
 WANTED = (
-    ("started", _("Running")), ("stopped", _("Stopped (with failover)")), ("disabled", _("Disabled (stopped, no failover)")),
+    ("started", _("Running")),
+    ("stopped", _("Stopped (with failover)")),
+    ("disabled", _("Disabled (stopped, no failover)")),
     ("ignored", _("Ignored")),
-)  # fmt: skip
+)
 SETTINGS = (
     Field("state", _("Requested state"), "choice", choices=WANTED, value="started"),
-    Field("after", _("Start after"), hint=_("Guest IDs, each with an optional TCP port to wait for. Example: 101:5432, 102")),
+    Field(
+        "after",
+        _("Start after"),
+        hint=_("Guest IDs, each with an optional TCP port to wait for. Example: 101:5432, 102"),
+    ),
     Field("comment", _("Comment")),
     Field("max_restart", _("Max. restarts"), "number", value=1, advanced=True),
     Field("max_relocate", _("Max. relocations"), "number", value=1, advanced=True),
@@ -94,14 +100,35 @@ ADD = change(
     (Field("sid", _("Guest"), "choice", choices="guests"), *SETTINGS), lead=_LEAD,
 )  # fmt: skip
 OF_ROW = (
-    change("retry", _("Retry"), _("Retry"), "POST /resources/{sid}/retry", keys=("sid",),
-           lead=_("Clears the error and starts the guest on its current node."), applies=lambda row: row.get("now") == "error"),
-    change("edit", _("Edit"), _("Enable HA"), "PUT /resources/{sid}", SETTINGS, keys=("sid",),
-           applies=lambda row: "now" in row),
-    change("remove", _("Remove"), _("Disable HA"), "DELETE /resources/{sid}", keys=("sid",), dangerous=True,
-           lead=_("The guest keeps its current state and no longer fails over."),
-           applies=lambda row: "now" in row),
-)  # fmt: skip
+    change(
+        "retry",
+        _("Retry"),
+        _("Retry"),
+        "POST /resources/{sid}/retry",
+        keys=("sid",),
+        lead=_("Clears the error and starts the guest on its current node."),
+        applies=lambda row: row.get("now") == "error",
+    ),
+    change(
+        "edit",
+        _("Edit"),
+        _("Enable HA"),
+        "PUT /resources/{sid}",
+        SETTINGS,
+        keys=("sid",),
+        applies=lambda row: "now" in row,
+    ),
+    change(
+        "remove",
+        _("Remove"),
+        _("Disable HA"),
+        "DELETE /resources/{sid}",
+        keys=("sid",),
+        dangerous=True,
+        lead=_("The guest keeps its current state and no longer fails over."),
+        applies=lambda row: "now" in row,
+    ),
+)
 _COLUMNS = (Column("standing", _("Status"), "drawn"), Column("fate", _("On node failure"), "drawn"))
 GUESTS = Sheet(
     "guests", _("Guests"), "shield",

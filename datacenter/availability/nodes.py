@@ -74,41 +74,103 @@ _DEVICE = (
           hint=_("Leave empty to keep the current value.")),
 )  # fmt: skip
 NODES = Sheet(
-    "nodes", _("Nodes"), "node",
+    "nodes",
+    _("Nodes"),
+    "node",
     (
-        Column("name", _("Node"), "name"), Column("state", _("Status"), "drawn"),
-        Column("line", _("Failover time"), "drawn"), Column("agent", _("Fence device")),
+        Column("name", _("Node"), "name"),
+        Column("state", _("Status"), "drawn"),
+        Column("line", _("Failover time"), "drawn"),
+        Column("agent", _("Fence device")),
     ),
-    _rows, ("", ""), (),
+    _rows,
+    ("", ""),
+    (),
     (
-        change("empty", _("Enter maintenance mode"), _("Enter maintenance mode"), "POST /nodes/{name}/maintenance",
-               keys=("name",), lead=_("HA guests migrate to other nodes and return when maintenance mode ends. The mode persists across reboots."),
-               applies=lambda row: not row["maintenance"]),
-        change("fill", _("Exit maintenance mode"), _("Exit maintenance mode"), "DELETE /nodes/{name}/maintenance",
-               keys=("name",), applies=lambda row: row["maintenance"]),
-        change("device", _("Fence device"), _("Fence device"), "PUT /fence-devices/{name}", _DEVICE, keys=("name",),
-               lead=_("If this node fails, another node uses this device to power it off. It is not powered on again automatically."),
-               **ROOTS),
-        change("try", _("Test"), _("Test fence device"), "POST /fence-devices/{name}/status", keys=("name",),
-               lead=_("Queries the node's power state without changing it."),
-               applies=lambda row: bool(row["agent"]), shows=lambda answer: "availability/_tried.html",
-               into="find .form-errors"),
-        change("forget", _("Remove"), _("Remove fence device"), "DELETE /fence-devices/{name}", keys=("name",),
-               applies=lambda row: bool(row["agent"]), dangerous=True, **ROOTS),
+        change(
+            "empty",
+            _("Enter maintenance mode"),
+            _("Enter maintenance mode"),
+            "POST /nodes/{name}/maintenance",
+            keys=("name",),
+            lead=_(
+                "HA guests migrate to other nodes and return when maintenance mode ends. The mode persists across"
+                " reboots."
+            ),
+            applies=lambda row: not row["maintenance"],
+        ),
+        change(
+            "fill",
+            _("Exit maintenance mode"),
+            _("Exit maintenance mode"),
+            "DELETE /nodes/{name}/maintenance",
+            keys=("name",),
+            applies=lambda row: row["maintenance"],
+        ),
+        change(
+            "device",
+            _("Fence device"),
+            _("Fence device"),
+            "PUT /fence-devices/{name}",
+            _DEVICE,
+            keys=("name",),
+            lead=_(
+                "If this node fails, another node uses this device to power it off. It is not powered on again"
+                " automatically."
+            ),
+            **ROOTS,
+        ),
+        change(
+            "try",
+            _("Test"),
+            _("Test fence device"),
+            "POST /fence-devices/{name}/status",
+            keys=("name",),
+            lead=_("Queries the node's power state without changing it."),
+            applies=lambda row: bool(row["agent"]),
+            shows=lambda answer: "availability/_tried.html",
+            into="find .form-errors",
+        ),
+        change(
+            "forget",
+            _("Remove"),
+            _("Remove fence device"),
+            "DELETE /fence-devices/{name}",
+            keys=("name",),
+            applies=lambda row: bool(row["agent"]),
+            dangerous=True,
+            **ROOTS,
+        ),
     ),
     _choices,
     lead=_("A guest is taken over only when it is certain that it runs no more: by a watchdog, or by a fence device."),
-)  # fmt: skip
+)
 SILENT = Sheet(
-    "silent", _("Unresponsive nodes"), "warning",
+    "silent",
+    _("Unresponsive nodes"),
+    "warning",
     (
-        Column("name", _("Node"), "name"), Column("since", _("Since"), "moment"), Column("guests", _("Guests"), "tags"),
+        Column("name", _("Node"), "name"),
+        Column("since", _("Since"), "moment"),
+        Column("guests", _("Guests"), "tags"),
         Column("next", _("Failover"), "drawn"),
     ),
-    _silent, ("", ""), (),
+    _silent,
+    ("", ""),
+    (),
     (
-        change("off", _("Confirm node is powered off"), _("Confirm node is powered off"), "POST /nodes/{name}/is-off",
-               (Field("confirm", _("Enter the node name to confirm")),), keys=("name",), dangerous=True,
-               lead=_("Continue only if you have verified that the node is powered off. If it is still running, its guests will run twice and corrupt their disks.")),
+        change(
+            "off",
+            _("Confirm node is powered off"),
+            _("Confirm node is powered off"),
+            "POST /nodes/{name}/is-off",
+            (Field("confirm", _("Enter the node name to confirm")),),
+            keys=("name",),
+            dangerous=True,
+            lead=_(
+                "Continue only if you have verified that the node is powered off. If it is still running, its"
+                " guests will run twice and corrupt their disks."
+            ),
+        ),
     ),
-)  # fmt: skip
+)

@@ -25,12 +25,16 @@ OF_GUESTS = (GUESTS, Field("affinity", _("Type"), "choice", choices=AFFINITIES),
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
     return [
-        row | {
-            "says": dict(AFFINITIES).get(row.get("affinity"), _("Required nodes") if row.get("strict") else _("Preferred nodes")),
-            "why": row.get("errors", {}).get("resources", ""), "holds": not row.get("disable") and "errors" not in row,
+        row
+        | {
+            "says": dict(AFFINITIES).get(
+                row.get("affinity"), _("Required nodes") if row.get("strict") else _("Preferred nodes")
+            ),
+            "why": row.get("errors", {}).get("resources", ""),
+            "holds": not row.get("disable") and "errors" not in row,
         }
         for row in await internal_call.ask(request, "GET", f"{PATH}/rules")
-    ]  # fmt: skip
+    ]
 
 
 async def _choices(request: Any) -> dict[str, Choices]:

@@ -41,26 +41,49 @@ async def _replayed(request: Any, row: Values) -> Values:
         }
         for name, host in situation["hosts"].items()
     ]
-    return {"hosts": hosts, "again": told["again"], "is_same": told["again"] == told["moves"]}
+    return {"hosts": hosts, "again": told["again"], "is_same": _placements(told["again"]) == _placements(told["moves"])}
+
+
+def _placements(moves: list[Values]) -> list[tuple[str, ...]]:
+    """Without the explanations, whose wording differs between releases."""
+    return [(move["sid"], move["how"], move["source"], move["target"]) for move in moves]
 
 
 DECISIONS = Sheet(
-    "decisions", _("History"), "log",
+    "decisions",
+    _("History"),
+    "log",
     (
-        Column("time", _("Time"), "moment"), Column("sid", _("Guest"), "name"), Column("how", _("Action"), "words"),
-        Column("source", _("Source node"), "name"), Column("target", _("Target node"), "name"), Column("why", _("Reason"), "said"),
+        Column("time", _("Time"), "moment"),
+        Column("sid", _("Guest"), "name"),
+        Column("how", _("Action"), "words"),
+        Column("source", _("Source node"), "name"),
+        Column("target", _("Target node"), "name"),
+        Column("why", _("Reason"), "said"),
     ),
-    _decisions, (_("No failovers or migrations"), _("Each HA placement decision is recorded here with its inputs.")), (),
+    _decisions,
+    (_("No failovers or migrations"), _("Each HA placement decision is recorded here with its inputs.")),
+    (),
     (
-        Act("replay", _("Replay decision"), _("Replay decision"), "GET", f"{PATH}/decisions/{{serial}}", keys=("serial",), fill=_replayed,
-            template="availability/_replay.html"),
+        Act(
+            "replay",
+            _("Replay decision"),
+            _("Replay decision"),
+            "GET",
+            f"{PATH}/decisions/{{serial}}",
+            keys=("serial",),
+            fill=_replayed,
+            template="availability/_replay.html",
+        ),
     ),
-)  # fmt: skip
+)
 ROOM = Room(
-    "availability", "High availability", "availability-sheet",
+    "availability",
+    "High availability",
+    "availability-sheet",
     {each.name: each for each in (guests.GUESTS, rules.RULES, nodes.NODES, DECISIONS)},
     above={"guests": (guests.LAMPS, nodes.SILENT), "nodes": (nodes.SILENT,)},
-)  # fmt: skip
+)
 
 
 @require_GET

@@ -192,7 +192,7 @@ ACTS = (
         given=_on_storage, may=_may, why=guests.WHY,
     ),
     Act(
-        "remove", _("Remove"), _("Delete backup"), "DELETE", f"{CONTENT}/{{volume}}", (), KEYS, dangerous=True,
+        "remove", _("Delete"), _("Delete backup"), "DELETE", f"{CONTENT}/{{volume}}", (), KEYS, dangerous=True,
         lead=_("This cannot be undone."), given=_on_storage, may=_may, why=guests.WHY,
         applies=lambda row: not row["protected"],
     ),

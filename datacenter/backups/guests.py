@@ -120,10 +120,21 @@ BACK_UP = Act(
     fill=_with_storages, may=may("VM.Backup"), why=WHY,
 )  # fmt: skip
 DRILL_NOW = Act(
-    "drill", _("Test restore"), _("Test restore"), "POST", DRILL_PATH, (), KEYS, may=may("VM.Backup"), why=WHY,
-    lead=_("Restores the latest backup to a temporary guest, boots it without a network and deletes it. The original guest is not affected."),
+    "drill",
+    _("Test restore"),
+    _("Test restore"),
+    "POST",
+    DRILL_PATH,
+    (),
+    KEYS,
+    may=may("VM.Backup"),
+    why=WHY,
+    lead=_(
+        "Restores the latest backup to a temporary guest, boots it without a network and deletes it. The original"
+        " guest is not affected."
+    ),
     applies=lambda row: "good" in row,
-)  # fmt: skip
+)
 PRUNE = Act(
     "prune", _("Prune"), _("Prune backups"), "DELETE", PRUNE_PATH, (_STORAGE, *KEEP_FIELDS), KEYS,
     lead=_("Leave all fields empty to use the storage's retention."), dangerous=True,
@@ -131,10 +142,18 @@ PRUNE = Act(
     applies=lambda row: "good" in row,
 )  # fmt: skip
 EXCUSE = Act(
-    "excuse", _("Exclude"), _("Exclude from backups"), "PUT", EXCUSE_PATH, (Field("reason", _("Reason")),),
-    ("vmid",), lead=_("Jobs skip this guest unless they select it by ID, and it raises no backup alerts."), may=jobs.may,
-    why=jobs.WHY, applies=lambda row: "excuse" not in row,
-)  # fmt: skip
+    "excuse",
+    _("Exclude"),
+    _("Exclude from backups"),
+    "PUT",
+    EXCUSE_PATH,
+    (Field("reason", _("Reason")),),
+    ("vmid",),
+    lead=_("Jobs skip this guest unless they select it by ID, and it raises no backup alerts."),
+    may=jobs.may,
+    why=jobs.WHY,
+    applies=lambda row: "excuse" not in row,
+)
 INCLUDE = Act(
     "include", _("Include"), _("Include in backups"), "DELETE", EXCUSE_PATH, (), ("vmid",),
     may=jobs.may, why=jobs.WHY, applies=lambda row: "excuse" in row,

@@ -15,8 +15,9 @@ from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 ACTIONS: Choices = (("ACCEPT", _("Accept")), ("DROP", _("Drop")), ("REJECT", _("Reject")))
 WAYS: Choices = (("in", _("In")), ("out", _("Out")), ("forward", _("Forward")), ("group", _("Security group")))
 LEVELS: Choices = (
-    ("", _("No logging")), *((each, each) for each in ("debug", "info", "notice", "warning", "err", "crit", "alert", "emerg"))
-)  # fmt: skip
+    ("", _("No logging")),
+    *((each, each) for each in ("debug", "info", "notice", "warning", "err", "crit", "alert", "emerg")),
+)
 ENABLED = Field("enable", _("Enabled"), "check", value="1")
 IFACE = Field("iface", _("Interface"), hint=_("Default: all. Example for a guest: net0"), advanced=True)
 _ADDRESSES = _("IP addresses, networks, an alias or a +ipset. Default: any.")
@@ -102,7 +103,14 @@ def _adding(path: str, *first: Field) -> tuple[Act, Act]:
     group = (*first, Field("action", _("Security group"), "choice", choices="groups"), IFACE, COMMENT, ENABLED)
     return (
         change("add", _("Add rule"), _("Add rule"), f"POST {path}", (*first, *_fields(path))),
-        change("insert", _("Insert security group"), _("Insert security group"), f"POST {path}", group, fixed={"type": "group"}),
+        change(
+            "insert",
+            _("Insert security group"),
+            _("Insert security group"),
+            f"POST {path}",
+            group,
+            fixed={"type": "group"},
+        ),
     )
 
 

@@ -37,7 +37,9 @@ REACH = Act(
     ),
     plan="firewall-reach",
 )  # fmt: skip
-SETS = addresses.sets(CLUSTER, _("The IP set “management” can reach the web UI and SSH. The IP set “blacklist” is blocked."))
+SETS = addresses.sets(
+    CLUSTER, _("The IP set “management” can reach the web UI and SSH. The IP set “blacklist” is blocked.")
+)
 ROOM = Room(
     "firewall", "Firewall", "firewall-sheet",
     {each.name: each for each in (rules.RULES, rules.NODE_RULES, rules.GROUPS, SETS, state.LOG)},

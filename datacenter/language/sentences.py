@@ -31,7 +31,7 @@ FITS = {
     "outcome": r".*",
     "clock": r"\d\d:\d\d:\d\d UTC",
     "engine": r"corosync|the engine",
-    "kind": r"[A-Z][a-z -]+?",
+    "kind": r"[A-Z][A-Za-z. -]+?",
     "name": _NAME,
 }
 

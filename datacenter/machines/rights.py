@@ -30,30 +30,51 @@ def _given(values: dict[str, Any]) -> dict[str, Any]:
 
 
 PERMISSIONS = Sheet(
-    "permissions", _("Permissions"), "check",
+    "permissions",
+    _("Permissions"),
+    "check",
     (
-        Column("ugid", _("User, group or API token"), "name"), Column("type", _("Type")), Column("roleid", _("Role"), "name"),
+        Column("ugid", _("User, group or API token"), "name"),
+        Column("type", _("Type")),
+        Column("roleid", _("Role"), "name"),
         Column("path", _("Path"), "name"),
     ),
     _rows,
     (_("No permissions"), _("Only root@pam has access to this guest.")),
     (
         Act(
-            "add", _("Add permission"), _("Add permission"), "PUT", "/access/acl",
+            "add",
+            _("Add permission"),
+            _("Add permission"),
+            "PUT",
+            "/access/acl",
             (
-                Field("vmid", "", "hidden"), Field("who", _("User, group or API token"), "choice", choices="subjects"),
+                Field("vmid", "", "hidden"),
+                Field("who", _("User, group or API token"), "choice", choices="subjects"),
                 Field("roleid", _("Role"), "choice", choices="roles", value="PVEVMUser"),
             ),
-            given=_given, may=_may, why=WHY,
+            given=_given,
+            may=_may,
+            why=WHY,
         ),
     ),
     (
         Act(
-            "remove", _("Remove"), _("Remove permission"), "PUT", "/access/acl", (), ("vmid", "who", "roleid"),
-            dangerous=True, fixed={"delete": "1"}, given=_given, may=_may, why=WHY,
+            "remove",
+            _("Remove"),
+            _("Remove permission"),
+            "PUT",
+            "/access/acl",
+            (),
+            ("vmid", "who", "roleid"),
+            dangerous=True,
+            fixed={"delete": "1"},
+            given=_given,
+            may=_may,
+            why=WHY,
             applies=lambda row: bool(row["is_own"]),
         ),
     ),
     role_choices,
     lead=_("What is given on its pool, on /vms or on / holds here as well."),
-)  # fmt: skip
+)

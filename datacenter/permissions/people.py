@@ -71,60 +71,102 @@ _ABOUT = (
 _ROW = "/access/users/{userid}"
 
 USERS = Sheet(
-    "users", _("Users"), "user",
+    "users",
+    _("Users"),
+    "user",
     (
-        Column("userid", _("User"), "name"), Column("enable", _("Enabled"), "flag"), Column("name", _("Name")),
-        Column("groups", _("Groups"), "tags"), Column("expire", _("Expires"), "moment"), Column("comment",
-        _("Comment")),
+        Column("userid", _("User"), "name"),
+        Column("enable", _("Enabled"), "flag"),
+        Column("name", _("Name")),
+        Column("groups", _("Groups"), "tags"),
+        Column("expire", _("Expires"), "moment"),
+        Column("comment", _("Comment")),
     ),
     users,
     (_("No users"), _("Viewing a user requires User.Modify or Sys.Audit on one of the user's groups.")),
     (
         Act(
-            "add", _("Add user"), _("Add user"), "POST", "/access/users",
+            "add",
+            _("Add user"),
+            _("Add user"),
+            "POST",
+            "/access/users",
             (
                 Field("userid", _("User name"), hint=_("No spaces, @ or slashes.")),
-                Field("realm", _("Realm"), "choice", _("Where the password is checked."), choices="realms",
-                value="pve"),
                 Field(
-                    "password", _("Password"), "password", _("8 to 64 characters. Only for the pve realm."),
+                    "realm", _("Realm"), "choice", _("Where the password is checked."), choices="realms", value="pve"
+                ),
+                Field(
+                    "password",
+                    _("Password"),
+                    "password",
+                    _("8 to 64 characters. Only for the pve realm."),
                     optional=True,
                     autocomplete="new-password",
                 ),
                 *_ABOUT,
             ),
-            given=_full_name, why=_ADD,
+            given=_full_name,
+            why=_ADD,
             may=lambda own, row: own.somewhere("Realm.AllocateUser", REALM) and own.somewhere("User.Modify", GROUPS),
         ),
     ),
     (
         Act("edit", _("Edit"), _("Edit user"), "PUT", _ROW, _ABOUT, ("userid",), may=_may_over, why=_OVER),
         Act(
-            "password", _("Password"), _("Change password"), "PUT", "/access/password",
+            "password",
+            _("Password"),
+            _("Change password"),
+            "PUT",
+            "/access/password",
             (
                 Field(
-                    "password", _("New password"), "password", _("8 to 64 characters. The user is signed out everywhere."),
+                    "password",
+                    _("New password"),
+                    "password",
+                    _("8 to 64 characters. The user is signed out everywhere."),
                     autocomplete="new-password",
                 ),
             ),
-            ("userid",), confirms="confirmation-password", may=_may_remove,
+            ("userid",),
+            confirms="confirmation-password",
+            may=_may_remove,
             why=_("Requires Realm.AllocateUser on the user's realm and User.Modify on one of the user's groups."),
             applies=lambda row: str(row["userid"]).endswith("@pve"),
         ),
         Act(
-            "unlock", _("Unlock"), _("Unlock two-factor authentication"), "PUT", f"{_ROW}/unlock-tfa", (),
-            ("userid",), applies=lambda row: bool(row["locked"]), may=_may_over, why=_OVER,
+            "unlock",
+            _("Unlock"),
+            _("Unlock two-factor authentication"),
+            "PUT",
+            f"{_ROW}/unlock-tfa",
+            (),
+            ("userid",),
+            applies=lambda row: bool(row["locked"]),
+            may=_may_over,
+            why=_OVER,
         ),
         Act(
-            "remove", _("Remove"), _("Remove user"), "DELETE", _ROW, (), ("userid",), dangerous=True,
-            lead=_("Also removes the user's API tokens, second factors, group memberships and permissions, and ends all of the user's sessions."),
-            applies=lambda row: row["userid"] != ROOT, may=_may_remove,
+            "remove",
+            _("Remove"),
+            _("Remove user"),
+            "DELETE",
+            _ROW,
+            (),
+            ("userid",),
+            dangerous=True,
+            lead=_(
+                "Also removes the user's API tokens, second factors, group memberships and permissions, and ends"
+                " all of the user's sessions."
+            ),
+            applies=lambda row: row["userid"] != ROOT,
+            may=_may_remove,
             why=_("Requires Realm.AllocateUser on the user's realm and User.Modify on one of the user's groups."),
         ),
     ),
     _choices,
     links=(Link(_("Effective permissions"), "/datacenter/permissions/rights?userid=", "userid"),),
-)  # fmt: skip
+)
 
 _COMMENT = (Field("comment", _("Comment")),)
 _GROUP = "/access/groups/{groupid}"

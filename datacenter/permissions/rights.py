@@ -111,10 +111,15 @@ async def _notes(request: Any, own: Own) -> list[str]:
 
 
 LISTS = Sheet(
-    "acl", _("Permissions"), "check",
+    "acl",
+    _("Permissions"),
+    "check",
     (
-        Column("path", _("Path"), "name"), Column("type", _("Type")), Column("ugid", _("User, group or API token"), "name"),
-        Column("roleid", _("Role"), "name"), Column("propagate", _("Propagate"), "flag"),
+        Column("path", _("Path"), "name"),
+        Column("type", _("Type")),
+        Column("ugid", _("User, group or API token"), "name"),
+        Column("roleid", _("Role"), "name"),
+        Column("propagate", _("Propagate"), "flag"),
     ),
     lists,
     (
@@ -123,27 +128,48 @@ LISTS = Sheet(
     ),
     (
         Act(
-            "add", _("Add permission"), _("Add permission"), "PUT", "/access/acl",
+            "add",
+            _("Add permission"),
+            _("Add permission"),
+            "PUT",
+            "/access/acl",
             (
                 Field(
-                    "path", _("Path"), hint=_("Examples: / (everything), /nodes/alpha, /vms/100"), value="/", suggests="paths",
+                    "path",
+                    _("Path"),
+                    hint=_("Examples: / (everything), /nodes/alpha, /vms/100"),
+                    value="/",
+                    suggests="paths",
                 ),
                 Field("who", _("User, group or API token"), "choice", choices="subjects"),
                 Field("roleid", _("Role"), "choice", choices="roles", value="PVEAuditor"),
                 Field("propagate", _("Propagate"), "check", value=True),
             ),
-            given=role_given, why=_GIVE, may=lambda own, row: own.somewhere("Permissions.Modify"),
+            given=role_given,
+            why=_GIVE,
+            may=lambda own, row: own.somewhere("Permissions.Modify"),
         ),
     ),
     (
         Act(
-            "remove", _("Remove"), _("Remove permission"), "PUT", "/access/acl", (), ("path", "who", "roleid"),
-            dangerous=True, fixed={"delete": "1"}, given=role_given, why=_GIVE,
+            "remove",
+            _("Remove"),
+            _("Remove permission"),
+            "PUT",
+            "/access/acl",
+            (),
+            ("path", "who", "roleid"),
+            dangerous=True,
+            fixed={"delete": "1"},
+            given=role_given,
+            why=_GIVE,
             may=lambda own, row: own.holds("Permissions.Modify", row["path"]),
         ),
     ),
-    role_choices, notes=_notes, noted=_("user.cfg contains invalid entries:"),
-)  # fmt: skip
+    role_choices,
+    notes=_notes,
+    noted=_("user.cfg contains invalid entries:"),
+)
 
 
 async def reasons(request: Any, user: str) -> list[dict[str, Any]]:

@@ -49,7 +49,9 @@ ABOUT_TOKEN = (
     Field("expire", _("Expires"), "moment", _("In UTC. Default: never.")),
     Field("comment", _("Comment")),
 )
-NAME_OF_TOKEN = Field("tokenid", _("Name"), hint=_("Letters, digits, dots, hyphens and underscores, starting with a letter."))
+NAME_OF_TOKEN = Field(
+    "tokenid", _("Name"), hint=_("Letters, digits, dots, hyphens and underscores, starting with a letter.")
+)
 TOKEN_COLUMNS = (
     Column("full", _("Token"), "name"), Column("privsep", _("Privilege separation"), "flag"),
     Column("expire", _("Expires"), "moment"), Column("comment", _("Comment")),

@@ -100,7 +100,12 @@ _SCHEDULE = Field(
 )  # fmt: skip
 _RATE = Field("rate", _("Rate limit (MB/s)"), hint=_("Default: unlimited."), advanced=True)
 _COMMENT = Field("comment", _("Comment"), advanced=True)
-_NEW = (Field("target", _("Target node"), "choice", choices="nodes"), _SCHEDULE, replace(_RATE, optional=True), _COMMENT)
+_NEW = (
+    Field("target", _("Target node"), "choice", choices="nodes"),
+    _SCHEDULE,
+    replace(_RATE, optional=True),
+    _COMMENT,
+)
 ADD = Act(
     "add", _("Add job"), _("Add replication job"), "POST", JOBS,
     (Field("id", _("Guest"), "choice", choices="guests"), *_NEW), fixed={"type": "local"}, fill=_to_add, may=_may,

@@ -60,7 +60,7 @@ def places(rows: Iterable[Row]) -> Places:
     by_reason: dict[str, list[Row]] = {}
     for row in rows:
         if row["status"] != "available":
-            by_reason.setdefault(row.get("reason") or _("It has not been measured yet."), []).append(row)
+            by_reason.setdefault(row.get("reason") or _("The status is not available yet."), []).append(row)
     return Places(there, len(rows), tuple(_missing(reason, found) for reason, found in by_reason.items()))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import CLAIM_S, CURRENT_MAX, HOLD_S, MARKS_MAX, TRIES_MAX, Dispatcher, Send, backoff_s
 
-GONE = Condition("node-gone/gamma", "node-gone", "gamma", "gamma is gone.")
+GONE = Condition("node-gone/gamma", "node-gone", "gamma", "Node gamma is offline.")
 ONCE = Condition("task-failed/x", "task-failed", "alpha", "It failed.", once=True)
 
 

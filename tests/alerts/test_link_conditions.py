@@ -44,7 +44,7 @@ def without(name: str, names: tuple[str, ...]) -> dict[str, set[str]]:
 def test_a_link_between_two_has_one_name_from_both_ends() -> None:
     assert list(seen_by("alpha", TRIO, down=["beta"])) == list(seen_by("beta", TRIO, down=["alpha"]))
     assert seen_by("beta", TRIO, slow=["alpha"])["latency/alpha-beta/0"].sentence == (
-        "Link 0 from beta to alpha takes more than 10 ms."
+        "High latency on link 0 from beta to alpha (over 10 ms)."
     )
 
 
@@ -58,7 +58,7 @@ def test_a_cable_that_is_out_is_one_condition_of_its_node() -> None:
         assert list(found) == [f"link-down/{names[1]}/0"]
         others = len(names) - 1
         assert found[f"link-down/{names[1]}/0"].sentence == (
-            f"Link 0 of {names[1]} is down towards {others} of {others} nodes."
+            f"Link 0 of {names[1]} is down to {others} of {others} nodes."
         )
 
 
@@ -80,6 +80,6 @@ def test_a_latency_that_wobbles_is_one_condition_with_one_sentence() -> None:
     key = "latency/alpha-beta/0"
     assert seen_by("alpha", TRIO, slow=["beta"], latency_us=6_000) == {}
     eased = seen_by("alpha", TRIO, slow=["beta"], latency_us=6_000, before=[key])
-    assert eased[key].sentence == "Link 0 from alpha to beta takes more than 5 ms."
+    assert eased[key].sentence == "High latency on link 0 from alpha to beta (over 5 ms)."
     sentences = {seen_by("alpha", TRIO, slow=["beta"], latency_us=us)[key].sentence for us in (20_100, 34_000, 49_900)}
-    assert sentences == {"Link 0 from alpha to beta takes more than 20 ms."}
+    assert sentences == {"High latency on link 0 from alpha to beta (over 20 ms)."}

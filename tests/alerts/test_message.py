@@ -13,15 +13,15 @@ def due(kind: str, node: str, word: str = "raised") -> Send:
 
 def test_one_alert_is_a_message_with_its_sentence() -> None:
     (message,) = grouped([due("disk", "beta")])
-    assert (message.title, message.text, message.told) == ("Disk full or failing", "beta has it.", "beta has it.")
+    assert (message.title, message.text, message.told) == ("Disk failing or full", "beta has it.", "beta has it.")
 
 
 def test_alerts_of_one_kind_are_one_message_and_those_that_are_over_another() -> None:
     told = grouped([due("disk", "beta"), due("clock", "beta"), due("disk", "gamma"), due("disk", "alpha", "over")])
     assert [(one.title, one.text) for one in told] == [
-        ("Disk full or failing", "beta has it.\ngamma has it."),
-        ("Clocks apart", "beta has it."),
-        ("Over: Disk full or failing", "alpha has it."),
+        ("Disk failing or full", "beta has it.\ngamma has it."),
+        ("Clock skew", "beta has it."),
+        ("Resolved: Disk failing or full", "alpha has it."),
     ]
     assert told[0].told == "beta has it. And 1 more."
 

@@ -9,7 +9,7 @@ from cluster.alerts.retries import RETRIED_MAX, Retries, Retry
 from cluster.formats.sections import Section
 
 OPS = Section("smtp", "ops", {"to": "bob@b.example"})
-GONE = Condition("node-gone/gamma", "node-gone", "gamma", "gamma is gone.")
+GONE = Condition("node-gone/gamma", "node-gone", "gamma", "Node gamma is offline.")
 RAISED = {GONE.key: Mark(GONE.key, "raised", 0.0)}
 
 

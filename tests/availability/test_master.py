@@ -43,9 +43,9 @@ def test_guests_are_placed_in_their_start_order_until_memory_is_gone() -> None:
     guests = {f"vm:{100 + n}": Guest("alpha", order=3 - n, memory=3 * GIB) for n in range(3)}
     now = running(guests, hosts=dict.fromkeys(("beta", "gamma"), Host(memory_free=4 * GIB)))
     assert told(now) == [
-        ("vm:102", "beta", "It has the fewest protected guests."),
-        ("vm:101", "gamma", "It is the only node that can take it."),
-        ("vm:100", "", "No node has enough free memory for it."),
+        ("vm:102", "beta", "This node has the fewest HA guests."),
+        ("vm:101", "gamma", "This is the only eligible node."),
+        ("vm:100", "", "No node has enough free memory."),
     ]
 
 
@@ -54,7 +54,7 @@ def test_a_guest_goes_only_where_its_disks_are_and_to_the_newest_copy() -> None:
     now = running({"vm:100": Guest("alpha", places=(), tie="Its disk is here."), "vm:101": copied})
     assert told(now) == [
         ("vm:100", "", "Its disk is here."),
-        ("vm:101", "gamma", "It has the newest copy of the disks."),
+        ("vm:101", "gamma", "This node has the newest replica."),
     ]
 
 

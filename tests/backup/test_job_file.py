@@ -40,7 +40,7 @@ def test_a_job_is_read_whole_however_the_file_was_saved(data: bytes) -> None:
     file = job_file.read(data)
     assert file.jobs["nightly"].values["comment"] == "Büro: 100%"
     assert file.jobs["nightly"].parameters["exclude-path"] == "/var/cache/?*\n/srv/my films"
-    assert file.notes == ("broken never runs: its schedule cannot be read.",)
+    assert file.notes == ("broken never runs because its schedule is invalid.",)
 
 
 def test_a_change_touches_nothing_else_in_the_file() -> None:

@@ -253,7 +253,7 @@ def test_a_firewall_that_cuts_the_browser_off_is_named_before_and_goes_by_itself
     dialog = opened(page, "Change")
     dialog.get_by_label("Enabled").check()
     dialog.locator("[type=submit]").click()
-    expect(dialog).to_contain_text("would no longer reach alpha. Rule 0 of the data center says so.")
+    expect(dialog).to_contain_text("could no longer reach alpha. Matches rule 0 of the datacenter.")
     dialog.get_by_label("Even if it shuts me out").check()
     dialog.get_by_label("Seconds on trial").fill("12")
     dialog.locator("[type=submit]").click()

@@ -241,8 +241,8 @@ def test_lists_and_sentences_within_a_sentence_are_said_too() -> None:
         assert said("Down: link 0 between alpha and beta and 2 more.") == (
             "Ausgefallen: Link 0 zwischen alpha und beta und 2 weitere."
         )
-        assert said("Over: Node gone: beta is gone. (told 1 of 2 targets)") == (
-            "Vorbei: Knoten weg: beta ist fort. (1 von 2 Zielen benachrichtigt)"
+        assert said("Resolved: Node offline: Node beta is offline. (sent to 1 of 2 targets)") == (
+            "Behoben: Knoten offline: Knoten beta ist offline. (an 1 von 2 Zielen gesendet)"
         )
 
 

@@ -21,10 +21,10 @@ def test_what_every_node_has_for_itself_is_added_up_and_what_is_shared_is_not() 
 
 
 def test_nodes_that_miss_it_for_one_reason_are_named_together() -> None:
-    gone = [row(f"n{number}", reason="It does not answer.", since=9.0 - number) for number in range(8)]
+    gone = [row(f"n{number}", reason="The storage is not responding.", since=9.0 - number) for number in range(8)]
     found = places([row("alpha", 1, 2), *gone, row("beta", reason="The node is offline.")])
     assert (found.there, found.wanted) == (("alpha",), 10)
     assert found.missing == (
-        Missing("It does not answer.", ("n0", "n1", "n2", "n3", "n4", "n5"), 2, 2.0),
+        Missing("The storage is not responding.", ("n0", "n1", "n2", "n3", "n4", "n5"), 2, 2.0),
         Missing("The node is offline.", ("beta",)),
     )

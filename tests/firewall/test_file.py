@@ -35,7 +35,7 @@ def test_however_it_was_saved_it_is_written_the_same(how: str) -> None:
 
 def test_a_line_that_cannot_be_read_is_told_and_not_lost() -> None:
     file = parse(b"[RULES]\nIN ACCEPT -sorce 192.0.2.7\nIN DROP\n")
-    assert file.notes == ["Line 2 cannot be read, and does nothing."]
+    assert file.notes == ["Line 2 is invalid and is ignored."]
     assert render(file) == b"# IN ACCEPT -sorce 192.0.2.7\n[RULES]\n\nIN DROP\n\n"
 
 

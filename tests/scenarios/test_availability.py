@@ -199,7 +199,7 @@ def test_a_fence_device_switches_a_node_off_that_is_cut_off_with_a_container(sit
     name = taken_over(hosts, "alpha", power.lab.init_pid("alpha"), 101)
     assert power.switched == ["alpha"] and Container(hosts[name], 101).sh("cat /note") == "kept"
     move = next(move for each in hosts[name].get("/cluster/ha/decisions") for move in each["moves"])
-    assert move["cause"] == "A fence device switched alpha off."
+    assert move["cause"] == "A fence device powered off alpha."
 
 
 if EVERY:

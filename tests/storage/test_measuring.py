@@ -44,7 +44,7 @@ def test_shared_guest_storage_on_nfs3_is_found(definition: str, mount: str, warn
     [
         ("export /srv/vm", ""),
         ("export /srv/vm/", ""),
-        ("export /srv/other", "At /mnt/pve/nas another share is mounted: 10.0.0.9:/srv/vm."),
+        ("export /srv/other", "A different share is mounted at /mnt/pve/nas: 10.0.0.9:/srv/vm."),
         ("export /srv/vm\n\tpath /mnt/elsewhere", "Nothing is mounted at /mnt/elsewhere."),
     ],
 )

@@ -161,7 +161,7 @@ class Alerting:
             since_s, self._without_since_s = self._without_since_s, None
             me = self._options.name
             when = f"from {_clock(since_s)} to {_clock(now_s)}"
-            sentence = f"{me} was without quorum {when}. This comes late: it could not send."
+            sentence = f"{me} had no quorum {when}. This notification was delayed."
             self._pass(Condition(f"quorum-lost/{me}/{int(since_s)}", "quorum-lost", me, sentence, once=True))
 
     def _pass(self, condition: Condition) -> None:
@@ -203,9 +203,9 @@ class Alerting:
         self._say_marks()
         if any(ended) or left:
             where = (
-                f"told {len(targets) - len(left)} of {len(targets)} targets"
+                f"sent to {len(targets) - len(left)} of {len(targets)} targets"
                 if targets
-                else "there is no target to tell"
+                else "no notification targets"
             )
             self._record(message, f"alert-{message.word}" if any(ended) else "alert-failed", where, targets, told)
 

@@ -125,10 +125,10 @@ class Report:
         now = self.situation()
         for sid, service in now.status.service_status.items():
             if is_stuck(now, service):
-                yield Condition(f"ha-failed/{sid}", "ha-failed", self._name, f"{sid} does not run. {service.reason}")
+                yield Condition(f"ha-failed/{sid}", "ha-failed", self._name, f"{sid} is not running. {service.reason}")
         exposed = [each for each in await self._each_alone(now) if each.starts and not each.target]
         if exposed and not now.status.disarm and not now.status.fences:
-            sentence = f"{exposed[0].sid} would not survive {exposed[0].source}. {exposed[0].reason}"
+            sentence = f"{exposed[0].sid} cannot fail over from {exposed[0].source}. {exposed[0].reason}"
             yield Condition("ha-unprotected/guests", "ha-unprotected", self._name, sentence)
 
     async def _each_alone(self, now: Situation) -> list[Fate]:

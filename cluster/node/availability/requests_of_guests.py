@@ -45,7 +45,7 @@ class ProtectedGuests:
 
     def _check_node(self, name: str) -> None:
         if name in self._online() and (agent := self._files.agent(name)) and agent.is_active and agent.guards:
-            raise Conflict(f"{name} runs protected guests. Move them away, or disarm high availability first.")
+            raise Conflict(f"{name} runs HA guests. Migrate them or disarm HA first.")
 
     async def _of_resource(self, request: Request, sid: str, as_ever: Callable[[], Awaitable[Any]]) -> Any:
         files, user = self._files, getattr(request, "user", "")
@@ -53,12 +53,12 @@ class ProtectedGuests:
         match request:
             case ask.DestroyGuest():
                 if files.resources[sid].state == "started" and is_armed:
-                    raise Conflict(f"{sid} is kept running. Shut it down first.")
+                    raise Conflict(f"{sid} is kept running by HA. Shut it down first.")
                 answer = await as_ever()
                 await self._changes.remove_resource(sid, user)
                 return answer
             case ask.MakeTemplate() | ask.SuspendGuest(to_disk=True) if files.is_managed(sid):
-                raise Conflict(f"{sid} is protected, and would be started again. Stop protecting it first.")
+                raise Conflict(f"{sid} is managed by HA and would be restarted. Disable HA for it first.")
             case ask.EndGuest() if not self._node.local_store.replica.writable:
                 pass  # while the lease runs out, somebody may shut it down in good order
             case ask.StartGuest() | ask.EndGuest(how="stop" | "shutdown") if files.is_managed(sid):
@@ -90,9 +90,9 @@ class ProtectedGuests:
         along, blocking = self._changes.blocking(sid, request.target)
         if blocking:
             raise Conflict(
-                f"A rule of high availability keeps {sid} away from {request.target}."
+                f"An HA rule does not allow {sid} on {request.target}."
                 if blocking[0].sid == sid
-                else f"{sid} is kept apart from {blocking[0].sid}, which is on {request.target}."
+                else f"{sid} has an anti-affinity rule with {blocking[0].sid}, which is on {request.target}."
             )
         if not along:
             return await as_ever()

@@ -82,14 +82,14 @@ def _places(
     if local := present_disks(tree, guest_of(sid)):
         copied = copies(tree, guest_of(sid))
         able = [name for name in able if name in copied]
-        tie = f"Its disk {local[0].volume} is on {node}, and no other node that is there has a copy."
+        tie = f"Disk {local[0].volume} is on {node}, and no other online node has a replica."
     for storage in sorted(its.storages & shared(tree)):
         having = [name for name in able if (state := nodes[name].storage(storage)) and state.active]
         if len(having) < len(able):
-            able, tie = having, tie or f"No other node that is there reaches the storage {storage}."
+            able, tie = having, tie or f"Storage {storage} is not available on any other online node."
     if kind_of(sid) is Kind.MACHINE and any(nodes[name].no_machines for name in able):
         able = [name for name in able if not nodes[name].no_machines]
-        tie = tie or "No other node that is there runs virtual machines."
+        tie = tie or "No other online node can run VMs."
     return (tuple(able) if tie else None), tie, copied
 
 
@@ -99,8 +99,8 @@ def _described(data: bytes, kind: Kind) -> Described:
     volumes = volumes_of(GuestConfig(kind, config.main))
     tie = ""
     if adoption.is_adopted(config):
-        tie = "It is adopted, and has files of its node."
+        tie = "The guest is adopted and uses local files."
     elif own := [*devices_of(config), *filter(is_of_host, volumes)]:
-        tie = f"It uses {own[0]} of its node."
+        tie = f"The guest uses the local resource {own[0]}."
     storages = frozenset(storage_of(each) for each in volumes if not is_of_host(each))
     return Described("lock" in config.main, start_order(config), *cores_and_memory(config.main), tie, storages)

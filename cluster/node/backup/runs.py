@@ -105,7 +105,7 @@ class Runs:
             async with time_limit(options.lock_wait_s):
                 await self._turn.acquire()
         except TimeoutError:
-            raise TaskFailed("Another backup on this node has not ended in time.") from None
+            raise TaskFailed("Timed out waiting for another backup on this node.") from None
         self.current = task.upid
         try:
             yield
@@ -176,7 +176,7 @@ class Runs:
         )
         filled = {
             folder: f"{archive.storage.name} is full. Remove backups there, or keep fewer.",
-            buffer: f"The buffer in {beside} is full. Give fleecing a storage with more room.",
+            buffer: f"The buffer in {beside} is full. Use a fleecing storage with more free space.",
         }
         note = {unfinished.BACKUP: SAVING, unfinished.ARCHIVE: archive.storage.name, unfinished.BUFFER: buffer}
         async with self._holding.locked(task, guest_id, note) as config:

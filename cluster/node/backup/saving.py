@@ -63,7 +63,7 @@ class Saving:
             is_kept = True
         except QuireError:
             if self.guest_id not in await self.guests.hypervisor.running():
-                raise TaskFailed("The machine has stopped during its backup.") from None
+                raise TaskFailed("The VM stopped during the backup.") from None
             raise
         finally:
             await self._forget_marks(is_kept)

@@ -46,9 +46,11 @@ class FirewallChanges:
         notes = [*file.notes, *unused(file, level)]
         if level == "guest" and options["enable"] == "1":
             if not is_on(self._files.read(CLUSTER), time.time()):
-                notes.append("The firewall of the data center is off, so nothing is filtered.")
+                notes.append("The datacenter firewall is disabled, so no traffic is filtered.")
             cards = (each.key for each in self._files.cards(guest_of(place)) if not each.filtered)
-            notes += [f"{key} is not filtered: that takes a bridge, and Firewall ticked at the card." for key in cards]
+            notes += [
+                f"{key} is not filtered. Connect the NIC to a bridge and enable its Firewall option." for key in cards
+            ]
         return asdict(file) | {"holds": options, "notes": notes, "digest": digest_of(self._files.text(place))}
 
     async def change(self, place: str, edit: Edit, asker: Asker) -> None:
@@ -71,7 +73,7 @@ class FirewallChanges:
         apply(file, level_of(place), edit)
         self._check_rules(place, file, edit)
         if (why := self._shut_out(asker.address, {place: file})) and not self._shut_out(asker.address, {}):
-            reason = f"This would shut you out: {asker.address} would no longer reach {files.guests.node}. {why}"
+            reason = f"This change would lock you out: {asker.address} could no longer reach {files.guests.node}. {why}"
             raise InvalidInput(reason, fields={"anyway": reason})
         data, stored = render(file), files.store.tree.read(path)
         return [

@@ -56,7 +56,7 @@ class Reach:
             return next((each for each in ends if each.address == name), End(name))
         named = [each for each in ends if name == str(each.guest_id or each.node).lower()]
         if not named:
-            raise wrong_field(field, "is no node, no guest with a network card, and no address")
+            raise wrong_field(field, "must be a node, a guest with a NIC, or an IP address")
         found = next((each for each in named if each.address and address in ("", each.address)), named[0])
         if not is_address(address or found.address):
             raise wrong_field(field, f"add its address, like {name} 192.0.2.7")

@@ -72,7 +72,7 @@ class Trials:
     async def end(self, path: str, user: str, *, keep: bool) -> None:
         trial = self.of(path)
         if trial is None or (keep and self.is_over(path, trial)):
-            raise NotFound("No change is on trial: it was kept, or taken back.")
+            raise NotFound("No change is pending confirmation. It was already confirmed or reverted.")
         ending: list[AnyOperation] = [
             Expect(_record(path), trial.record),
             Expect(path, trial.digest),

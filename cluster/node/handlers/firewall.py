@@ -60,7 +60,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
         trial = firewall.trials.of(path := path_of(request.place))
         could_shut_out = request.place in (CLUSTER, own) and is_on(firewall.files.read(CLUSTER), time.time())
         if request.keep and could_shut_out and trial and trial.record not in firewall.loading.tried:
-            raise Conflict(firewall.loading.problem or "The change is not in force yet. Try again.")
+            raise Conflict(firewall.loading.problem or "The change has not been applied yet. Try again.")
         await firewall.trials.end(path, request.user, keep=request.keep)
 
     async def explain(request: ask.ExplainReach) -> Any:

@@ -102,7 +102,7 @@ class Jobs:
 
     async def _run_here(self, job_id: str, user: str) -> str:
         if not self._is_writable():
-            raise NoQuorum(f"The store of {self._node.options.name} cannot be written.")
+            raise NoQuorum(f"The configuration on {self._node.options.name} is read-only.")
         if self._is_shutting_down():
             raise Conflict(f"{self._node.options.name} is shutting down.")
         self.look_soon()

@@ -179,7 +179,7 @@ class Scheduler:
         self._memory.wanting_since_s = since_s
         late = [str(one) for one in since_s if stands[one] == "drill-failed" or now_s - since_s[one] >= GRACE_S]
         more = f" and {len(late) - NAMED_MAX} more" if len(late) > NAMED_MAX else ""
-        sentence = f"Without a proven backup on {self._node}: {', '.join(late[:NAMED_MAX])}{more}."
+        sentence = f"Guests on {self._node} without a verified backup: {', '.join(late[:NAMED_MAX])}{more}."
         return [Condition(f"backup-unproven/{self._node}", "backup-unproven", self._node, sentence)] if late else []
 
     def _keep(self) -> None:

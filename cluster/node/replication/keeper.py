@@ -98,7 +98,9 @@ class Keeper:
             await asyncio.sleep(BEHIND_LOOK_S)
         async with self._turn(asked.guest_id):
             if not is_agreed():
-                raise Conflict(f"{self._files.node} knows of no such job. Has it lost its quorum?")
+                raise Conflict(
+                    f"The replication job does not exist on {self._files.node}. Check that the node has quorum."
+                )
             if isinstance(asked, messages.ReceiveCopy) and (task := asyncio.current_task()):
                 self._receiving[asked.guest_id] = task
             try:
@@ -150,7 +152,7 @@ class Keeper:
         try:
             moved: list[str] = await process.ask("place", disks=self._kept(guest_id, sizes), generation=copy.generation)
         except QuireError as error:
-            raise TaskFailed(f"The copy on {self._files.node} cannot be used. {error.message}") from None
+            raise TaskFailed(f"The replica on {self._files.node} cannot be used. {error.message}") from None
         return moved
 
     def _recovering(self, guest_id: int, copy: Copy, told: list[str]) -> list[AnyOperation]:

@@ -118,7 +118,7 @@ class Moments:
                     yield serve
             except TimeoutError:
                 raise TaskFailed(
-                    f"The container would stand still for more than {STILL_S:g} s. Move its volumes to XFS or Btrfs."
+                    f"The container would be frozen for more than {STILL_S:g} s. Move its volumes to XFS or Btrfs."
                 ) from None
 
     async def _run_of(self, guest_id: int) -> Run | None:

@@ -42,5 +42,5 @@ def conditions(tree: Tree, node: str) -> Iterator[Condition]:
         if guest is not None and guest.node == node and not job.is_disabled:
             last = records.outcome_of(tree, job)
             if last.failures >= FAILURES_TOLD:
-                sentence = f"Guest {job.guest_id} is not copied to {job.target}: {last.error}"
+                sentence = f"Replication of guest {job.guest_id} to {job.target} failed: {last.error}"
                 yield Condition(f"replication-failed/{job.name}", "replication-failed", node, sentence)

@@ -17,7 +17,7 @@ def rows(storages: Iterable[Storage], nodes: Iterable[NodeState]) -> list[dict[s
 
 def _row(storage: Storage, node: NodeState) -> dict[str, Any]:
     state = node.storage(storage.name) if node.online or node.local else None
-    reason = _why_not(storage, node) or (state.reason if state is not None else "It has not been measured yet.")
+    reason = _why_not(storage, node) or (state.reason if state is not None else "The status is not available yet.")
     active = state is not None and state.active and not reason
     row: dict[str, Any] = {
         "node": node.name, "storage": storage.name, "type": storage.kind, "content": ",".join(storage.content),
@@ -34,11 +34,11 @@ def _row(storage: Storage, node: NodeState) -> dict[str, Any]:
 
 def _why_not(storage: Storage, node: NodeState) -> str:
     if not storage.is_for(node.name):
-        return "It is not for this node."
+        return "The storage is not enabled on this node."
     if storage.disabled:
-        return "It is disabled."
+        return "The storage is disabled."
     if not storage.is_used:
-        return f"Quire does not use storages of the type {storage.kind}."
+        return f"Storage type {storage.kind} is not supported."
     if node.online is False:
         return "The node is offline."
     return ""

@@ -89,4 +89,4 @@ def stamp_of(path: str) -> str:
 def check_room(folder: str | os.PathLike[str], needed: int = 0) -> None:
     status = os.statvfs(folder)
     if status.f_bavail * status.f_frsize < RESERVE_BYTES + needed:
-        raise Unavailable(f"There is too little room left in {folder}.")
+        raise Unavailable(f"There is not enough free space in {folder}.")

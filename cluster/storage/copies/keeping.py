@@ -200,7 +200,7 @@ def _settle(disk: Kept, generation: str) -> None:
             base.rename(path)
             durable.flush(disk.folder)
     if _size_of(path, disk) != disk.size:
-        raise NotFound(f"The copy of {disk.file} is missing or damaged in {disk.folder}.")
+        raise NotFound(f"The replica of {disk.file} is missing or damaged in {disk.folder}.")
     for other in disk.folder.iterdir():
         if other != path:
             other.unlink()

@@ -86,5 +86,5 @@ def frames(stream: BinaryIO) -> Iterator[Frame]:
 def _exactly(stream: BinaryIO, length: int) -> bytes:
     data = stream.read(min(length, PIECE_BYTES))
     if len(data) != length:
-        raise Cut("The copy did not arrive whole.")
+        raise Cut("The transfer was incomplete.")
     return data

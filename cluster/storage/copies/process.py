@@ -60,7 +60,7 @@ async def ask(name: str, *, timeout_s: float = ACT_S, **given: Any) -> Any:
         async with time_limit(timeout_s), started(name, **given) as worker:
             return await worker.answer()
     except TimeoutError:
-        raise Unavailable(f"The storage was asked about a copy. {SILENT}") from None
+        raise Unavailable(f"Cannot access the replica. {SILENT}") from None
 
 
 @contextlib.asynccontextmanager

@@ -152,7 +152,7 @@ def test_what_ntfy_would_make_an_attachment_of_is_cut_and_says_where_the_rest_is
     assert deliver(section("ntfy", url=f"{target.url}/alerts"), "", {**VALUES, "text": lines, "link": where}).arrived
     _, headers, body = target.asked[0]
     *told, more = body.decode().splitlines()
-    assert 4000 < len(body) <= 4096 and lines.startswith("\n".join(told) + "\n") and more == f"The rest: {where}"
+    assert 4000 < len(body) <= 4096 and lines.startswith("\n".join(told) + "\n") and more == f"More: {where}"
     assert headers["Click"] == where
 
 

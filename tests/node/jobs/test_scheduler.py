@@ -123,7 +123,7 @@ async def test_guests_without_a_proof_are_an_alert_after_two_days_unless_excused
     await node.look(12 * HOUR_S + GRACE_S - 60)
     assert node.alerts() == []
     await node.look(12 * HOUR_S + GRACE_S)
-    assert node.alerts() == ["Without a proven backup on alpha: 100, 101."]
+    assert node.alerts() == ["Guests on alpha without a verified backup: 100, 101."]
     await node.running.write("jobs.cfg", "excuse: 100\n\tcomment scratch\n\nexcuse: 101\n\tcomment scratch\n")
     await node.look(13 * HOUR_S + GRACE_S)
     assert node.alerts() == []

@@ -67,7 +67,7 @@ async def test_a_storage_is_measured_as_soon_as_it_is_defined(node: Alone, tmp_p
     assert found["total"] == disk.total and 0 < found["avail"] <= found["total"] - found["used"]
     assert sorted(each.name for each in (tmp_path / "data").iterdir()) == ["images", "template"]
     await node.ask(StorageChange(ROOT, "data", {"disable": "1"}))
-    assert (await once(node, "data", lambda one: not one["active"]))["reason"] == "It is disabled."
+    assert (await once(node, "data", lambda one: not one["active"]))["reason"] == "The storage is disabled."
 
 
 async def test_what_is_not_mounted_is_not_the_folder_below_it(node: Alone, tmp_path: Path) -> None:
@@ -85,7 +85,7 @@ async def test_a_storage_that_hangs_in_the_kernel_holds_up_nobody(node: Alone, t
 
     with mute(tmp_path / "nas") as share:
         await node.ask(StorageAdd(ROOT, "nas", "dir", {"path": str(tmp_path / "nas"), "is_mountpoint": "yes"}))
-        found = await once(node, "nas", lambda one: one["reason"] == "It does not answer.")
+        found = await once(node, "nas", lambda one: one["reason"] == "The storage is not responding.")
         assert (found["active"], found["total"]) == (False, 0)
         since_s, began_s = found["since_s"], time.time()
         await node.ask(StorageAdd(ROOT, "data", "dir", {"path": str(tmp_path / "data")}))
@@ -95,7 +95,7 @@ async def test_a_storage_that_hangs_in_the_kernel_holds_up_nobody(node: Alone, t
         assert len(asking()) == 1, "there is one process that waits, however often the storage was to be measured"
         assert state(node, "nas")["since_s"] == since_s
         share.end()
-        gone = await once(node, "nas", lambda one: one["reason"] != "It does not answer.")
+        gone = await once(node, "nas", lambda one: one["reason"] != "The storage is not responding.")
         assert gone["reason"] == f"Nothing is mounted at {tmp_path / 'nas'}."
     await until(lambda: not asking(), SOON_S, "who waited still does")
 
