@@ -20,6 +20,7 @@ from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node.bridges.vlans import VlanBridges
 from cluster.node.containers.assembly import Containers
+from cluster.node.guests.addresses import AddressWatch
 from cluster.node.guests.adoption import Adoption
 from cluster.node.guests.agent import GuestAgent
 from cluster.node.guests.ballooning import Ballooning
@@ -78,6 +79,9 @@ class Guests:
         self.files = GuestFiles(name, ApiDoor(local_store))
         self.usage = UsageHistory(figures, self.files, time.time)
         self.watcher = GuestWatch(hypervisor, container_host, self._tell)
+        self.addresses = AddressWatch(
+            self.files, hypervisor, container_host, self.watcher.running, self.watcher.set_addresses
+        )
         self._say = say
         self._is_ready = lambda: local_store.is_open and local_store.replica.writable
         self.disks = Disks(volumes, storages.one, Ownership(self.files, ApiDoor(local_store), storages.all))
@@ -151,6 +155,7 @@ class Guests:
             group.create_task(self.vlans.watch(self.files, self._is_ready))
             group.create_task(self.watcher.watch())
             group.create_task(self.usage.watch())
+            group.create_task(self.addresses.watch())
             group.create_task(self.power.firmware.watch())
             group.create_task(Ballooning(self.files, self.hypervisor).watch())
             group.create_task(self.boot.begin())

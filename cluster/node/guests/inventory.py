@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Container, Iterable, Mapping
+from functools import cache
 from typing import Any
 
 from cluster.backup import coverage
@@ -13,6 +14,7 @@ from cluster.node.guests.files import GuestFiles
 from cluster.node.jobs.files import JobFiles
 
 Row = dict[str, Any]
+AGENT_PRIVILEGES = ("VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted")
 CACHE_S = 60  # a backup's status also changes with time
 
 
@@ -72,3 +74,22 @@ class Inventory:
             }
             cached = self._configured[guest_id] = (values, row)
         return cached[1]
+
+
+def visible(
+    rows: Iterable[Row], reported: Mapping[int, addresses.Addresses], privileges: Callable[[str], Container[str]]
+) -> list[Row]:
+    """What a user with these `privileges` by path may see. Addresses that a guest `reported` replace configured ones."""
+    may_see_pool = cache(lambda pool: "Pool.Audit" in privileges(f"/pool/{pool}"))
+    found = []
+    for shared in rows:
+        held = privileges(f"/vms/{shared['vmid']}")
+        if "VM.Audit" not in held:
+            continue
+        row = dict(shared)
+        if row["pool"] and not may_see_pool(row["pool"]):
+            row["pool"] = ""
+        if row["type"] == Kind.CONTAINER.value or any(each in held for each in AGENT_PRIVILEGES):
+            row["addresses"] = reported.get(row["vmid"], row["addresses"])
+        found.append(row)
+    return found

@@ -22,6 +22,7 @@ class GuestWatch:
     def __init__(self, hypervisor: Hypervisor, containers: ContainerHost, say: Callable[[Machines], None]) -> None:
         self._say, self._said = say, [Machines(()), Machines(())]
         self._waiting: tuple[tuple[int, str], ...] = ()
+        self._addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
         self._watches = (
             MachineWatch(hypervisor, partial(self._hear, 0)),
             MachineWatch(containers, partial(self._hear, 1)),
@@ -29,7 +30,11 @@ class GuestWatch:
 
     def tell(self) -> None:
         vms = self._said[0]
-        self._say(Machines(self.states(), vms.problem, vms.emulated, self._waiting, vms.simulated))
+        self._say(Machines(self.states(), vms.problem, vms.emulated, self._waiting, vms.simulated, self._addresses))
+
+    def set_addresses(self, addresses: Mapping[int, tuple[str, ...]]) -> None:
+        """The guests' IP addresses. They are sent with the next measurement."""
+        self._addresses = tuple(addresses.items())
 
     def show_waiting(self, waiting: Mapping[int, str]) -> None:
         """What guests are waiting for after a boot. It is sent once, however many change in this turn of the loop."""

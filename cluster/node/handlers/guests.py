@@ -16,7 +16,7 @@ from cluster.guests.drives import is_address, read_wish
 from cluster.guests.keys import Kind, is_drive
 from cluster.node.guests import cloud_init
 from cluster.node.guests.holders import Account
-from cluster.node.guests.inventory import Inventory
+from cluster.node.guests.inventory import Inventory, visible
 from cluster.node.guests.listing import row
 from cluster.node.guests.power import release
 from cluster.node.guests.settings import Wanted, changed_values
@@ -59,16 +59,9 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
         ]
 
     async def list_inventory(request: ask.GuestInventory) -> Any:
-        may, now_s = partial(node.access.rights.may, request.user), time.time()
-        pools = {name for name in node.access.directory.users().pools if may(f"/pool/{name}", "Pool.Audit")}
-        return [
-            each
-            | {
-                "pool": each["pool"] if each["pool"] in pools else "",
-            }
-            for each in (inventory.one(request.vmid, now_s) if request.vmid else inventory.all(now_s))
-            if may(f"/vms/{each['vmid']}", "VM.Audit")
-        ]
+        rows = inventory.one(request.vmid, time.time()) if request.vmid else inventory.all(time.time())
+        reported = {vmid: found for card in node.board.cards.values() for vmid, found in card.guest_addresses}
+        return visible(rows, reported, partial(node.access.rights.held, request.user))
 
     async def config(request: ask.GuestConfig) -> Any:
         found = guests.files.find(request.vmid)

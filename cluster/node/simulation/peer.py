@@ -19,6 +19,7 @@ from cluster.core.snapshot import Snapshot
 from cluster.engine.base import EngineEvent, GroupChanged
 from cluster.engine.simulated import SimulatedEngine
 from cluster.errors import QuireError, Unavailable
+from cluster.hypervisor.simulated import address_of
 from cluster.model import Node
 from cluster.node.engine.connection import Connection, NoService
 from cluster.node.simulation.figures import Host
@@ -103,7 +104,9 @@ class SimulatedPeer:
             defined = storages(self.driver.replica.machine.tree.read(STORAGES) or b"")
             told = states(defined, self.node.name, self._world.seed, sample.time_s, self._since_s)
             self._say(encode(Stored(told)))
-            self._say(encode(Machines(self._guests.states(sample.time_s), simulated=True)))
+            guests = self._guests.states(sample.time_s)
+            addresses = tuple((each.guest_id, (address_of(each.guest_id, 0),)) for each in guests)
+            self._say(encode(Machines(guests, simulated=True, addresses=addresses)))
 
     def log(self, message: str, tag: str = "quire", priority: int = INFORMATION) -> None:
         self._entries += 1

@@ -59,6 +59,7 @@ class Card:
     emulates: bool = False
     simulates: bool = False
     waiting: tuple[tuple[int, str], ...] = ()
+    guest_addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
 
 
 @dataclass
@@ -114,7 +115,7 @@ class Board:
             if card.online != (node_id in members) or card.since_s is None:
                 card.online, card.since_s = node_id in members, self.now_s()
                 card.link_states, card.totem, card.witness, card.storages = (), None, None, ()
-                card.machines, card.no_machines, card.waiting = (), "", ()
+                card.machines, card.no_machines, card.waiting, card.guest_addresses = (), "", (), ()
         self.members_before, self.members = self.members, members
         if arrived:
             self.someone_new()
@@ -154,7 +155,7 @@ class Board:
                 is_same = (runs(card.machines), card.waiting) == (runs(message.machines), message.waiting)
                 show, card.waiting = self.measured if is_same else self.changed, message.waiting
                 card.machines, card.no_machines, card.emulates = message.machines, message.problem, message.emulated
-                card.simulates = message.simulated
+                card.simulates, card.guest_addresses = message.simulated, message.addresses
                 show()
             case Linked():
                 self._links_said(node_id, self.card(node_id), message)

@@ -156,6 +156,7 @@ class Machines(msgspec.Struct, array_like=True, tag=True, frozen=True):
     emulated: bool = False
     waiting: tuple[tuple[int, str], ...] = ()  # guests that are due to start after a boot, and what each waits for
     simulated: bool = False
+    addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()  # the IP addresses of running guests, by guest ID
 
 
 class IdReserved(msgspec.Struct, array_like=True, tag=True, frozen=True):

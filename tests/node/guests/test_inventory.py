@@ -6,6 +6,7 @@ import pytest
 
 from cluster.control.guest_requests import GuestInventory
 from cluster.node.guests import addresses
+from cluster.node.guests.inventory import visible
 from tests.node.alone import alone
 
 WEB = "name: web\ncores: 2\nmemory: 512\ntags: a;b\nipconfig0: ip6=2001:db8::7/64,ip=192.0.2.7/24\n"
@@ -26,6 +27,14 @@ async def test_the_inventory_follows_the_store_and_shows_a_user_only_permitted_g
         ]
         assert [(row["name"], row["pool"]) for row in await node.ask(GuestInventory(user="bob@pve"))] == [("dns", "")]
         assert await node.ask(GuestInventory(100, "bob@pve")) == []
+
+
+@pytest.mark.parametrize(
+    ("held", "expected"), [({"VM.Audit"}, ()), ({"VM.Audit", "VM.GuestAgent.Audit"}, ("10.0.0.1",))]
+)
+def test_addresses_from_the_guest_agent_require_its_privilege(held, expected):
+    row = {"vmid": 100, "type": "qemu", "pool": "", "addresses": ()}
+    assert visible([row], {100: ("10.0.0.1",)}, lambda path: held)[0]["addresses"] == expected
 
 
 @pytest.mark.parametrize("text", ["dhcp", "", "127.0.0.1", "::1", "fe80::1%4", "169.254.0.9", "0.0.0.0", "<b>"])
