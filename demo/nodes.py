@@ -1,4 +1,4 @@
-"""Several stand-alone nodes on this machine, to try Quire out: starts them, says where they are, ends them all.
+"""Starts, describes and stops the nodes of a demo.
 
 `command.py` is its command line, and the tests, the bench and the screenshots start that. Where nodes run is
 `places.py` (addresses of the loopback network, or namespaces with real corosync); finding what is left of a demo
@@ -20,7 +20,8 @@ import sys
 import time
 import urllib.error
 import urllib.request
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from types import FrameType
 
@@ -59,7 +60,14 @@ class Demo:
     """The nodes and everything they leave on this machine, all of it below `state` or carrying its tag."""
 
     def __init__(
-        self, state: Path, places: Places, *, keep: bool, hypervisor: str = "", program: tuple[str, ...] = RUNNODE
+        self,
+        state: Path,
+        places: Places,
+        *,
+        keep: bool,
+        hypervisor: str = "",
+        program: tuple[str, ...] = RUNNODE,
+        options: tuple[str, ...] = (),
     ) -> None:
         self.state = state
         self.places = places
@@ -67,16 +75,23 @@ class Demo:
         self.nodes: list[RunningNode] = []
         self._keep = keep
         self._program = program
-        self._more = ("--hypervisor", hypervisor) if hypervisor else ()
+        self._more = ("--hypervisor", hypervisor, *options) if hypervisor else options
+        self._simulates_guests = hypervisor == "simulated"
         self._tag = f"QUIRE_DEMO={state}"
 
     # --- starting -----------------------------------------------------------------------------------------------------
 
     def start(self) -> None:
         """Start every node and wait until each answers. Raises Trouble; call `stop` then as well."""
+        self.prepare()
+        self.start_nodes()
+
+    def prepare(self) -> None:
         self._claim_state()
         self.places.prepare()
         self._write_password_hash()
+
+    def start_nodes(self) -> None:
         for place in self.places.all():
             self.nodes.append(self._start_node(place))
         self._wait_until_all_answer()
@@ -113,11 +128,14 @@ class Demo:
             "--port", str(place.port),
             "--password-hash-file", str(self.state / "password.hash"),
             "--web",
+            "--watchdog", "none",  # whatever QUIRE_WATCHDOG says; a place may name a simulated one after this
             *place.options,
             *self._more,
         )
         # fmt: on
         self._write_run_script(place, command)
+        if self._simulates_guests and not place.enter:  # a host made of namespaces begins with an empty /run
+            place.boot_marker.unlink(missing_ok=True)
         pid = self._launch(place, command)
         return RunningNode(place, pid, processes.started(pid), command)
 
@@ -138,8 +156,10 @@ class Demo:
         """`<folder>/run`: starts the node again, by hand, after it was killed."""
         script = place.folder / "run"
         enter = self.places.enter_in_shell(place)
+        # Simulated guests stop with their node, so a restart counts as a boot.
+        reboot = f"{enter} rm -f {shlex.quote(str(place.boot_marker))}\n" if self._simulates_guests else ""
         script.write_text(
-            f"#!/bin/sh\n# Starts {place.name} again as the demo started it.\n"
+            f"#!/bin/sh\n# Restarts {place.name} with the options of the demo.\n{reboot}"
             f"cd {shlex.quote(str(ROOT))} && exec env {shlex.quote(self._tag)} "
             f"{enter} {shlex.join(command[len(place.enter) :])}\n"
         )
@@ -159,7 +179,7 @@ class Demo:
                     raise Trouble(f"{node.place.name} did not start; its log ends:\n{self._log_end(node.place)}")
             if time.monotonic() > deadline:
                 names = ", ".join(node.place.name for node in waiting)
-                raise Trouble(f"no answer from {names} within {READY_S:.0f} s\n{self._log_end(waiting[0].place)}")
+                raise Trouble(f"{names} did not respond within {READY_S:.0f} s\n{self._log_end(waiting[0].place)}")
             time.sleep(0.1)
 
     def _log_end(self, place: Place) -> str:
@@ -184,36 +204,48 @@ class Demo:
         ]
         return json.dumps({"user": USER, "password": self.password, "nodes": nodes})
 
-    def as_text(self) -> str:
-        """What a person reads: what this is, where to go, how to stop it."""
-        first = self.nodes[0].place
-        kept = f"What the nodes store stays in {self.state}." if self._keep else "Nothing is kept."
+    def as_text(self, title: str = "", hints: Sequence[str] = ()) -> str:
+        """For a person: the addresses, the password, and how to stop and restart nodes."""
+        first, last = self.nodes[0].place, self.nodes[-1]
+        kept = f"Their data stays in {self.state}." if self._keep else "Their data is then deleted."
         width = max(len(node.place.name) for node in self.nodes)
         rows = [
-            f"  {node.place.name:{width}}  {node.place.url}   process {self.places.pid_of(node.pid)}"
-            for node in self.nodes
+            f"  {node.place.name:{width}}  {node.place.url}   PID {self.places.pid_of(node.pid)}" for node in self.nodes
         ]
+        commands = {
+            "Cluster status:": shlex.join([*first.enter, pvecm(), "--socket", first.socket, "status"]),
+            f"Kill {last.place.name}:": f"kill -9 {self.places.pid_of(last.pid)}",
+            f"Restart {last.place.name}:": shlex.quote(str(last.place.folder / "run")),
+        }
         return "\n".join(
             [
-                f"{self._what_runs()} on this machine: {self.places.sentence}",
-                f"Ctrl-C here stops them. {kept}",
+                title,
+                self.places.description,
                 "",
                 *rows,
                 "",
-                f"  user      {USER}",
-                f"  password  {self.password}",
+                f"  User      {USER}",
+                f"  Password  {self.password}",
                 "",
-                f"Open {first.url} (the browser warns: each node made its own certificate).",
-                *self.places.advice,
+                f"Open {first.url} and accept the self-signed certificate.",
+                *hints,
                 "",
-                f"On the command line:  {shlex.join([*first.enter, pvecm(), '--socket', first.socket, 'status'])}",
-                f"Kill a node:  kill -9 {self.places.pid_of(self.nodes[-1].pid)}"
-                f"   and start it again:  {self.nodes[-1].place.folder / 'run'}",
+                *(f"  {label:17}{command}" for label, command in commands.items()),
+                "",
+                f"Press Ctrl-C to stop all nodes. {kept}",
             ]
         )
 
-    def _what_runs(self) -> str:
-        return f"{len(self.nodes)} stand-alone nodes run" if len(self.nodes) > 1 else "One node runs"
+    def refresh(self) -> list[RunningNode]:
+        """Find the new process of each node that was restarted by its `run` script."""
+        for index, node in enumerate(self.nodes):
+            if not node.alive:
+                marker = f"--socket {node.place.socket} "
+                found = [pid for pid in processes.tagged(self._tag) if marker in processes.command(pid)]
+                # With namespaces there are two: nsenter, and the node as its child.
+                if pid := next((each for each in found if processes.parent(each) not in found), 0):
+                    self.nodes[index] = replace(node, pid=pid, started=processes.started(pid))
+        return self.nodes
 
     # --- ending -------------------------------------------------------------------------------------------------------
 

@@ -17,6 +17,8 @@ import shutil
 import socket
 import subprocess
 import sys
+from collections.abc import Iterator
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Protocol
@@ -24,7 +26,7 @@ from typing import Protocol
 from lab import containers, libvirt, processes
 from lab.hosts import MANAGEMENT_NETWORK, Lab, NetworkTaken
 from lab.kernel import LabError
-from lab.power import watchdog_of
+from lab.power import Power, watchdog_of, with_watchdogs
 
 PORT = 8006
 
@@ -57,13 +59,17 @@ class Place:
         object.__setattr__(self, "socket", str(self.folder / "control.sock"))
 
     @property
+    def boot_marker(self) -> Path:
+        """The file, as the node sees it, by which it knows that it has started its `onboot` guests."""
+        return Path("/run/quire" if self.enter else self.state, "guests.started")
+
+    @property
     def url(self) -> str:
         return f"https://{self.address}:{self.port}"
 
 
 class Places(Protocol):
-    sentence: str  # what kind of places these are
-    advice: tuple[str, ...]  # what to do first there
+    description: str
 
     def prepare(self) -> None:
         """Make the places, or raise Trouble."""
@@ -76,20 +82,26 @@ class Places(Protocol):
     def pid_of(self, started: int) -> int:
         """The node's own process, on this machine, given the pid of the command that was started for it."""
 
+    def state_on_host(self, place: Place) -> Path:
+        """The node's state directory as this machine reaches it."""
+
+    def local_storage(self, place: Place) -> Path | None:
+        """The directory of the node's storage `local` as this machine reaches it; None if it has none."""
+
+    def watchdogs(self) -> AbstractContextManager[object]:
+        """Simulate the hosts' watchdog devices, where real guests need them."""
+
+    def reboot_reset_hosts(self) -> list[str]:
+        """Power on the hosts that their watchdog has reset, without their daemons. Returns their names."""
+
     def remove(self) -> None:
         """Remove the places and what runs in them; never raises, and may be called at any time."""
-
-
-CREATE_AND_JOIN = (
-    "Datacenter > Cluster > Create Cluster, copy the Join Information, and paste it on the other nodes.",
-)
 
 
 class LoopbackPlaces:
     """Each node has an address of 127.0.0.0/8 with port 8006, so cookies and certificates work as on real hosts."""
 
-    sentence = "each is a process with an address of its own, with no corosync and no root."
-    advice: tuple[str, ...] = CREATE_AND_JOIN
+    description = "Each node is a process with its own loopback address."
     OPTIONS = ("--engine", "loopback", "--mount", "none", "--hypervisor", "simulated")
 
     def __init__(self, state: Path, names: list[str], first: str) -> None:
@@ -119,22 +131,37 @@ class LoopbackPlaces:
     def pid_of(self, started: int) -> int:
         return started
 
+    def state_on_host(self, place: Place) -> Path:
+        return place.state
+
+    def local_storage(self, place: Place) -> Path | None:
+        place.state.mkdir(mode=0o750, parents=True, exist_ok=True)
+        return place.state / "vz"
+
+    def watchdogs(self) -> AbstractContextManager[object]:
+        return contextlib.nullcontext()
+
+    def reboot_reset_hosts(self) -> list[str]:
+        return []
+
     def remove(self) -> None:
         (self._state / "wire.sock").unlink(missing_ok=True)
 
 
 class SimulatedPlace(LoopbackPlaces):
-    """One node, whose cluster is pretended: the others live in its own process (`cluster/node/simulation/`)."""
+    """One node of a simulated cluster. The other nodes run inside its process (`cluster/node/simulation/`)."""
 
-    advice = ("After a quiet minute things begin to happen: nodes die and return, the network splits.",)
+    description = "Only the first node is a real daemon. Only its guests can be started, stopped and changed."
 
     def __init__(self, state: Path, first: str, count: int, seed: int) -> None:
         super().__init__(state, ["alpha"], first)
-        self.sentence = f"it shows a simulated cluster of {count}, drawn from the seed {seed}. Nothing in it is real."
         self._more = ("--engine", "simulated", "--simulated", str(count), "--seed", str(seed), "--mount", "none")
 
     def all(self) -> list[Place]:
         return [replace(place, options=self._more) for place in super().all()]
+
+    def local_storage(self, place: Place) -> Path | None:
+        return None
 
 
 def refuse_taken(address: str, port: int) -> None:
@@ -154,17 +181,17 @@ class LabPlaces:
 
     With `disk_mib` what it stores lies on a disk of its own (`lab/disks.py`); `with_libvirt` it runs machines."""
 
-    sentence = "each is a network namespace with two links and its own corosync."
-    advice = CREATE_AND_JOIN
+    description = "Each node is a network namespace with two links and its own corosync."
 
     def __init__(self, state: Path, names: list[str], disk_mib: int = 0, with_libvirt: bool = False) -> None:
         if os.geteuid() != 0:
-            raise Trouble("--engine corosync needs root: it makes network namespaces")
+            raise Trouble("--engine corosync needs root: it creates network namespaces")
         if missing := [program for program in ("corosync", "ip", "nsenter") if shutil.which(program) is None]:
             raise Trouble(f"--engine corosync needs {', '.join(missing)}: run script/setup as root")
         self._state = state
         self._disk_mib, self._with_libvirt = disk_mib, with_libvirt
         self._base = state / "lab"
+        self._power: Power | None = None
         # The name tells this demo's namespaces from another's, also after a crash.
         self._lab = Lab("demo" + hashlib.sha256(os.fsencode(state)).hexdigest()[:8], names, str(self._base))
 
@@ -181,15 +208,14 @@ class LabPlaces:
             self._lab.up(links=2, management=True, private=own, disk_mib=self._disk_mib)
             record.write_text(f"{self._lab.management}\n")
             for name in self._lab.nodes if self._with_libvirt else ():
-                libvirt.start(self._lab, name)
-                containers.prepare(self._lab, name)
+                self._start_hypervisors(name)
         except LabError as error:
             if kept and isinstance(error, NetworkTaken):
                 raise Trouble(
                     f"the nodes in {self._state} have addresses in {MANAGEMENT_NETWORK}.{kept}.0/24, which is in use."
                     " Stop the demo that uses this network, or choose another --state."
                 ) from error
-            raise Trouble(f"the hosts could not be made: {error}") from error
+            raise Trouble(f"the hosts could not be created: {error}") from error
 
     def all(self) -> list[Place]:
         return [
@@ -206,8 +232,34 @@ class LabPlaces:
         ]
 
     def _watchdog(self, name: str) -> tuple[str, ...]:
-        """Never this machine's own. It is there while `lab.power.Power` plays it."""
+        """Never this machine's own device, but a pipe that exists while `lab.power` reads it."""
         return ("--watchdog", watchdog_of(self._lab, name)) if self._with_libvirt else ()
+
+    def _start_hypervisors(self, name: str) -> None:
+        libvirt.start(self._lab, name)
+        containers.prepare(self._lab, name)
+
+    def state_on_host(self, place: Place) -> Path:
+        return self._lab.path(place.name, OWN_STATE) if self._disk_mib else place.state
+
+    def local_storage(self, place: Place) -> Path | None:
+        return self._lab.path(place.name, "/var/lib/vz")
+
+    @contextlib.contextmanager
+    def watchdogs(self) -> Iterator[None]:
+        if self._with_libvirt:  # QEMU's account must reach a shared storage below the state
+            self._state.chmod(self._state.stat().st_mode | 0o011)
+        with with_watchdogs(self._lab, self._lab.nodes if self._with_libvirt else ()) as self._power:
+            yield
+
+    def reboot_reset_hosts(self) -> list[str]:
+        resets = self._power.resets if self._power else []
+        names = [name for name in resets if self._lab.init_pid(name) is None]
+        for name in names:
+            resets.remove(name)
+            self._lab.start(name)
+            self._start_hypervisors(name)
+        return names
 
     def enter_in_shell(self, place: Place) -> str:
         pid_file = shlex.quote(f"{self._lab.folder(place.name)}/init.pid")

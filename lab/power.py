@@ -54,11 +54,11 @@ class Power:
         with contextlib.suppress(LabError):  # it is off
             self.lab.kill(node)
 
-    def serve(self, pipes: dict[int, str], switch: socket.socket, ended: threading.Event) -> None:
+    def serve(self, pipes: dict[int, str], switch: socket.socket | None, ended: threading.Event) -> None:
         while not ended.is_set():
-            for ready in select.select([*pipes, switch], [], [], LOOK_S)[0]:
-                if ready is switch:
-                    self._switch(switch.accept()[0])
+            for ready in select.select([*pipes, *filter(None, [switch])], [], [], LOOK_S)[0]:
+                if isinstance(ready, socket.socket):
+                    self._switch(ready.accept()[0])
                 elif os.read(ready, 4096).endswith(b"V"):
                     self._fed_s.pop(pipes[ready], None)
                 else:
@@ -82,7 +82,15 @@ class Power:
 
 @contextlib.contextmanager
 def powered(lab: Lab, watched: Iterable[str]) -> Iterator[Power]:
-    """The nodes `watched` have a watchdog."""
+    """A power switch for all nodes, and a watchdog for those in `watched`."""
+    with contextlib.ExitStack() as stack:
+        switch = stack.enter_context(socket.create_server(switch_of(lab), family=socket.AF_UNIX))
+        stack.callback(os.unlink, switch_of(lab))
+        yield stack.enter_context(with_watchdogs(lab, watched, switch))
+
+
+@contextlib.contextmanager
+def with_watchdogs(lab: Lab, watched: Iterable[str], switch: socket.socket | None = None) -> Iterator[Power]:
     power, pipes, ended = Power(lab), {}, threading.Event()
     with contextlib.ExitStack() as stack:
         for node in watched:
@@ -91,10 +99,9 @@ def powered(lab: Lab, watched: Iterable[str]) -> Iterator[Power]:
             pipes[pipe] = node
             stack.callback(os.close, pipe)
             stack.callback(os.unlink, watchdog_of(lab, node))
-        switch = stack.enter_context(socket.create_server(switch_of(lab), family=socket.AF_UNIX))
-        stack.callback(os.unlink, switch_of(lab))
-        thread = threading.Thread(target=power.serve, args=(pipes, switch, ended), daemon=True)
-        thread.start()
-        stack.callback(thread.join, 15)
-        stack.callback(ended.set)
+        if pipes or switch:
+            thread = threading.Thread(target=power.serve, args=(pipes, switch, ended), daemon=True)
+            thread.start()
+            stack.callback(thread.join, 15)
+            stack.callback(ended.set)
         yield power

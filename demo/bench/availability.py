@@ -43,7 +43,7 @@ def run_availability(first_address: str) -> list[Line]:
     with (
         tempfile.TemporaryDirectory(prefix="quire-a") as state,
         visit(Path(state), 3, "corosync", first_address, hypervisor="libvirt") as here,
-        power.powered(lab_of(here), here.nodes),
+        power.powered(lab_of(here), ()),  # the demo has the watchdogs
         noise(f"QUIRE_DEMO={here.state}") as during,
     ):
         here.form()
