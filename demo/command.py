@@ -70,8 +70,6 @@ def arguments(program: str, words: Sequence[str]) -> argparse.Namespace:
         parser.error("--showcase and --guests need --hypervisor simulated")
     if chosen.no_faults and not chosen.simulated:
         parser.error("--no-faults needs --simulated")
-    if chosen.simulated and chosen.state and (chosen.showcase or chosen.guests):
-        parser.error("--state cannot keep the guests of --simulated, because their disks exist only in memory")
     return chosen
 
 

@@ -36,6 +36,8 @@ class Contents:
         """Call when the places exist and the nodes do not run yet. Raises Trouble."""
         if self._wants_cluster and self._marker() == "":
             raise Trouble(f"the setup in {self.demo.state} was interrupted. Delete it, or choose another --state.")
+        if self.simulated and self._marker() is not None:
+            raise Trouble(f"the simulated guests in {self.demo.state} had their disks in memory. Use a new --state.")
         places = self.demo.places
         for place in places.all():
             storage = places.local_storage(place)

@@ -289,13 +289,14 @@ def visit(
     disk_mib: int = 0,
     hypervisor: str = "",
     program: Sequence[str] = DEMO,
+    options: Sequence[str] = (),
 ) -> Iterator[Visit]:
     """Start a demo, and stop it at the end. `state` must be short enough for sockets below it."""
     # fmt: off
     command = [
         *program, "--json",
         "--nodes", str(nodes), "--engine", engine, "--state", str(state), "--first-address", first_address,
-        "--disk", str(disk_mib), *(("--hypervisor", hypervisor) if hypervisor else ()),
+        "--disk", str(disk_mib), *(("--hypervisor", hypervisor) if hypervisor else ()), *options,
     ]
     # fmt: on
     state.mkdir(parents=True, exist_ok=True)
