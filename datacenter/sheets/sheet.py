@@ -6,7 +6,7 @@ room of each page (`datacenter/permissions/`, `datacenter/account/`).
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
@@ -91,6 +91,7 @@ class Act:
     plan: str = ""
     submit: str = ""  # the label of the submit button, if it differs from `label`
     menu: str = ""  # above a table, acts with the same `menu` share one drop-down button with that label
+    offered: Callable[[Sequence[Values]], bool] = lambda rows: True  # above a table, whether its rows call for it
     prominent: bool = False  # in a row, always a button and never in the menu
     # Builds the act for one object, both when the dialog opens and when it is submitted. Takes the request and the act.
     prepare: Callable[[Any, Act, Values], Awaitable[Act]] | None = None
@@ -134,6 +135,8 @@ class Sheet:
     links: tuple[Link, ...] = ()
     notes: Callable[[Any, Own], Awaitable[list[str]]] = _no_notes
     noted: str = ""
+    sortable: bool = False  # by a click on a column's header
+    alone: bool = False  # the page's heading has its title and its acts
 
     def act(self, name: str) -> Act | None:
         return next((each for each in (*self.acts, *self.of_row) if each.name == name), None)

@@ -6,7 +6,7 @@ Which sheets are in a tab, and who may look at it, is said in the room of that p
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from django.http import HttpResponse
@@ -38,7 +38,7 @@ class Room:
         every = {each.name: each for more in self.above.values() for each in more} | dict(self.sheets)
         if name not in every:
             raise NotFound(gettext("Page not found."))
-        return every[name]
+        return replace(every[name], alone=name in self.sheets and name not in self.above)
 
     async def page(self, request: Any, name: str) -> HttpResponse:
         """Nothing when the page shows that already."""

@@ -6,6 +6,8 @@ answer matters, the answer.
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from django.http import HttpResponse
@@ -19,25 +21,50 @@ from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, ChoiceSource, Field, Sheet, Values, no_choices
 
 NOTHING: Values = {}
+ROW_BUTTONS = 2  # a row with more acts has one button and a menu
 
 
 async def shown(request: Any, sheet: Sheet, own: Own, address: str, about: Values = NOTHING) -> dict[str, Any]:
-    """What the list's template uses. `address` is the path below which its acts are; `about` are the parameters that
-    name what the page is about, if one thing."""
+    """The context of the table's template. `address` is the path below which its acts are, and `about` holds the
+    parameters that name the page's object, if it has one."""
     rows, notes = await sheet.rows(request), await sheet.notes(request, own)
-    here = [offered(act, own, about) for act in sheet.acts if act.applies(about)]
-    there = [
-        {
-            "values": row,
-            "acts": [offered(act, own, row) for act in sheet.of_row if act.applies(row)],
-            "links": [{"to": link, "url": link.start + str(row[link.key])} for link in sheet.links],
-        }
-        for row in rows
-    ]
     return {
-        "sheet": sheet, "acts": here, "rows": there, "address": address,
-        "wide": bool(sheet.of_row or sheet.links), "mark": forms.mark_of([rows, notes]), "notes": notes,
-    }  # fmt: skip
+        "sheet": sheet,
+        "acts": [offered(act, own, about) for act in sheet.acts if act.applies(about) and act.offered(rows)],
+        "rows": [_table_row(sheet, own, row, id_) for row, id_ in zip(rows, _row_ids(sheet, rows), strict=True)],
+        "address": address,
+        "wide": bool(sheet.of_row or sheet.links),
+        "mark": forms.mark_of([rows, notes]),
+        "notes": notes,
+    }
+
+
+def _table_row(sheet: Sheet, own: Own, row: Values, id_: str) -> dict[str, Any]:
+    acts = [offered(act, own, row) for act in sheet.of_row if act.applies(row)]
+    buttons, menu = acts, []
+    if len(acts) > ROW_BUTTONS:
+        usual = next((one for one in acts if not one["act"].dangerous and not one["act"].prominent), None)
+        buttons = [one for one in acts if one["act"].prominent or one is usual]
+        menu = [one for one in acts if not one["act"].prominent and one is not usual]
+    return {
+        "id": id_,
+        "name": " ".join(str(value) for value in menu[0]["query"].values()) if menu else "",
+        "values": row,
+        "acts": acts,
+        "buttons": buttons,
+        "menu": menu,
+        "links": [{"to": link, "url": link.start + str(row[link.key])} for link in sheet.links],
+    }
+
+
+def _row_ids(sheet: Sheet, rows: Sequence[Values]) -> Iterator[str]:
+    """IDs that survive a live update, so that the focus and an open menu stay in their row."""
+    keys = next((act.keys for act in sheet.of_row if act.keys), [column.key for column in sheet.columns[:1]])
+    seen: Counter[str] = Counter()
+    for row in rows:
+        mark = forms.mark_of([str(row.get(key)) for key in keys])[:8]
+        seen[mark] += 1
+        yield f"{sheet.name}-{mark}-{seen[mark]}"
 
 
 def offered(act: Act, own: Own, row: Values) -> dict[str, Any]:
@@ -67,7 +94,7 @@ async def dialog(
     if changed:
         return _instead(fragment(request, changed), "#dialog-slot", "none")
     context = await shown(request, sheet, await Own.of(request), address, about)
-    return _instead(fragment(request, "sheets/_changed.html", **context), f"#sheet-{sheet.name}", "outerHTML")
+    return _instead(fragment(request, "sheets/_changed.html", **context), f"#sheet-{sheet.name}", "morph")
 
 
 async def standalone(
