@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 
 from playwright.sync_api import Locator, Page, Response, TimeoutError, expect
 
+from tests.browser.menus import focus_owner, reveal
 from tests.browser.site import POLL_MS, await_live
 from tests.datacenter.fake_daemon import PASSWORD
 
@@ -129,6 +130,7 @@ class Keyed:
         return self.dialog.get_attribute("aria-labelledby") or ""
 
     def open(self, opener: Locator, what: str = "") -> None:
+        reveal(opener)
         opener.focus()
         self.page.keyboard.press("Enter")
         self.arrived()
@@ -239,7 +241,7 @@ class Keyed:
         expect(self.page.locator("dialog[open]")).to_have_count(0)
         if opener is not None:
             try:
-                expect(opener).to_be_focused()
+                expect(focus_owner(opener)).to_be_focused()
             except AssertionError:
                 at = self.page.evaluate("() => document.activeElement.outerHTML.slice(0, 120)")
                 self.problems.append(f"{self.what} does not give the focus back; it is at {at}")

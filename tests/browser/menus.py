@@ -2,24 +2,30 @@
 
 from __future__ import annotations
 
+import re
+
 from playwright.sync_api import Locator, Page, expect
 
 
-def reveal(item: Locator) -> Locator:
-    """Open the item's menu by keyboard, if it has one. Returns the control that gets the focus back after a dialog."""
+def focus_owner(item: Locator) -> Locator:
+    """The control that gets the focus back after the item's dialog: its menu's button, or the item itself."""
     menu = item.evaluate("item => item.closest('[popover]')?.id")
-    if not menu:
-        return item
-    button = item.page.locator(f'[popovertarget="{menu}"]')
-    if not item.is_visible():
-        button.focus()
+    return item.page.locator(f'[popovertarget="{menu}"]') if menu else item
+
+
+def reveal(item: Locator) -> Locator:
+    """Open the item's menu by keyboard, if it has one. Returns its `focus_owner`."""
+    owner = focus_owner(item)
+    if owner is not item and not item.is_visible():
+        owner.focus()
         item.page.keyboard.press("Enter")
         expect(item).to_be_visible()
-    return button
+    return owner
 
 
-def action(within: Page | Locator, name: str) -> Locator:
+def action(within: Page | Locator, name: str | re.Pattern[str]) -> Locator:
     """The visible button of an action in `within`, whose menu is opened if necessary."""
-    item = within.get_by_role("button", name=name, include_hidden=True).first
+    named = within.get_by_role("button", name=name, include_hidden=True)
+    item = named.and_(named.page.locator(":visible, [popover] *")).first
     reveal(item)
     return item

@@ -12,6 +12,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Visitor
+from tests.browser.menus import action
 from tests.browser.services import Services
 from tests.browser.site import authenticate, go
 
@@ -83,7 +84,7 @@ def test_a_target_is_added_tried_and_removed(node: Services, page: Page, hook: t
     expect(told).to_contain_text("The test arrived")
     assert sent and "Test of an alert target" in json.dumps(sent)
     told.get_by_role("button", name="Close").click()
-    row(page, "here").get_by_role("button", name="Remove").click()
+    action(row(page, "here"), "Remove").click()
     submit(page)
     expect(page.locator("#content")).to_contain_text("Nobody is told")
 

@@ -8,6 +8,7 @@ from playwright.sync_api import Page, expect
 from demo import pages
 from demo.visitor import Visit
 from tests.browser.conftest import Visitor
+from tests.browser.menus import action
 from tests.browser.site import signed_in
 from tests.scenarios.conftest import NETWORK, demo_of
 
@@ -104,7 +105,7 @@ def token_value_is_shown_once(page: Page, password: str) -> None:
 
 def remove_alice(page: Page) -> None:
     go_to(page, "Users")
-    page.get_by_role("button", name="Remove: alice@pve").click()
+    action(page, "Remove: alice@pve").click()
     expect(pages.dialog(page).get_by_role("button", name="Cancel")).to_be_focused()
     submit(page, "Remove")
     expect(page.get_by_role("row", name="alice@pve")).to_have_count(0)
@@ -116,7 +117,7 @@ def one_of_many_is_found(page: Page, here: Visit) -> None:
         here["alpha"].post("/access/users", userid=f"user{number}@pve", comment="in the cellar")
     page.reload()
     pages.await_live(page)
-    page.get_by_label("Find in this list").fill("cellar user2")
+    page.get_by_label("Filter").fill("cellar user2")
     shown = page.locator("#sheet-users tbody tr:visible")
     expect(shown).to_have_count(6)  # 2, and 20 to 24
     here["beta"].sign_in().post("/access/users", userid="user29@pve", comment="in the cellar")

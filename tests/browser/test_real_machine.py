@@ -15,6 +15,7 @@ from demo.machines import COUNTER, LOCAL, Machine, lab_of, virt_install
 from demo.visitor import Visit, eventually
 from lab import guest
 from tests.browser.conftest import Visitor
+from tests.browser.menus import action
 from tests.browser.site import go, signed_in
 from tests.scenarios.conftest import hosts_with_libvirt
 
@@ -35,7 +36,7 @@ def at(visitor: Visitor, hosts: Visit, node: str, path: str) -> Page:
 
 def opened(page: Page, button: str) -> Locator:
     dialog = page.locator("dialog[open]:not(.htmx-added)")
-    page.locator("#content").get_by_role("button", name=re.compile(f"^{button}($|:)")).first.click()
+    action(page.locator("#content"), re.compile(f"^{button}($|:)")).click()
     expect(dialog).to_be_visible()
     return dialog
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from playwright.sync_api import Locator, Page, TimeoutError, ViewportSize, expect
 
 from tests.browser import looked
+from tests.browser.menus import reveal
 from tests.browser.site import POLL_MS, await_live, go
 
 WIDTHS = {360: 740, 1024: 768, 1440: 900}
@@ -42,7 +43,8 @@ ARRIVED = """path => location.pathname + location.search === path && !document.q
   && [...document.querySelectorAll('#content link')].every((one) => one.sheet)"""
 UNSETTLED = """() => [location.href, ...[...document.querySelectorAll('.htmx-request, .htmx-added, #content link')]
   .map((one) => one.cloneNode().outerHTML)]"""
-OPENERS, DIALOG = "#content button[data-dialog]:enabled:visible", "dialog[open]"
+OPENERS = "#content :is(button:visible, .dropdown .menu-item)[data-dialog]:enabled"
+DIALOG = "dialog[open]"
 
 
 def dialog_of(address: str) -> str:
@@ -138,6 +140,7 @@ class Walk:
 
     def dialog(self, button: Locator, what: str) -> None:
         shown = self.page.locator(DIALOG)
+        opener = reveal(button)
         self.use(button)
         expect(shown).to_be_visible()
         expect(shown).not_to_have_class(re.compile("htmx-added"))
@@ -150,7 +153,7 @@ class Walk:
             self.problems.append(f"{what} lets the focus out")
         self.page.keyboard.press("Escape")
         expect(shown).to_have_count(0)
-        self.is_given_back(button, what)
+        self.is_given_back(opener, what)
 
     def is_given_back(self, button: Locator, what: str) -> None:
         try:
