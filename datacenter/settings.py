@@ -60,6 +60,7 @@ TEMPLATES = [
             "builtins": [
                 "django.templatetags.i18n",
                 "datacenter.templatetags.components",
+                "datacenter.templatetags.charts",
                 "datacenter.templatetags.quire",
                 "datacenter.templatetags.widgets",
             ],

@@ -27,7 +27,6 @@ from datacenter.permissions import views as permissions
 from datacenter.session import openid
 from datacenter.session import views as session
 from datacenter.shell.views import palette
-from datacenter.summary import views as summary
 from datacenter.tasks import views as tasks
 from datacenter.tasks.cluster_log import cluster_log
 from datacenter.what_if import views as ahead
@@ -36,8 +35,7 @@ urlpatterns = [
     path("", consoles.home, name="home"),
     path("live", why_not),
     path("datacenter/what-if", ahead.what_if_page, name="what-if"),
-    path("datacenter/summary", summary.summary_page, name="summary"),
-    path("datacenter/summary/events", summary.newest, name="summary-events"),
+    path("", include("datacenter.summary.urls")),
     path("datacenter/cluster", membership.cluster_page, name="cluster"),
     path("datacenter/cluster/create", membership.create, name="create"),
     path("datacenter/cluster/join-information", membership.join_info, name="join-information"),

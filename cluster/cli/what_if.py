@@ -1,4 +1,4 @@
-"""`pvecm what-if`: who would go on, and who would wait, if nodes or links failed. Nothing is touched."""
+"""`pvecm what-if`: which nodes would keep quorum if nodes or links failed. It changes nothing."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ def what_if(values: Values, daemon: BlockingClient) -> int:
 
 
 def lines(told: dict[str, Any]) -> list[str]:
-    found = [f"Supposed, nothing is touched: {printable(told['sentence'])}", ""]
+    found = [f"Simulation: {printable(told['sentence'])}", ""]
     for side in told["sides"]:
-        quorate = {True: "quorate", False: "not quorate", None: "cannot be foretold"}[side["quorate"]]
+        quorate = {True: "quorate", False: "not quorate", None: "unpredictable"}[side["quorate"]]
         writable = {True: ", writable", False: ", read-only", None: ""}[side["writable"]]
         found.append(f"{printable(', '.join(side['nodes']))}: {quorate}{writable}")
         found += [f"  {printable(sentence)}" for sentence in side["sentences"]]
@@ -35,13 +35,13 @@ def lines(told: dict[str, Any]) -> list[str]:
 COMMANDS = (
     Command(
         "what-if",
-        "Suppose nodes or links off, or a split, and say who would go on. Touches nothing.",
+        "Simulate node failures, link failures or a network partition. Changes nothing.",
         what_if,
         options=(
-            Parameter("off", "string", "nodes that are off: beta,gamma"),
-            Parameter("split", "string", "groups that do not see each other: alpha,beta/gamma"),
-            Parameter("links", "string", "links that are off, everywhere or at one node: 1,alpha:0"),
-            Parameter("witness", "boolean", "the witness can be reached (default: 1)"),
+            Parameter("off", "string", "failed nodes: beta,gamma"),
+            Parameter("split", "string", "network partitions: alpha,beta/gamma"),
+            Parameter("links", "string", "failed links, on all nodes or on one: 1,alpha:0"),
+            Parameter("witness", "boolean", "the QDevice is reachable (default: 1)"),
             Parameter("anew", "boolean", "all nodes have just started, as after a power cut"),
             FORMAT,
         ),

@@ -39,7 +39,8 @@ class RootSession(Request, tag="access.root-session"):
 
 
 class NodeHistory(Request, tag="node.history"):
-    """A committed node's figures over time, as this node heard them. `frame` is hour, day, week, month, year or decade.
+    """A committed node's figures over time, as this node heard them. `frame` is recent (five minutes), hour, day, week,
+    month, year or decade.
     → [{time, figure: value}]: a row per step, oldest first; what was not measured is absent. Raises NotFound."""
 
     node: str

@@ -1,4 +1,4 @@
-"""What a supposition means, in sentences: how each side fares, what would be lost or wait, and the next safe step.
+"""The result of a simulated failure in sentences: each partition's state, the consequences and the next step.
 
 Pure text. Bringing nodes and links back is always safe; making do with fewer votes never is, and is never advised.
 """
@@ -60,85 +60,90 @@ def _headline(supposed: Supposed) -> str:
     quorate = [side for side in supposed.sides if side.quorate]
     writable = [side for side in supposed.sides if side.writable]
     if not supposed.sides:
-        return "No node would run."
+        return "All nodes would be offline."
     if any(side.apart for side in supposed.sides):
-        return "Some nodes would see only part of a side: what corosync makes of that cannot be foretold."
+        return "Some nodes would reach only part of their partition, so the result is unpredictable."
     if len(quorate) > 1:
-        return "Split brain: more than one side would be quorate."
+        return "Split brain: more than one partition would be quorate."
     if writable and writable[0].quorate:
         everyone = len(supposed.sides) == 1 and not supposed.off
-        return "All nodes go on." if everyone else f"{names(writable[0].nodes)} {_go(writable[0].nodes)} on."
+        return (
+            "All nodes keep quorum." if everyone else f"{names(writable[0].nodes)} {_keep(writable[0].nodes)} quorum."
+        )
     if writable:
-        return f"{names(writable[0].nodes)} would have a majority for the store, and corosync would not be quorate."
+        return f"{names(writable[0].nodes)} would have a majority for the configuration store, but no corosync quorum."
     if quorate:
-        return f"{names(quorate[0].nodes)} would stay quorate, but nobody could change the configuration."
-    return "No side would be quorate, and nobody could change the configuration."
+        return f"{names(quorate[0].nodes)} would stay quorate, but the configuration would be read-only."
+    return "The cluster would lose quorum, and the configuration would be read-only."
 
 
 def _of_side(side: Side) -> Iterable[str]:
     if side.apart:
         pairs = [f"{one} and {other}" for one, other in side.apart]
-        yield f"No link would join {names(pairs)}: corosync would make rings that come and go."
+        yield f"No link would connect {names(pairs)}, so the membership would be unstable."
         return
-    device = ", the witness's among them" if side.witness else ""
+    device = ", including the QDevice" if side.witness else ""
     yield f"{side.votes} of {side.expected_votes} votes{device}; {side.needed_votes} needed."
     if side.waits_for_all:
-        yield "It would wait until all nodes were there once (wait_for_all)."
+        yield "Quorum requires all nodes to have been online together once (wait_for_all)."
     if side.quorate and side.votes < side.needed_votes:
-        yield "It is half, and the tie is broken in its favour (auto_tie_breaker)."
+        yield "This partition has half of the votes and wins the tie (auto_tie_breaker)."
     if side.writable:
-        yield f"Changes go on: {side.store_votes} votes keep them, {side.store_needed} must."
-        yield f"{_votes(side.spare_votes)} more may be lost." if side.spare_votes else "Not one more vote may be lost."
+        yield f"Writable: {side.store_votes} votes store changes, {side.store_needed} are required."
+        yield f"{_more(side.spare_votes)} can be lost." if side.spare_votes else "No further vote can be lost."
     elif side.quorate:
         yield (
-            f"Read-only all the same: only votes with a disk keep a change, here {side.store_votes} of the "
-            f"{side.store_needed} that must."
+            f"Read-only despite quorum: the nodes that store changes have {side.store_votes} of the "
+            f"{side.store_needed} required votes."
         )
     else:
-        yield "Read-only: what is there can be read, and changes are refused."
+        yield "Read-only: configuration changes are refused."
 
 
 def _consequences(configured: Configured, supposed: Supposed) -> Iterable[str]:
     quorate = [side for side in supposed.sides if side.quorate]
     writable = [side for side in supposed.sides if side.writable]
     if len(quorate) > 1:
-        yield "What corosync's quorum guards would run twice. The store would not: only a majority writes it."
+        yield (
+            "Services that rely on corosync's quorum could run twice. "
+            "The configuration store is safe, because only a majority can write to it."
+        )
     if supposed.off or len(supposed.sides) > 1:
-        yield "Nothing that was acknowledged is lost: a majority of the votes has it on disk."
-        yield "A change under way at that moment ends as unknown, and can be asked about by its id afterwards."
+        yield "No acknowledged change is lost: a majority of the votes has it on disk."
+        yield "A change in progress ends with an unknown outcome, which can be looked up later by its request ID."
     waiting = [name for side in supposed.sides if not side.writable for name in side.nodes]
     if writable and waiting:
-        yield f"{names(waiting)} would wait, and copy what was changed meanwhile once they meet again."
+        yield f"{names(waiting)} would be read-only, and would resynchronize after reconnecting."
     elif waiting:
-        yield "Every change waits until a majority is together again; reading goes on."
+        yield "The configuration stays readable, but cannot be changed until a majority is connected again."
     best = writable[0] if writable else next(iter(supposed.sides), None)
     if supposed.off and (best is None or not best.complete):
         yield (
-            f"If {names(supposed.off)} never came back, the last changes might be gone with "
-            f"{'it' if len(supposed.off) == 1 else 'them'}: keep those disks."
+            f"The latest changes might exist only on {names(supposed.off)}: "
+            f"keep {'its' if len(supposed.off) == 1 else 'their'} disks."
         )
 
 
 def _step(configured: Configured, supposed: Supposed) -> str:
     writable = [side for side in supposed.sides if side.writable]
     if any(side.apart for side in supposed.sides):
-        return "Mend the links until each node sees every other of its side; then look again."
+        return "Repair the links until all nodes of each partition reach each other, then check again."
     if writable:
         others = [name for side in supposed.sides if side is not writable[0] for name in side.nodes]
-        wishes = [f"start {names(supposed.off)}"] * bool(supposed.off) + [f"mend the links to {names(others)}"] * bool(
-            others
-        )
+        wishes = [f"start {names(supposed.off)}"] * bool(supposed.off) + [
+            f"repair the links to {names(others)}"
+        ] * bool(others)
         if not wishes:
-            return "Nothing needs to be done."
-        care = "" if writable[0].spare_votes else " Until then take nothing else down for maintenance."
+            return "No action is needed."
+        care = "" if writable[0].spare_votes else " Until then, do not take another node offline."
         wish = " and ".join(wishes)
-        return f"{wish[0].upper()}{wish[1:]}; they catch up by themselves.{care}"
+        return f"{wish[0].upper()}{wish[1:]}; nodes resynchronize automatically.{care}"
     back = _smallest_return(configured, supposed)
     if not back:
         return "Start the nodes."
     return (
-        f"Bring back {names(back)}: with {'its' if len(back) == 1 else 'their'} votes writing goes on by itself. "
-        "Do not lower the expected votes instead."
+        f"Bring {names(back)} back online: {'its' if len(back) == 1 else 'their'} votes make the configuration "
+        "writable again. Do not lower the expected votes instead."
     )
 
 
@@ -157,9 +162,9 @@ def _smallest_return(configured: Configured, supposed: Supposed) -> list[str]:
     return back
 
 
-def _votes(count: int) -> str:
-    return f"{count} vote" if count == 1 else f"{count} votes"
+def _more(count: int) -> str:
+    return f"{count} more vote" if count == 1 else f"{count} more votes"
 
 
-def _go(of: Sequence[str]) -> str:
-    return "goes" if len(of) == 1 else "go"
+def _keep(of: Sequence[str]) -> str:
+    return "keeps" if len(of) == 1 else "keep"

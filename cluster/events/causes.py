@@ -16,7 +16,7 @@ from cluster.events.recorded import Recorded
 BEFORE_S, AFTER_S = 60.0, 5.0  # how far from its effect a cause may lie; links are looked at only now and then
 TASK_S = 600.0
 _ENDS = {"quorum-gained": "quorum-lost", "store-well": "store-trouble", "engine-back": "engine-lost"}
-_VERBS = {"node-gone": "went", "node-here": "came"}
+_VERBS = {"node-gone": "went offline", "node-here": "came online"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,15 +61,15 @@ def _node_gone(at: Placed, past: Past) -> str:
         return f"because its service was stopped at {clock(stopped_s)}"
     for one in past.near(at):
         if one.event.code == "node-removed" and one.event.about == gone:
-            return f"because it was taken out of the cluster at {clock(one.time_s)}"
+            return f"because it was removed from the cluster at {clock(one.time_s)}"
     down = _links_down(at, past)
     if down:
         return down
     for one in past.near(at, BEFORE_S, TASK_S):
         if one.node == gone and one.event.code == "started-unclean":
-            return f"because its service ended without a word; it began anew at {clock(one.time_s)}"
+            return f"because its service ended unexpectedly; it restarted at {clock(one.time_s)}"
         if one.node == gone and one.event.code == "engine-lost":
-            return f"because its transport was lost: {one.event.sentence}"
+            return f"because its cluster engine failed: {one.event.sentence}"
     return ""
 
 
@@ -102,16 +102,16 @@ def _links_down(at: Placed, past: Past) -> str:
     since_s, seen_by = min(found.values())
     many = "links" if len(found) > 1 else "link"
     were = "were" if len(found) > 1 else "was"
-    return f"because its {many} {numbers} to {at.node} {were} down since {clock(since_s)}, as {seen_by} saw"
+    return f"because its {many} {numbers} to {at.node} {were} down since {clock(since_s)}, as reported by {seen_by}"
 
 
 def _node_here(at: Placed, past: Past) -> str:
     ends = {at.node, at.event.about}
     for one in past.near(at):
         if one.node == at.event.about and one.event.code in ("started", "started-unclean"):
-            return f"because its service began at {clock(one.time_s)}"
+            return f"because its service started at {clock(one.time_s)}"
         if one.event.code == "link-up" and {one.node, one.event.about} == ends:
-            return f"because link {one.event.link} between them works again since {clock(one.time_s)}"
+            return f"because link {one.event.link} came up at {clock(one.time_s)}"
     return ""
 
 
@@ -145,7 +145,7 @@ def _read_only(at: Placed, past: Past) -> str:
         if one.event.code == "store-trouble":
             return f"because of this node's disk: {one.event.sentence}"
         if one.event.code == "engine-lost":
-            return f"because its transport was lost at {clock(one.time_s)}"
+            return f"because its cluster engine failed at {clock(one.time_s)}"
     return moved
 
 
@@ -154,9 +154,9 @@ def _writable(at: Placed, past: Past) -> str:
         if one.event.code == "store-writable" and one.event.mono_s < at.event.mono_s:
             return ""  # what was before explains that one
         if one.event.code == "quorum-gained":
-            return f"because quorum is there again since {clock(one.time_s)}"
+            return f"because quorum was restored at {clock(one.time_s)}"
         if one.event.code == "store-well":
-            return "because its disk works again"
+            return "because its disk recovered"
     return ""
 
 
@@ -168,7 +168,7 @@ def _link_down(at: Placed, past: Past) -> str:
     for one in past.near(at):
         theirs = one.node == peer and one.event.code == "link-down" and one.event.about == at.node
         if theirs and one.event.link == at.event.link:
-            return f"{peer} saw it down too, at {clock(one.time_s)}"
+            return f"{peer} also reported it down at {clock(one.time_s)}"
     return ""
 
 
@@ -184,15 +184,15 @@ def _changed(at: Placed, past: Past) -> str:
             if one.time_s < at.time_s - 0.5:
                 ended.add(one.event.about)
         elif one.event.about not in ended:
-            return f"because of the task {_task_name(one.event.about)} of {one.event.user}"
+            return f"because of the task {_task_name(one.event.about)} started by {one.event.user}"
     return ""
 
 
 def _task_failed(at: Placed, past: Past) -> str:
     for one in past.near(at, BEFORE_S, 1.0):
         if one.node == at.node and one.event.code in ("quorum-lost", "node-gone"):
-            what = "quorum was lost" if one.event.code == "quorum-lost" else f"{one.event.about} went"
-            return f"while it ran {what}, at {clock(one.time_s)}"
+            what = "quorum was lost" if one.event.code == "quorum-lost" else f"{one.event.about} went offline"
+            return f"{what} during the task, at {clock(one.time_s)}"
     return ""
 
 

@@ -27,8 +27,8 @@ def differences(before: ClusterState | None, now: ClusterState) -> Iterator[Reco
     yield from _engine(before, now)
     if before.name != now.name:
         word, name = ("cluster-entered", now.name) if now.name else ("cluster-left", before.name)
-        said = "belongs to" if now.name else "no longer belongs to"
-        yield _seen(now, "membership", word, name, f"This node {said} the cluster {name}.")
+        said = "is now a member of" if now.name else "left"
+        yield _seen(now, "membership", word, name, f"This node {said} cluster {name}.")
     yield from _nodes(before, now)
     yield from _quorum(before, now)
     yield from _witness(before, now)
@@ -40,7 +40,7 @@ def links(before: Links, now: Links) -> Iterator[Recorded]:
     never was, as every link while a node starts, has not gone."""
     for (peer, number), connected in sorted(now.items()):
         if connected != before.get((peer, number), connected):
-            code, words = ("link-up", "works again") if connected else ("link-down", "is down")
+            code, words = ("link-up", "is up again") if connected else ("link-down", "is down")
             yield Recorded("link", code, peer, f"Link {number} to {peer} {words}.", number)
 
 
@@ -69,8 +69,8 @@ def committed(changes: Iterable[Committed], names: Mapping[int, str], locks: set
         for path, kind in paths:
             if path.startswith(LOCKS) and (code := _lock(path, kind, locks)):
                 name = path.removeprefix(LOCKS)
-                words = "was taken" if code == "lock-taken" else "was given up"
-                yield Recorded("lock", code, name, f"The lock {name} {words}.", user=one.user, door=one.door, by=by,
+                words = "was acquired" if code == "lock-taken" else "was released"
+                yield Recorded("lock", code, name, f"Lock {name} {words}.", user=one.user, door=one.door, by=by,
                                revision=revision)  # fmt: skip
         if plain:
             yield Recorded("config", "changed", plain[0][0], paths_sentence(plain), user=one.user, door=one.door,
@@ -87,7 +87,7 @@ def task(state: TaskState) -> Recorded:
     """A task's beginning, or its end."""
     what = f"{state.type} {state.id}".strip()
     if state.end_time_s is None:
-        return Recorded("task", "task-started", state.upid, f"Task {what} began.", user=state.user)
+        return Recorded("task", "task-started", state.upid, f"Task {what} started.", user=state.user)
     fine = state.status == "OK" or state.status.startswith("WARNINGS")
     code = "task-ended" if fine else "task-failed"
     return Recorded("task", code, state.upid, cut(f"Task {what} ended: {state.status}"), user=state.user)
@@ -122,21 +122,21 @@ def _seen(now: ClusterState, kind: str, code: str, about: str, sentence: str) ->
 def _engine(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
     if before.problem != now.problem:
         code = "engine-lost" if now.problem else "engine-back"
-        yield _seen(now, "node", code, now.local_node, now.problem or "The cluster's transport is there again.")
+        yield _seen(now, "node", code, now.local_node, now.problem or "The cluster engine is available again.")
 
 
 def _nodes(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
     for node in now.nodes:
         known = before.node(node.name)
         if known is None and before.name and before.name == now.name:
-            yield _seen(now, "membership", "node-added", node.name, f"{node.name} is one of the cluster's nodes now.")
+            yield _seen(now, "membership", "node-added", node.name, f"{node.name} was added to the cluster.")
         was = known.online if known is not None else None
         if node.online and not was and not node.local:
-            yield _seen(now, "membership", "node-here", node.name, f"{node.name} is here.")
+            yield _seen(now, "membership", "node-here", node.name, f"{node.name} came online.")
         elif was and not node.online:
-            yield _seen(now, "membership", "node-gone", node.name, f"{node.name} is gone.")
+            yield _seen(now, "membership", "node-gone", node.name, f"{node.name} went offline.")
     for node in _removed(before, now):
-        sentence = f"{node.name} is no longer one of the cluster's nodes."
+        sentence = f"{node.name} was removed from the cluster."
         yield _seen(now, "membership", "node-removed", node.name, sentence)
 
 
@@ -149,11 +149,11 @@ def _quorum(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
     old, new = before.quorum, now.quorum
     if new is None or (old is not None and old.quorate == new.quorate):
         return
-    votes = f"{new.total_votes} of {new.expected_votes} votes are here, {new.quorum} are needed."
+    votes = f"{new.total_votes} of {new.expected_votes} votes, {new.quorum} needed."
     if new.quorate:
-        yield _seen(now, "quorum", "quorum-gained", now.name, f"This node's part has quorum: {votes}")
+        yield _seen(now, "quorum", "quorum-gained", now.name, f"Quorum established: {votes}")
     elif old is not None:
-        yield _seen(now, "quorum", "quorum-lost", now.name, f"This node's part has lost quorum: {votes}")
+        yield _seen(now, "quorum", "quorum-lost", now.name, f"Quorum lost: {votes}")
 
 
 def _witness(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
@@ -163,17 +163,17 @@ def _witness(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
         return
     if old.host != new.host:
         if old.host:
-            yield _seen(now, "quorum", "witness-removed", old.host, f"{old.host} is no longer the witness.")
+            yield _seen(now, "quorum", "witness-removed", old.host, f"QDevice {old.host} was removed.")
         if new.host:
-            yield _seen(now, "quorum", "witness-set-up", new.host, f"{new.host} is the witness now.")
+            yield _seen(now, "quorum", "witness-set-up", new.host, f"QDevice {new.host} was set up.")
         return
     if not new.host or old.resting != new.resting:
         return
     had, has = dict(old.seen).get(now.local_node), dict(new.seen).get(now.local_node)
     if had is None or has is None or had.connected == has.connected:
         return
-    code, words = ("witness-here", "answers this node") if has.connected else ("witness-gone", "answers no more")
-    yield _seen(now, "quorum", code, new.host, f"The witness {new.host} {words}.")
+    code, words = ("witness-here", "is connected") if has.connected else ("witness-gone", "is disconnected")
+    yield _seen(now, "quorum", code, new.host, f"QDevice {new.host} {words}.")
 
 
 def _store(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
@@ -183,12 +183,14 @@ def _store(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
     if old.writable != new.writable:
         code = "store-writable" if new.writable else "store-read-only"
         sentence = (
-            "The store can be written here." if new.writable else f"The store cannot be written here. {new.reason}"
+            "The configuration became writable."
+            if new.writable
+            else f"The configuration became read-only. {new.reason}"
         )
         yield Recorded("store", code, now.local_node, cut(sentence))
     if old.trouble != new.trouble:
         code = "store-trouble" if new.trouble else "store-well"
-        yield Recorded("store", code, now.local_node, cut(new.trouble or "This node's store is well again."))
+        yield Recorded("store", code, now.local_node, cut(new.trouble or "The configuration store recovered."))
 
 
 def _lock(path: str, kind: str, locks: set[str]) -> str:

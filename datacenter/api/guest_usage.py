@@ -17,7 +17,7 @@ FIGURES = ("cpu", "maxcpu", "mem", "maxmem", "memhost", "netin", "netout", "disk
 
 
 class UsageParameters(OfGuest, kw_only=True):
-    timeframe: Literal["hour", "day", "week", "month", "year", "decade"]
+    timeframe: Literal["recent", "hour", "day", "week", "month", "year", "decade"]
     cf: Literal["AVERAGE", "MAX"] = "AVERAGE"
 
 

@@ -27,7 +27,7 @@ METRICS = {**{name: name for name in SAME}, **OTHERWISE}
 
 class HistoryParameters(Parameters, kw_only=True):
     node: NodeName
-    timeframe: Literal["hour", "day", "week", "month", "year", "decade"]
+    timeframe: Literal["recent", "hour", "day", "week", "month", "year", "decade"]
     cf: Literal["AVERAGE", "MAX"] = "AVERAGE"
 
 

@@ -193,5 +193,6 @@ OPTIONS = {
         },
     ),
     "migration_unsecure": Option(_("0 or 1"), FLAG),
+    "setup-checklist": Option(_("0 or 1"), FLAG),
 }
 FOR_EVERYBODY = ("console", "tag-style")

@@ -10,6 +10,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from django.utils.translation import gettext
+
+from cluster.model import TaskState
+from datacenter.language.sentences import said as translate
+from datacenter.tasks import state as task_state
+
 TOGETHER_S = 4.0
 LEVELS = {
     "bad": ("node-gone", "quorum-lost", "link-down", "store-read-only", "store-trouble", "engine-lost", "task-failed"),
@@ -45,6 +51,17 @@ class Moment:
     @property
     def level(self) -> str:
         return _LEVEL_OF.get(self.first["code"], "plain")
+
+    @property
+    def text(self) -> str:
+        """The event in the page's language. A task is named as in the task list, not by its type."""
+        sentence, upid = self.first["sentence"], self.first["about"].split(":")
+        if self.first["kind"] != "task" or len(upid) < 8:
+            return translate(sentence)
+        task = TaskState(self.first["about"], upid[1], 0, 0, 0, type=upid[5], id=upid[6], user=upid[7])
+        name = gettext(task_state.description(task)) + task_state.subject(task)
+        outcome = sentence.partition(" ended: ")[2]
+        return f"{name}: {translate(outcome) if outcome else gettext('started')}"
 
     @property
     def cause(self) -> str:

@@ -24,10 +24,16 @@ from datacenter.session.page import page
 
 SHOWN, IN_A_FILE = 300, 4000
 KINDS = (
-    ("membership", _("Membership")), ("quorum", _("Quorum")), ("link", _("Links")), ("store", _("Store")), ("lock",
-    _("Locks")),
-    ("config", _("Configuration")), ("task", _("Tasks")), ("node", _("Services")), ("alert", _("Alerts")),
-)  # fmt: skip
+    ("membership", _("Membership")),
+    ("quorum", _("Quorum")),
+    ("link", _("Links")),
+    ("store", _("Configuration store")),
+    ("lock", _("Locks")),
+    ("config", _("Configuration changes")),
+    ("task", _("Tasks")),
+    ("node", _("Services")),
+    ("alert", _("Alerts")),
+)
 FILES = {"json": "application/json", "csv": "text/csv; charset=utf-8"}
 FIELDS = ("kind", "node", "since", "until")
 
@@ -59,7 +65,7 @@ async def shown(request: Any) -> HttpResponse:
 async def export(request: Any, form: str) -> HttpResponse:
     """What is chosen, as a file."""
     if form not in FILES:
-        raise InvalidInput(gettext("Events come as json or as csv."))
+        raise InvalidInput(gettext("Events can be exported as json or csv."))
     found = await gateway.call(_asked(request, IN_A_FILE, form))
     response = HttpResponse(found["text"], content_type=FILES[form])
     stamp = datetime.now(UTC).strftime("%Y%m%dT%H%M%SZ")
@@ -108,4 +114,6 @@ def _moment(text: str) -> float | None:
     try:
         return datetime.fromisoformat(text).replace(tzinfo=UTC).timestamp()
     except ValueError:
-        raise InvalidInput(gettext("{text} is not a moment.").format(text=text)) from None
+        raise InvalidInput(
+            gettext("{text} is not a valid date and time. Use the format 2026-01-31T12:00.").format(text=text)
+        ) from None

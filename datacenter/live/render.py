@@ -37,10 +37,6 @@ ABOUT_THE_CLUSTER = (
     "membership/_nodes.html",
     "membership/_link_states.html",
     "membership/_topology.html",
-    "summary/_health.html",
-    "summary/_votes.html",
-    "summary/_nodes.html",
-    "summary/_alerts.html",
     "summary/_advice.html",
 )
 CURVES = ("membership/_node_cpu_trend.html", "membership/_node_memory_trend.html")
@@ -210,7 +206,7 @@ def _cluster(parts: Parts, before: Picture, now: Picture, value: dict[str, Any])
 
 def _whole(parts: Parts, now: Picture) -> None:
     """Tables first and their curves after them, so that no message is too large."""
-    parts.add(*ABOUT_THE_CLUSTER, "summary/_totals.html", "nodes/_local_fingerprint.html", without_curves=True)
+    parts.add(*ABOUT_THE_CLUSTER, "nodes/_local_fingerprint.html", without_curves=True)
     for node in now.cluster.nodes:
         if node.trends.cpu or node.trends.memory:
             parts.add(*CURVES, node=node)
@@ -222,11 +218,10 @@ def _node(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) ->
         return
     if old is None or _bare(old) != _bare(new):
         parts.add("membership/_node_state.html", "shell/_tree_state.html", node=new)
-        parts.add("membership/_quorum.html", "summary/_votes.html", "nodes/_local_fingerprint.html")
+        parts.add("membership/_quorum.html", "nodes/_local_fingerprint.html")
         parts.add("shell/_read_only.html")
     if old is None or old.sample != new.sample:
         parts.add("membership/_node_readings.html", node=new)
-        parts.add("summary/_totals.html")
     if fullest([old] if old else []) != fullest([new]):
         parts.add("shell/_filling.html")
     if old is None or old.trends != new.trends:
@@ -235,7 +230,7 @@ def _node(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) ->
     if looks_different:
         parts.add("membership/_topology.html")
     if looks_different or old is None or _judged(old) != _judged(new):
-        parts.add("summary/_health.html", "summary/_advice.html")
+        parts.add("summary/_advice.html")
     for cell in link_cells.changed(before.cluster, now.cluster, new.name, words.link_numbers(now.cluster)):
         parts.add("membership/_link_cell.html", cell=cell)
 
@@ -261,7 +256,7 @@ def _store(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -
     """Its revision rises with every write and no page shows it; whether it can be written does matter."""
     old, new = before.cluster.store, now.cluster.store
     if old is None or new is None or _about(old) != _about(new):
-        parts.add("membership/_quorum.html", "summary/_health.html", "shell/_read_only.html")
+        parts.add("membership/_quorum.html", "shell/_read_only.html")
 
 
 def _about(store: StoreState) -> tuple[bool, str, str, tuple[str, ...]]:

@@ -26,6 +26,7 @@ LABELS = {
     "user-tag-access": _("Who may set which tags"),
     "registered-tags": _("Registered tags"), "location": _("Location"), "notify": _("Notifications"),
     "migration_unsecure": _("Unencrypted migration (old)"), "description": _("Description"),
+    "setup-checklist": _("Setup checklist"),
 }  # fmt: skip
 _PART, _EVERY = "/", (*OPTIONS, "description")
 

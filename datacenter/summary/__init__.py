@@ -1,1 +1,1 @@
-"""Datacenter → Summary: how the cluster is, on one page."""
+"""Datacenter → Summary: health, capacity, guests and open problems on one page."""

@@ -1,40 +1,105 @@
-"""Datacenter → Summary, and the newest events and the guests' backups on it, which are asked for once the page stands.
-
-Everything else on it is made from the same picture that live updates start from.
-"""
+"""The Summary page, and the parts of it that load separately."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from django.http import HttpResponse
-from django.views.decorators.http import require_GET
+from django.http import HttpResponse, HttpResponseRedirect, JsonResponse
+from django.urls import reverse
+from django.utils.translation import gettext
+from django.views.decorators.http import require_GET, require_POST
 
 from cluster.control.event_requests import ClusterEvents
+from cluster.control.node_requests import NodeHistory
+from cluster.errors import InvalidInput
 from datacenter import gateway
-from datacenter.api.permission import AUDIT
-from datacenter.backups.guests import standings
+from datacenter.api.call import Call
+from datacenter.api.history import METRICS
+from datacenter.api.permission import AUDIT, permitted
+from datacenter.charts import catalog
+from datacenter.charts.rows import SUMMED, total_history
 from datacenter.events.moments import moments
 from datacenter.pages import fragment, load_picture, needs, show
 from datacenter.session.page import page
+from datacenter.summary import checklist, context, facts
 
-QUIET = ("priv/sessions.cfg",)  # each sign-in writes it; the page of events has them all
-ASKED, SHOWN = 90, 8  # several nodes' events of one happening are one row
+EVENT_KINDS = ["membership", "quorum", "link", "store", "task", "node", "alert"]  # not locks and file changes
+EVENTS_REQUESTED, EVENTS_SHOWN = 200, 5  # thirty nodes' records of one event are one row
+HISTORY_FIELDS = {name: METRICS[name] for name in ("cpu", "maxcpu", *SUMMED)}
+
+
+async def landing_page(request: Any) -> HttpResponse:
+    """Where a user lands after signing in: the Summary, or the guest list for users who may not see it."""
+    if await permitted(Call.of(request), AUDIT):
+        return await _show(request)
+    return HttpResponseRedirect(reverse("machines"))
 
 
 @require_GET
 @page
 @needs(AUDIT)
 async def summary_page(request: Any) -> HttpResponse:
-    return await show(request, "summary/summary.html", await load_picture(), holds_no_secret=True)
+    return await _show(request)
+
+
+async def _show(request: Any) -> HttpResponse:
+    picture, loaded = await load_picture(), await facts.load(request)
+    return await show(
+        request,
+        "summary/summary.html",
+        picture,
+        holds_no_secret=True,
+        section_url=reverse("summary"),
+        steps=await checklist.steps(request, picture.cluster, loaded),
+        **context.build(picture.cluster, loaded),
+    )
 
 
 @require_GET
 @page
 @needs(AUDIT)
-async def newest(request: Any) -> HttpResponse:
-    found = await gateway.call(ClusterEvents(limit=ASKED, user=request.quire_user.username))
-    rows = [row for row in moments(found["events"], found["nodes"]) if row.first["about"] not in QUIET][:SHOWN]
-    guests = await standings(request)
-    wanting = [each for each in guests if not each["sound"]]
-    return fragment(request, "summary/_events.html", rows=rows, guests=guests, wanting=wanting, asked=True)
+async def guest_map(request: Any) -> HttpResponse:
+    """With `failed`, the map as it would be after that node's failure."""
+    cluster = (await load_picture()).cluster
+    preview = await context.load_preview(request, cluster, request.GET.get("failed", ""))
+    values = context.build(cluster, await facts.load(request), preview.node if preview else "", preview)
+    return fragment(request, "summary/_map.html", cluster=cluster, **values)
+
+
+@require_POST
+@page
+@needs(AUDIT)
+async def dismiss_checklist(request: Any) -> HttpResponse:
+    await checklist.dismiss(request)
+    return fragment(request, "summary/_checklist.html", steps=[])
+
+
+@require_GET
+@page
+@needs(AUDIT)
+async def recent_events(request: Any) -> HttpResponse:
+    """Loads after the page, because it waits for every node."""
+    user = request.quire_user.username
+    found = await gateway.call(ClusterEvents(kinds=EVENT_KINDS, limit=EVENTS_REQUESTED, user=user))
+    rows = [row for row in moments(found["events"], found["nodes"]) if row.first["code"] != "task-started"]
+    return fragment(request, "summary/_events.html", rows=rows[:EVENTS_SHOWN], loaded=True)
+
+
+@require_GET
+@page
+@needs(AUDIT)
+async def history(request: Any) -> HttpResponse:
+    """The cluster's charts: the sum of the nodes' rrddata."""
+    timeframe = request.GET.get("timeframe", "")
+    if timeframe not in catalog.TIMEFRAMES:
+        raise InvalidInput(
+            gettext("Unknown timeframe. Use one of: {names}.").format(names=", ".join(catalog.TIMEFRAMES))
+        )
+    histories = [
+        [
+            {"time": row["time"]} | {name: row[key] for name, key in HISTORY_FIELDS.items() if key in row}
+            for row in await gateway.call(NodeHistory(node.name, timeframe))
+        ]
+        for node in (await load_picture()).cluster.nodes
+    ]
+    return JsonResponse({"data": total_history(histories)})

@@ -14,13 +14,11 @@ from typing import Any
 from django import template
 from django.utils.translation import gettext, gettext_noop, pgettext
 
-from cluster.core.health import Health
 from cluster.model import ClusterState, NodeState, Quorum, RingId, TaskState
 from datacenter.language.sentences import said as say
 from datacenter.membership import link_cells, words
 from datacenter.nodes import readings
 from datacenter.tasks import state as task_state
-from datacenter.what_if.typed import Typed
 
 register = template.Library()
 register.filter("description", task_state.description)
@@ -132,13 +130,6 @@ def level_word(level: str) -> str:
 
 
 @register.filter
-def beside_the_word(told: Health) -> str:
-    """What the sentence says beyond the word that stands before it."""
-    first = told.reasons[0].sentence if told.reasons else ""
-    return told.sentence.removeprefix(first).strip() if first == f"{told.word}." else told.sentence
-
-
-@register.filter
 def door_word(door: str) -> str:
     return gettext(DOORS.get(door, door)) if door else ""
 
@@ -177,12 +168,6 @@ def link_priority(cluster: ClusterState, number: int) -> int | None:
     """What corosync.conf says of a link, for all nodes alike."""
     links = (link for node in cluster.nodes for link in node.links if link.number == number)
     return next((link.priority for link in links if link.priority is not None), None)
-
-
-@register.filter
-def totals(cluster: ClusterState) -> readings.Totals:
-    """The nodes taken together."""
-    return readings.totals(cluster.nodes)
 
 
 @register.filter
@@ -246,9 +231,3 @@ def as_json(value: Any) -> str:
 def proof(challenge: str) -> str:
     """What the server gave along with a challenge, to be given back with the answer to it."""
     return str(json.loads(challenge)["proof"])
-
-
-@register.filter
-def group_of(typed: Typed, name: str) -> str:
-    """The group a node was put in, on the page that supposes."""
-    return typed.group_of(name)

@@ -1,1 +1,1 @@
-"""Datacenter → What if: suppose nodes or links off, and see who would go on."""
+"""The Failure Simulator: shows which nodes keep quorum, and where guests go, if nodes or links fail."""

@@ -5,6 +5,7 @@ import "./dialogs.js";
 import "./focus.js";
 import "./live.js";
 import "./menu.js";
+import { firstModules } from "./modules.js";
 import "./morph.js";
 import "./session.js";
 import "./shell.js";
@@ -16,6 +17,7 @@ import "./words.js";
 // What is first used after a click comes once the page stands.
 const later = () =>
   Promise.all([
+    firstModules,
     import("./charts.js"),
     import("./drag.js"),
     import("./forms.js"),

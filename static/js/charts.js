@@ -1,185 +1,210 @@
-// Charts of a node or a machine: drawn by uPlot from the API's rrddata, zoomed by dragging, one cursor over all of them, and live at
-// the right edge. uPlot is fetched when a page has charts, and not before.
-import { t } from "./words.js";
-
+// Draws the chart panel (templates/charts/_panel.html) with uPlot, which is fetched only for a page that has one.
+// Dragging zooms, a double click resets, and all charts share one cursor. New samples extend the right edge.
 const VENDOR = new URL("../vendor/", import.meta.url);
-const KIB = 1024;
-const percent = (value) => `${(value * 100).toFixed(value < 0.1 ? 1 : 0)} %`;
-const plain = (value) => (value >= 100 ? value.toFixed(0) : value.toFixed(2));
-const pressure = (value) => `${value.toFixed(1)} %`;
-function bytes(value, unit = "") {
-  const power = Math.min(5, Math.max(0, Math.floor(Math.log(Math.max(value, 1)) / Math.log(KIB))));
-  return `${(value / KIB ** power).toFixed(power ? 1 : 0)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}${unit}`;
-}
-const rate = (value) => bytes(value, "/s");
+const MINUTES_MIN = 5; // with less history than this, the panel opens on the last five minutes
+const RECENT_S = 300;
+const SPAN_S_MIN = 20;
+const GAP_S = 10; // samples further apart are not joined
+const BEAT_MS = 1900;
+const RELOAD_MS = 60000;
 
-// [name in rrddata, label, name in a live sample, colour]
-const CHARTS = {
-  cpu: { show: percent, top: 1, lines: [["cpu", "CPU", "cpu", 1], ["iowait", t("waits for disks"), "wait", 2]] },
-  load: { show: plain, lines: [["loadavg", t("Load"), "loadavg1", 1], ["maxcpu", t("Cores"), "maxcpu", 3]] },
-  memory: { show: bytes, lines: [["memused", t("Used"), "memused", 1], ["memtotal", t("Total"), "memtotal", 3]] },
-  swap: { show: bytes, lines: [["swapused", t("Used"), "swapused", 1], ["swaptotal", t("Total"), "swaptotal", 3]] },
-  network: { show: rate, lines: [["netin", t("In"), "netin_rate", 1], ["netout", t("Out"), "netout_rate", 2]] },
-  processor: { show: percent, top: 1, lines: [["cpu", "CPU", "", 1]] },
-  guest: { show: bytes, lines: [["mem", t("Used"), "", 1], ["maxmem", t("Total"), "", 3]] },
-  disks: { show: rate, lines: [["diskread", t("Read"), "", 1], ["diskwrite", t("Written"), "", 2]] },
-  disk: { show: bytes, lines: [["rootused", t("Used"), "rootused", 1], ["roottotal", t("Total"), "roottotal", 3]] },
-  pressure: {
-    show: pressure,
-    lines: [
-      ["pressurecpusome", "CPU", "pressurecpusome", 1],
-      ["pressureiosome", t("Disks"), "pressureiosome", 2],
-      ["pressurememorysome", t("Memory"), "pressurememorysome", 4],
-    ],
-  },
+const language = document.documentElement.lang;
+const formats = [0, 1, 2].map((digits) => new Intl.NumberFormat(language, { maximumFractionDigits: digits }));
+const number = (value, digits) => formats[digits].format(value);
+function bytes(value) {
+  const power = Math.min(5, Math.floor(Math.log2(Math.max(value, 1)) / 10));
+  return `${number(value / 1024 ** power, power ? 1 : 0)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
+}
+const BINARY = Array.from({ length: 60 }, (_, power) => 2 ** power);
+// The axis reaches at least `low`, so that an idle system does not look busy, and at most `high`.
+const UNITS = {
+  share: { show: (value) => `${number(value * 100, 1)} %`, low: 0.1, high: 1 },
+  percent: { show: (value) => `${number(value, 1)} %`, low: 1, high: 100 },
+  number: { show: (value) => number(value, 2), low: 1 },
+  bytes: { show: bytes, low: 1024, axis: { incrs: BINARY } },
+  rate: { show: (value) => `${bytes(value)}/s`, low: 1024, axis: { incrs: BINARY } },
 };
 
-let shown = null; // {panel, plots: [{plot, chart, data}], frame}
+let view = null; // the panel on the page
 let library = null;
 
-document.addEventListener("htmx:afterSwap", look);
-document.addEventListener("click", (event) => {
-  const button = event.target.closest("[data-frame]");
-  if (button) draw(button.closest("[data-charts]"), button.dataset.frame);
-});
-new MutationObserver(repaint).observe(document.documentElement, { attributeFilter: ["data-theme", "data-density"] });
-addEventListener("resize", () => shown?.plots.forEach(({ plot, place }) => plot.setSize({ width: place.clientWidth, height: heightOf(place) })));
-document.addEventListener("htmx:wsAfterMessage", addNewest);
-look();
+class View {
+  rows = [];
+  plots = [];
+  frame = "";
+  loadedAt = 0;
+  requests = 0;
 
-function look() {
-  const panel = document.querySelector("[data-charts]");
-  if (shown && shown.panel !== panel) clear();
-  if (panel && !panel.dataset.drawn) draw(panel, "hour");
-}
+  constructor(panel) {
+    this.panel = panel;
+    this.note = panel.querySelector("[data-charts-note]");
+    this.resizing = new ResizeObserver(() => this.plots.forEach(({ plot, place }) => plot.setSize(sizeOf(place))));
+    this.resizing.observe(panel);
+  }
 
-async function draw(panel, frame) {
-  panel.dataset.drawn = frame;
-  for (const button of panel.querySelectorAll("[data-frame]")) button.setAttribute("aria-pressed", String(button.dataset.frame === frame));
-  const note = panel.querySelector("[data-charts-note]");
-  try {
-    await (library ??= load());
-    const answer = await fetch(`/api2/json/${panel.dataset.charts}/rrddata?timeframe=${frame}&cf=AVERAGE`);
-    if (!answer.ok) throw new Error(String(answer.status));
-    const rows = (await answer.json()).data;
-    const isWanted = () => panel.dataset.drawn === frame && panel.isConnected;
-    if (!isWanted()) return;
-    clear();
-    note.hidden = rows.some((row) => "cpu" in row);
-    note.textContent = t("Nothing was measured in this time.");
-    const plots = await plotsOf(panel, rows, isWanted);
-    if (!plots) return;
-    shown = { panel, frame, plots };
-  } catch {
-    note.hidden = false;
-    note.textContent = window.uPlot ? t("The figures could not be read. Try again in a moment.") : t("This node serves no charts: run script/setup where npm is.");
+  // Without a timeframe, the hour is shown if there is enough of it.
+  async load(frame) {
+    const request = ++this.requests;
+    this.loadedAt = Infinity;
+    try {
+      let [rows] = await Promise.all([this.fetch(frame || "hour"), (library ??= loadLibrary())]);
+      if (!frame && rows.filter(hasData).length < MINUTES_MIN) {
+        const recent = await this.fetch("recent").catch(() => null); // a node of release 0.2.0 refuses it
+        if (recent) [frame, rows] = ["recent", recent];
+      }
+      if (request !== this.requests) return;
+      const isNew = this.frame !== (frame ||= "hour");
+      this.frame = frame;
+      this.rows = frame === "recent" ? rows.filter(hasData) : rows;
+      for (const button of this.panel.querySelectorAll("[data-frame]")) button.ariaPressed = button.dataset.frame === frame;
+      this.draw(isNew);
+    } catch {
+      if (request === this.requests) this.say(this.panel.dataset[(await library) ? "failed" : "missing"]);
+    } finally {
+      if (request === this.requests) this.loadedAt = Date.now();
+    }
+  }
+
+  async fetch(frame) {
+    const response = await fetch(`${this.panel.dataset.charts}?timeframe=${frame}`, { signal: AbortSignal.timeout(30000) });
+    if (!response.ok) throw new Error(response.statusText);
+    return (await response.json()).data;
+  }
+
+  // After each pushed message. Samples of nodes arrive in the message; a guest's are fetched, with the user's permissions.
+  update() {
+    if (document.hidden) return;
+    const isRecent = this.frame === "recent";
+    const age = Date.now() - this.loadedAt;
+    const isFetched = isRecent && this.panel.dataset.subject === "guest";
+    if (age > (isFetched || !this.frame ? BEAT_MS : RELOAD_MS) && ["", "recent", "hour"].includes(this.frame)) return this.load(this.frame);
+    const row = JSON.parse(document.getElementById("chart-sample")?.dataset.row || "null");
+    const last = this.rows.at(-1);
+    if (!row || !hasData(row) || row.time < (last?.time ?? 0) + 1) return;
+    if (isRecent) this.rows = [...this.rows.filter(({ time }) => time > row.time - RECENT_S), row];
+    else if (this.frame === "hour") this.rows.splice(-1, 1, row);
+    else return;
+    this.draw(false);
+  }
+
+  draw(resetZoom) {
+    const first = this.rows.findIndex(hasData);
+    this.say(first < 0 ? this.panel.dataset.empty : "");
+    const rows = this.rows.slice(Math.max(0, first));
+    this.shown = this.frame === "recent" ? withGaps(rows) : rows;
+    const times = this.shown.map(({ time }) => time);
+    if (!this.plots.length) this.plots = [...this.panel.querySelectorAll("[data-chart]")].map((place) => this.create(place));
+    for (const { plot, keys } of this.plots) {
+      const [{ min, max }, before] = [plot.scales.x, plot.data[0]];
+      const isZoomed = !resetZoom && before.length > 1 && (min > before[0] || max < before.at(-1));
+      plot.setData([times, ...keys.map(({ dataset }) => this.shown.map((row) => row[dataset.field] ?? null))], !isZoomed);
+    }
+    this.showValues(this.plots[0].plot.cursor.idx);
+  }
+
+  create(place) {
+    const keys = [...place.parentElement.querySelectorAll("[data-field]")];
+    const unit = UNITS[place.dataset.unit];
+    const style = getComputedStyle(place);
+    const axis = { stroke: style.color, ticks: { show: false }, font: `11px ${style.fontFamily}` };
+    const options = {
+      ...sizeOf(place),
+      legend: { show: false },
+      padding: [8, 16, 0, 0],
+      cursor: { sync: { key: "panel" }, y: false, drag: { x: true, y: false } },
+      hooks: { setCursor: [({ cursor }) => this.showValues(cursor.idx)] },
+      scales: {
+        x: { range: (plot, low, high) => [high === plot.data[0].at(-1) ? Math.min(low, high - SPAN_S_MIN) : low, high] },
+        y: { range: (_, low, high) => [0, Math.min(Math.max(high * 1.08, unit.low), unit.high ?? Infinity)] },
+      },
+      axes: [
+        { ...axis, size: 22, gap: 2, space: 72, grid: { show: false }, values: (_, ticks, axis, space, step) => ticks.map((tick) => tickLabel(tick, step)) },
+        { ...axis, size: 68, space: 24, ...unit.axis, grid: { stroke: style.outlineColor, width: 1 }, values: (_, ticks) => ticks.map(unit.show) },
+      ],
+      series: [
+        {},
+        ...keys.map((key, index) => {
+          const stroke = getComputedStyle(key).outlineColor;
+          return { stroke, width: 1.5, fill: index ? undefined : style.caretColor, points: { show: false, size: 4, fill: stroke, filter: isolated } };
+        }),
+      ],
+    };
+    return { place, keys, unit, plot: new uPlot(options, [[], ...keys.map(() => [])], place) };
+  }
+
+  // The values under the cursor, otherwise the newest.
+  showValues(index) {
+    const pointed = this.shown[index];
+    const row = pointed ?? this.shown.findLast(hasData) ?? {};
+    write(this.panel.querySelector("[data-charts-time]"), pointed ? new Date(row.time * 1000).toLocaleString("sv") : "");
+    for (const { keys, unit } of this.plots) {
+      for (const key of keys) write(key.lastElementChild, key.dataset.field in row ? unit.show(row[key.dataset.field]) : "–");
+    }
+  }
+
+  say(text) {
+    this.note.hidden = !text;
+    write(this.note, text);
+  }
+
+  clear() {
+    for (const { plot } of this.plots.splice(0)) plot.destroy();
+  }
+
+  close() {
+    this.requests++;
+    this.resizing.disconnect();
+    this.clear();
   }
 }
 
-function load() {
+const hasData = (row) => Object.keys(row).length > 1;
+const sizeOf = (place) => ({ width: place.clientWidth, height: place.clientHeight });
+const write = (element, text) => element.textContent !== text && (element.textContent = text);
+const withGaps = (rows) => rows.flatMap((row, index) => (row.time - rows[index - 1]?.time > GAP_S ? [{ time: row.time - 1 }, row] : row));
+
+// A value without neighbours has no line, so it gets a dot.
+function isolated({ data }, series) {
+  const values = data[series];
+  return values.flatMap((value, index) => (value !== null && values[index - 1] == null && values[index + 1] == null ? index : []));
+}
+
+function tickLabel(time, step) {
+  const [date, clock] = new Date(time * 1000).toLocaleString("sv").split(" ");
+  return step >= 86400 ? date.slice(5) : clock.slice(0, step < 60 ? 8 : 5);
+}
+
+// Resolves to whether uPlot could be loaded.
+function loadLibrary() {
   const style = Object.assign(document.createElement("link"), { rel: "stylesheet", href: new URL("uplot.css", VENDOR) });
   const script = Object.assign(document.createElement("script"), { src: new URL("uplot.js", VENDOR) });
   document.head.append(style, script);
-  return new Promise((resolve, reject) => Object.assign(script, { onload: resolve, onerror: reject }));
+  const loaded = (element) => new Promise((done) => Object.assign(element, { onload: () => done(true), onerror: () => done(false) }));
+  return Promise.all([style, script].map(loaded)).then((results) => results.every(Boolean));
 }
 
-// One after the other, so that the page answers in between; nothing when another timeframe was chosen meanwhile.
-async function plotsOf(panel, rows, isWanted) {
-  const times = rows.map((row) => row.time);
-  const plots = [];
-  for (const place of panel.querySelectorAll("[data-chart]")) {
-    const chart = CHARTS[place.dataset.chart];
-    const data = [times, ...chart.lines.map(([name]) => rows.map((row) => row[name] ?? null))];
-    describe(place, chart, data);
-    plots.push({ place, chart, data, plot: new uPlot(options(place, chart), data, place) });
-    await new Promise((next) => setTimeout(next));
-    if (!isWanted()) return plots.forEach(({ plot }) => plot.destroy());
-  }
-  return plots;
+function attach() {
+  const panel = document.querySelector("[data-charts]");
+  if (panel === (view?.panel ?? null)) return;
+  view?.close();
+  view = panel && new View(panel);
+  view?.load("");
 }
 
-const two = (number) => String(number).padStart(2, "0");
-function moment(time, step) {
-  const at = new Date(time * 1000);
-  if (step < 86400) return `${two(at.getHours())}:${two(at.getMinutes())}`;
-  return `${two(at.getMonth() + 1)}-${two(at.getDate())}`;
-}
-
-function options(place, chart) {
-  const colour = (name) => colourOf(place, name);
-  const axis = { stroke: colour("text"), grid: { stroke: colour("grid"), width: 1 }, ticks: { show: false }, font: "11px sans-serif" };
-  return {
-    width: place.clientWidth,
-    height: heightOf(place),
-    cursor: { sync: { key: "node" }, drag: { x: true, y: false } },
-    scales: { y: { range: (_, low, high) => [0, chart.top ?? Math.max((high || 1) * 1.08, 1e-6)] } },
-    axes: [{ ...axis, size: 32, values: (_, ticks) => ticks.map((tick) => moment(tick, ticks[1] - ticks[0])) }, { ...axis, size: 68, values: (_, ticks) => ticks.map((tick) => chart.show(tick)) }],
-    series: [
-      { label: t("Time"), value: (_, time) => (time ? new Date(time * 1000).toLocaleString("sv") : "–") },
-      ...chart.lines.map(([, label, , number], index) => ({
-        label,
-        stroke: colour(number),
-        width: 1.5,
-        fill: index === 0 && number === 1 ? colour("fill") : undefined,
-        value: (_, value) => (value == null ? "–" : chart.show(value)),
-        points: { show: false },
-      })),
-    ],
-  };
-}
-
-// The place is there before the chart is: its style says how high, with room for the legend (tokens.css).
-function heightOf(place) {
-  return parseFloat(getComputedStyle(place).getPropertyValue("--chart"));
-}
-
-// A token may be one colour by day and another by night: only an element that has it knows which.
-function colourOf(place, name) {
-  place.className = `chart series-${name}`;
-  const found = getComputedStyle(place).outlineColor;
-  place.className = "chart";
-  return found;
-}
-
-// The newest reading becomes the right edge: within the hour's last minutes, every two seconds.
-function addNewest() {
-  if (shown?.frame !== "hour") return;
-  const said = document.querySelector("[data-sample]");
-  if (!said || said.dataset.taken) return;
-  said.dataset.taken = "1";
-  const sample = JSON.parse(said.dataset.sample);
-  const times = shown.plots[0].data[0]; // one list for all of them
-  if (sample.time <= times[times.length - 1]) return;
-  times.push(sample.time);
-  for (const { chart, data, place } of shown.plots) {
-    chart.lines.forEach(([, , name], index) => data[index + 1].push(sample.values[name] ?? null));
-    describe(place, chart, data);
-  }
-  const late = times.findIndex((time) => time > sample.time - 3600);
-  if (late > 0) {
-    times.splice(0, late);
-    for (const { data } of shown.plots) data.slice(1).forEach((line) => line.splice(0, late));
-  }
-  for (const { plot, data } of shown.plots) plot.setData(data, plot.scales.x.max >= times[times.length - 2]);
-}
-
-// What a screen reader hears of a chart: its newest figures.
-function describe(place, chart, data) {
-  const newest = chart.lines.map(([, label], index) => {
-    const value = data[index + 1].findLast((each) => each != null);
-    return `${label} ${value === undefined ? t("unknown") : chart.show(value)}`;
-  });
-  place.setAttribute("aria-label", `${place.dataset.title}: ${newest.join(", ")}`);
-}
-
-// A machine's newest figures come with their minute.
-setInterval(() => /\/(qemu|lxc)\//.test(shown?.panel.dataset.charts) && document.hidden === false && draw(shown.panel, shown.frame), 60000);
-
+// A canvas keeps the colours it was drawn with.
 function repaint() {
-  if (shown) draw(shown.panel, shown.frame);
+  if (!view?.plots.length) return;
+  view.clear();
+  view.draw(true);
 }
 
-function clear() {
-  for (const { plot } of shown?.plots ?? []) plot.destroy();
-  shown = null;
-}
+document.addEventListener("htmx:afterSwap", attach);
+document.addEventListener("htmx:historyRestore", attach);
+document.addEventListener("htmx:wsAfterMessage", () => view?.update());
+document.addEventListener("click", ({ target }) => {
+  const button = target.closest("[data-frame]");
+  if (button) view?.load(button.dataset.frame);
+});
+new MutationObserver(repaint).observe(document.documentElement, { attributeFilter: ["data-theme"] });
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", repaint);
+attach();

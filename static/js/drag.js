@@ -1,29 +1,34 @@
-// A machine that is dragged onto another node in the tree opens its dialog Migrate.
-let dragged;
+// Dragging a guest ([data-on][data-vmid]) onto another node ([data-takes]) opens the migration dialog with that target.
+// The tree and the Summary's map both use it.
+let dragged = null;
 
-function taker(event) {
+function targetOf(event) {
   const node = dragged && event.target.closest?.("[data-takes]");
   return node && node.dataset.takes !== dragged.on ? node : null;
 }
 
-function mark(node) {
-  document.querySelector(".is-target")?.classList.remove("is-target");
+function highlight(node) {
+  const marked = document.querySelector(".is-target");
+  if (marked !== node) marked?.classList.remove("is-target");
   node?.classList.add("is-target");
 }
 
 document.addEventListener("dragstart", (event) => {
-  dragged = event.target.closest?.("[data-on]")?.dataset;
+  const guest = event.target.closest?.("[data-on]");
+  dragged = guest && { ...guest.dataset };
+  // Firefox and Safari start no drag without data.
+  if (guest && !event.dataTransfer.types.length) event.dataTransfer.setData("text/plain", dragged.vmid);
 });
 document.addEventListener("dragover", (event) => {
-  mark(taker(event));
-  if (taker(event)) event.preventDefault();
+  highlight(targetOf(event));
+  if (targetOf(event)) event.preventDefault();
 });
 document.addEventListener("drop", (event) => {
-  const target = taker(event)?.dataset.takes;
+  const target = targetOf(event)?.dataset.takes;
   if (!target) return;
   event.preventDefault();
   const { vmid, on } = dragged;
-  mark((dragged = null));
+  highlight((dragged = null));
   htmx.ajax("GET", `/machines/${vmid}/life/migrate`, { source: "#dialog-slot", values: { node: on, vmid, target } });
 });
-document.addEventListener("dragend", () => mark((dragged = null)));
+document.addEventListener("dragend", () => highlight((dragged = null)));

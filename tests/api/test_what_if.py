@@ -10,7 +10,7 @@ async def test_a_supposition_is_answered_with_its_sides(api: Api, node: FakeNode
     told = data(await api.get("/quire/what-if", off="beta"))
     assert told["off"] == ["beta"]
     assert [(side["nodes"], side["quorate"], side["writable"]) for side in told["sides"]] == [(["alpha"], False, False)]
-    assert told["step"].startswith("Bring back beta")
+    assert told["step"].startswith("Bring beta")
 
 
 async def test_what_the_cluster_does_not_have_is_refused_by_its_field(api: Api, node: FakeNode) -> None:

@@ -27,7 +27,7 @@ def test_events_appear_are_walked_by_keys_chosen_and_taken_along(site: Site, vis
     expect(parts).to_contain_text("alpha, beta saw only each other; with quorum")
     expect(page.locator(".events-away")).to_contain_text("gamma: what it saw is unknown since")
     rows = page.locator(".table-events tbody tr")
-    gone = rows.filter(has_text="gamma is gone.")
+    gone = rows.filter(has_text="gamma went offline.")
     expect(gone).to_contain_text("because its links 0 and 1 to alpha were down since")
     expect(gone.locator("td").nth(2)).to_contain_text("+0.12 s")
 

@@ -21,9 +21,9 @@ async def test_a_split_is_told_side_by_side_with_the_next_step(tmp_path: Path) -
     async with node(tmp_path, {WhatIf: answered}) as socket:
         ran = await pvecm("what-if", "--off", "c", "--split", "a/b", socket=socket)
     assert ran.code == 0
-    assert ran.out.startswith("Supposed, nothing is touched: No side would be quorate")
+    assert ran.out.startswith("Simulation: The cluster would lose quorum")
     assert "a: not quorate, read-only" in ran.out and "c: off" in ran.out
-    assert ran.out.splitlines()[-1].startswith("Next: Bring back b")
+    assert ran.out.splitlines()[-1].startswith("Next: Bring b")
 
 
 async def test_programs_get_what_the_daemon_says(tmp_path: Path) -> None:

@@ -33,14 +33,14 @@ def sides(configured, **typed):
 def test_nothing_supposed_is_the_cluster_as_it_should_be():
     supposed, words = told(THREE)
     assert sides(THREE) == [(("alpha", "beta", "gamma"), 3, True, True)]
-    assert (words.level, words.sentence, words.step) == ("good", "All nodes go on.", "Nothing needs to be done.")
+    assert (words.level, words.sentence, words.step) == ("good", "All nodes keep quorum.", "No action is needed.")
     assert supposed.sides[0].spare_votes == 1
 
 
 def test_with_one_of_three_off_the_others_go_on_and_not_one_more_may_be_lost():
     supposed, words = told(THREE, off="gamma")
     assert sides(THREE, off="gamma") == [(("alpha", "beta"), 2, True, True)]
-    assert words.sides[0][-1] == "Not one more vote may be lost."
+    assert words.sides[0][-1] == "No further vote can be lost."
     assert words.level == "warning"
     assert words.step.startswith("Start gamma;")
 
@@ -48,22 +48,22 @@ def test_with_one_of_three_off_the_others_go_on_and_not_one_more_may_be_lost():
 def test_a_split_makes_a_side_that_writes_and_one_that_waits():
     assert sides(THREE, split="alpha/beta,gamma") == [(("beta", "gamma"), 2, True, True), (("alpha",), 1, False, False)]
     words = told(THREE, split="alpha")[1]
-    assert words.sentence == "beta and gamma go on."
-    assert any(one.startswith("alpha would wait") for one in words.consequences)
+    assert words.sentence == "beta and gamma keep quorum."
+    assert any(one.startswith("alpha would be read-only") for one in words.consequences)
 
 
 def test_without_a_majority_the_fewest_nodes_to_bring_back_are_named():
     words = told(THREE, off="beta,gamma")[1]
     assert words.level == "bad"
-    assert words.step.startswith("Bring back beta: with its votes")
-    assert any("never came back" in one for one in words.consequences)
+    assert words.step.startswith("Bring beta back online: its votes")
+    assert any("might exist only on" in one for one in words.consequences)
 
 
 def test_the_witness_keeps_one_of_two_quorate_and_does_not_let_it_write():
     configured = Configured(nodes("alpha", "beta"), Options(qdevice_votes=1), Witness())
     assert sides(configured, off="beta") == [(("alpha",), 2, True, False)]
     words = told(configured, off="beta")[1]
-    assert words.sentence == "alpha would stay quorate, but nobody could change the configuration."
+    assert words.sentence == "alpha would stay quorate, but the configuration would be read-only."
     assert any("only votes with a disk" in one for one in words.sides[0])
     assert sides(configured, off="beta", witness=False) == [(("alpha",), 1, False, False)]
 
@@ -86,8 +86,8 @@ def test_a_node_that_sees_only_some_of_a_side_cannot_be_foretold():
     supposed, words = told(THREE, links="alpha:0,gamma:1")
     side = supposed.sides[0]
     assert (side.apart, side.quorate, side.writable) == ((("alpha", "gamma"),), None, None)
-    assert "cannot be foretold" in words.sentence
-    assert words.step.startswith("Mend the links")
+    assert "unpredictable" in words.sentence
+    assert words.step.startswith("Repair the links")
 
 
 def test_two_quorate_sides_are_called_by_their_name():
@@ -107,7 +107,7 @@ def test_nodes_that_start_anew_wait_for_all_where_that_is_on():
 def test_all_nodes_off_leaves_no_side():
     supposed, words = told(THREE, off="alpha,beta,gamma")
     assert supposed.sides == ()
-    assert (words.sentence, words.level) == ("No node would run.", "bad")
+    assert (words.sentence, words.level) == ("All nodes would be offline.", "bad")
 
 
 @pytest.mark.parametrize(

@@ -18,6 +18,8 @@ from typing import Any
 
 from cluster.access.privileges import PRIVILEGES
 from cluster.control import access_requests as access_ask
+from cluster.control import alert_requests as alert_ask
+from cluster.control import availability_requests as ha_ask
 from cluster.control import before_join_requests as former
 from cluster.control import check_requests as looking
 from cluster.control import event_requests as event_ask
@@ -28,6 +30,7 @@ from cluster.control import link_requests as paths_ask
 from cluster.control import node_requests as node_ask
 from cluster.control import plan_requests as planning
 from cluster.control import requests as ask
+from cluster.control import storage_requests as storage_ask
 from cluster.control import token_requests as joining
 from cluster.control import what_if_requests as ahead
 from cluster.control import witness_requests as witnessing
@@ -40,11 +43,13 @@ from cluster.model import (
     Change,
     ClusterState,
     Link,
+    MachineState,
     NodeState,
     Quorum,
     Revision,
     RingId,
     Sample,
+    StorageState,
     StoreState,
     TaskState,
     Trends,
@@ -142,6 +147,12 @@ class FakeDaemon:
         self.former: dict[str, Any] = {"joined": None, "copies": []}
         self.content: list[dict[str, str]] = []  # what this node would bring into a cluster
         self.guests: list[dict[str, Any]] = []  # rows of the guest inventory
+        self.fates: list[dict[str, Any]] = []  # what HA would do in a simulated failure
+        self.backup_jobs: list[dict[str, Any]] = []
+        self.bridges: list[dict[str, Any]] = []
+        self.alert_settings: list[dict[str, Any]] = []
+        self.shared_storages: set[str] = set()
+        self.options = b""  # datacenter.cfg
         self.obstacle = ""
         self.declarable = False
         self.tokens: list[dict[str, Any]] = []
@@ -157,6 +168,14 @@ class FakeDaemon:
             ask.Status: lambda request: self.status(),
             event_ask.ClusterEvents: self.timeline.answer,
             job_ask.BackupCoverage: lambda request: [],
+            job_ask.BackupJobs: lambda request: {"jobs": self.backup_jobs},
+            ha_ask.Foresee: lambda request: self.fates,
+            alert_ask.Alerts: lambda request: {"settings": self.alert_settings},
+            storage_ask.StorageStates: self._storage_states,
+            node_ask.BridgeList: lambda request: self.bridges,
+            ask.StoreRead: self._read_options,
+            ask.StoreWrite: self._write_options,
+            node_ask.NodeHistory: self._history,
             ask.Interfaces: lambda request: INTERFACES,
             ask.JoinInfo: self._join_info,
             ask.CreateCluster: self._create,
@@ -232,6 +251,29 @@ class FakeDaemon:
             return 5 if type(request).__name__ in self.nonsense else answer(request)
 
         return handler
+
+    def _storage_states(self, request: storage_ask.StorageStates) -> list[dict[str, Any]]:
+        return [
+            {"node": node.name, "storage": one.name, "type": "dir", "content": "images", "enabled": True, "here": True}
+            | {"shared": one.name in self.shared_storages, "active": one.active, "reason": one.reason}
+            | {"since_s": one.since_s, "total": one.total, "used": one.used, "avail": one.available}
+            for node in self.cluster.nodes
+            for one in node.storages
+        ]
+
+    def _read_options(self, request: ask.StoreRead) -> dict[str, Any]:
+        if request.path != "datacenter.cfg":
+            raise NotFound(f"{request.path} does not exist.")
+        return {"data": self.options, "digest": ""}
+
+    def _write_options(self, request: ask.StoreWrite) -> None:
+        assert request.path == "datacenter.cfg"
+        self.options = request.data
+
+    def _history(self, request: node_ask.NodeHistory) -> list[dict[str, Any]]:
+        """A node that has just started: only its last sample."""
+        sample = self.cluster.node(request.node).sample
+        return [{"time": int(sample.time_s) // 60 * 60, **sample.values}] if sample else []
 
     # --- making things happen -----------------------------------------------------------------------------------------
 
@@ -309,6 +351,24 @@ class FakeDaemon:
             for node in self.cluster.nodes
         )
         self.show(replace(self.cluster, nodes=nodes))
+
+    def run_guests(self, count: int, storage_percent: int = 40, cpu_percent: int = 5) -> None:
+        """Running VMs from ID 100 on, in turn on each node, with backups and a shared storage."""
+        nodes = self.cluster.nodes
+        self.guests = [
+            {"vmid": 100 + each, "type": "qemu", "node": nodes[each % len(nodes)].name, "name": f"guest-{100 + each}"}
+            | {"cpus": 1, "maxmem": 2 << 30, "backup_s": 1, "backup_status": "proven"}
+            for each in range(count)
+        ]
+        self.shared_storages = {"shared"}
+        storage = StorageState("shared", True, 0.0, 100 << 30, storage_percent << 30, (100 - storage_percent) << 30)
+        for node in nodes:
+            ids = (guest["vmid"] for guest in self.guests if guest["node"] == node.name)
+            machines = tuple(MachineState(vmid, "running", 0.0, cpu_percent / 100, 1 << 30) for vmid in ids)
+            changed = replace(node, machines=machines, storages=(storage,))
+            others = self.cluster.nodes
+            self.cluster = replace(self.cluster, nodes=tuple(changed if one is node else one for one in others))
+            self.publish("node", changed)
 
     def _begin_check(self, kind: str) -> dict[str, str]:
         self.check = {"id": f"c{next(self._serial)}", "kind": kind, "done": False, "findings": []}

@@ -29,8 +29,15 @@ class FakeTimeline:
         """gamma's link to alpha goes, then gamma; one side keeps quorum. Then gamma is asked no more."""
         start = now_s - 90
         upid = "UPID:alpha:1:2:3:clusterjoin:gamma:root@pam:"
-        self.record("alpha", "task-started", "task", start - 400, about=upid, sentence="Task clusterjoin gamma began.",
-                    user="root@pam")  # fmt: skip
+        self.record(
+            "alpha",
+            "task-started",
+            "task",
+            start - 400,
+            about=upid,
+            sentence="Task clusterjoin gamma started.",
+            user="root@pam",
+        )
         for node, after_s in (("alpha", 0.0), ("beta", 0.04), ("gamma", 0.31)):
             self.record(node, "changed", "config", start - 380 + after_s, about="corosync.conf", revision="4.17",
                         sentence="corosync.conf was written.", user="root@pam", door="workflow",
@@ -40,22 +47,29 @@ class FakeTimeline:
                         sentence=f"Link {link} to gamma is down.")  # fmt: skip
         two = ("alpha", "beta")
         for node, after_s in (("alpha", 2.0), ("beta", 2.12)):
-            self.record(node, "node-gone", time_s=start + after_s, about="gamma", sentence="gamma is gone.", sees=two,
-                        quorate=True)  # fmt: skip
+            self.record(
+                node,
+                "node-gone",
+                time_s=start + after_s,
+                about="gamma",
+                sentence="gamma went offline.",
+                sees=two,
+                quorate=True,
+            )
         for other in two:
-            self.record("gamma", "node-gone", time_s=start + 2.3, about=other, sentence=f"{other} is gone.",
+            self.record("gamma", "node-gone", time_s=start + 2.3, about=other, sentence=f"{other} went offline.",
                         sees=("gamma",), quorate=False)  # fmt: skip
         self.record("gamma", "quorum-lost", "quorum", start + 2.31, about="office", sees=("gamma",), quorate=False,
-                    sentence="This node's part has lost quorum: 1 of 3 votes are here, 2 are needed.")  # fmt: skip
+                    sentence="Quorum lost: 1 of 3 votes, 2 needed.")  # fmt: skip
         self.record("gamma", "store-read-only", "store", start + 2.35, about="gamma",
-                    sentence="The store cannot be written here. Two votes are missing.")  # fmt: skip
-        self.record("beta", "lock-taken", "lock", start + 10, about="backup", sentence="The lock backup was taken.",
+                    sentence="The configuration became read-only. Two votes are missing.")  # fmt: skip
+        self.record("beta", "lock-taken", "lock", start + 10, about="backup", sentence="Lock backup was acquired.",
                     user="alice@pve", door="api", by="beta", revision="4.18")  # fmt: skip
         self.away = {"gamma": start + 30}
 
     def use_long_names(self) -> None:
         self.nodes = ["alpha", LONG, *(f"node{number:02}" for number in range(3, 9))]
-        self.record(LONG, "node-gone", about=LONG, sentence=f"{LONG} is gone.")
+        self.record(LONG, "node-gone", about=LONG, sentence=f"{LONG} went offline.")
 
     def answer(self, asked: ClusterEvents) -> dict[str, Any]:
         chosen = timeline.Chosen(

@@ -38,16 +38,16 @@ async def test_what_happened_is_shown_with_who_did_it(node: Alone, root: Reader)
     await node.write("datacenter.cfg", "keyboard: de\n")
     node.daemon.timeline.recorder._fold_now()
     page = text(await root.get(PLACE))
-    assert "datacenter.cfg was written." in page and "root@pam via" in page
-    assert "This node's service began." in page.replace("&#x27;", "'")
+    assert "datacenter.cfg was written." in page and "root@pam" in page and "written on alpha via" in page
+    assert "The Quire service started." in page.replace("&#x27;", "'")
 
 
 async def test_only_what_is_chosen_is_shown_and_nothing_is_said_to_be_nothing(node: Alone, root: Reader) -> None:
     shown = await root.get(f"{PLACE}/shown", kind="lock")
-    assert "Nothing of this kind was recorded" in text(shown)
+    assert "No matching events" in text(shown)
     assert shown.headers["HX-Push-Url"] == f"{PLACE}?kind=lock"
-    assert "service began" in text(await root.get(f"{PLACE}/shown", kind="node", node="alpha"))
-    assert "service began" not in text(await root.get(f"{PLACE}/shown", kind="node", until="1971-01-01T00:00"))
+    assert "service started" in text(await root.get(f"{PLACE}/shown", kind="node", node="alpha"))
+    assert "service started" not in text(await root.get(f"{PLACE}/shown", kind="node", until="1971-01-01T00:00"))
     for wrong in ({"kind": "nonsense"}, {"since": "yesterday"}):
         assert (await root.get(PLACE, **wrong)).status_code == 400
 

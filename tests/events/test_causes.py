@@ -19,12 +19,14 @@ GONE = at("alpha", 1000, "node-gone", "gamma")
 
 def test_a_node_is_gone_because_its_links_were_down() -> None:
     links = [at("alpha", 990 + n, "link-down", "gamma", "link", link=n) for n in (0, 1)]
-    assert because(GONE, *links) == ("because its links 0 and 1 to alpha were down since 00:16:30 UTC, as alpha saw")
+    assert because(GONE, *links) == (
+        "because its links 0 and 1 to alpha were down since 00:16:30 UTC, as reported by alpha"
+    )
 
 
 def test_the_other_end_s_word_counts_too_and_that_of_other_nodes_does_not() -> None:
     theirs = at("gamma", 995, "link-down", "alpha", "link", link=0)
-    assert because(GONE, theirs).endswith("link 0 to alpha was down since 00:16:35 UTC, as gamma saw")
+    assert because(GONE, theirs).endswith("link 0 to alpha was down since 00:16:35 UTC, as reported by gamma")
     assert because(GONE, at("beta", 995, "link-down", "gamma", "link", link=0)) == ""
 
 
@@ -56,13 +58,13 @@ def test_a_stop_that_was_over_explains_nothing() -> None:
 
 def test_a_killed_service_is_known_when_it_comes_back() -> None:
     back = at("gamma", 1200, "started-unclean", "gamma", "node")
-    assert because(GONE, back).startswith("because its service ended without a word")
+    assert because(GONE, back).startswith("because its service ended unexpectedly")
 
 
 def test_quorum_is_lost_because_of_who_went_as_this_node_saw_it() -> None:
     lost = at("gamma", 1000, "quorum-lost", "demo", "quorum")
     own = [at("gamma", 1000, "node-gone", name) for name in ("alpha", "beta")]
-    assert because(lost, *own, at("beta", 1000, "node-gone", "delta")) == "because alpha and beta went"
+    assert because(lost, *own, at("beta", 1000, "node-gone", "delta")) == "because alpha and beta went offline"
 
 
 def test_an_earlier_life_of_the_daemon_explains_nothing_of_this_one() -> None:
@@ -87,8 +89,8 @@ def test_quorum_that_was_there_again_does_not_explain_a_store_that_is_read_only_
 
 def test_a_store_is_read_only_for_a_moment_because_somebody_came_or_went() -> None:
     read_only = at("alpha", 1000, "store-read-only")
-    assert because(read_only, at("alpha", 999.9, "node-gone", "gamma")) == "because gamma went"
-    assert because(read_only, at("alpha", 999.9, "node-here", "gamma")) == "because gamma came"
+    assert because(read_only, at("alpha", 999.9, "node-gone", "gamma")) == "because gamma went offline"
+    assert because(read_only, at("alpha", 999.9, "node-here", "gamma")) == "because gamma came online"
     assert because(read_only, at("alpha", 980, "node-here", "gamma")) == ""
 
 
@@ -96,7 +98,7 @@ def test_a_written_configuration_names_its_task() -> None:
     upid = "UPID:alpha:1:2:3:clusterjoin:gamma:root@pam:"
     began = at("alpha", 990, "task-started", upid, "task", user="root@pam")
     written = at("beta", 1000, "changed", "corosync.conf", "config", door="workflow", by="alpha")
-    assert because(written, began) == "because of the task clusterjoin gamma of root@pam"
+    assert because(written, began) == "because of the task clusterjoin gamma started by root@pam"
     assert because(written, began, at("alpha", 995, "task-ended", upid, "task")) == ""
 
 

@@ -35,7 +35,7 @@ def test_who_goes_and_comes_is_noted_with_who_is_left_and_whether_it_is_enough()
     gone, quorum = observe.differences(CLUSTER, lost)
     assert (gone.code, gone.about, gone.sees, gone.quorate) == ("node-gone", "beta", ("alpha",), False)
     assert (quorum.code, quorum.sentence) == (
-        "quorum-lost", "This node's part has lost quorum: 1 of 2 votes are here, 2 are needed.",
+        "quorum-lost", "Quorum lost: 1 of 2 votes, 2 needed.",
     )  # fmt: skip
     assert codes(lost, CLUSTER) == ["node-here", "quorum-gained"]
 
@@ -43,7 +43,7 @@ def test_who_goes_and_comes_is_noted_with_who_is_left_and_whether_it_is_enough()
 def test_a_store_that_closes_says_why() -> None:
     closed = replace(CLUSTER, store=replace(STORE, writable=False, reason="Votes are missing."))
     (event,) = observe.differences(CLUSTER, closed)
-    assert (event.code, event.sentence) == ("store-read-only", "The store cannot be written here. Votes are missing.")
+    assert (event.code, event.sentence) == ("store-read-only", "The configuration became read-only. Votes are missing.")
     assert codes(closed, CLUSTER) == ["store-writable"]
 
 

@@ -1,4 +1,4 @@
-"""What the nodes' samples were, for an hour to ten years: rings in memory, and in a file per node in its own folder.
+"""What the nodes' samples were, for five minutes to ten years: rings in memory, and a file per node.
 
 Every node keeps every node's, for an offline node's past is asked for too. New rows of the coarse rings go to disk
 every few hours, the fine ring when the daemon ends; a crash loses a few hours of a chart. Rings are `rings.py`.
@@ -17,8 +17,10 @@ from cluster.model import Sample
 from cluster.node.metrics.rings import COLUMNS, Ring, Shape
 
 MINUTE, HALF_HOUR, QUARTER_DAY, WEEK = Shape(60, 1440), Shape(1800, 1440), Shape(21600, 1440), Shape(604800, 570)
-SHAPES = (MINUTE, HALF_HOUR, QUARTER_DAY, WEEK)
+SHAPES = (MINUTE, HALF_HOUR, QUARTER_DAY, WEEK)  # those in the file, in its order
+RECENT = Shape(2, 150)  # every sample of the last five minutes, in memory only
 FRAMES: dict[str, tuple[Shape, int]] = {
+    "recent": (RECENT, RECENT.count),
     "hour": (MINUTE, 60),
     "day": (MINUTE, 1440),
     "week": (HALF_HOUR, 336),
@@ -78,7 +80,7 @@ class Archive:
 
     def rings(self, name: str) -> dict[Shape, Ring]:
         if name not in self._rings:
-            self._rings[name] = {shape: Ring(shape, self._columns) for shape in SHAPES}
+            self._rings[name] = {shape: Ring(shape, self._columns) for shape in (RECENT, *SHAPES)}
             self._load(name)
         return self._rings[name]
 
@@ -105,8 +107,8 @@ class Archive:
 
     def _load(self, name: str) -> None:
         with contextlib.suppress(OSError), open(self._path(name), "rb") as file:
-            for shape, ring in self._rings[name].items():
-                size = ring.format.size
+            for shape in SHAPES:
+                size = self._rings[name][shape].format.size
                 file.seek(_start(shape, size))
                 data = file.read(shape.count * size)
                 rows = [data[place : place + size] for place in range(0, len(data) - size + 1, size)]

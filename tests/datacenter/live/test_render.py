@@ -46,7 +46,6 @@ def test_new_figures_touch_their_cells_only() -> None:
         "node-cpu-n2",
         "node-memory-n2",
         "node-uptime-n2",
-        "cluster-totals",
         "live-mark",
     ]
     assert "75.0 %" in fragments.messages[0] and fragments.nodes == {"n2"}
@@ -61,7 +60,7 @@ def test_changes_that_travel_together_draw_each_piece_once_and_tell_of_the_first
         now = after(now, changes[-1])
     fragments = render.difference(before, now, changes, told=before.number)
     shown = pieces(fragments.messages)
-    assert sorted(shown) == sorted(set(shown)) and shown.count("cluster-totals") == 1
+    assert sorted(shown) == sorted(set(shown))
     assert {"node-cpu-n2", "node-cpu-n3"} <= set(shown) and fragments.nodes == {"n2", "n3"}
     message = "".join(fragments.messages)
     assert "75.0 %" in message and "50.0 %" in message and "25.0 %" not in message
@@ -73,16 +72,14 @@ def test_a_node_that_goes_changes_its_state_wherever_it_is_shown() -> None:
     before = picture()
     fragments = told(before, "node", replace(before.cluster.nodes[2], online=False))
     shown = pieces(fragments.messages)
-    assert {"node-state-n3", "tree-state-n3", "cluster-health", "cluster-quorum"} <= set(shown)
+    assert {"node-state-n3", "tree-state-n3", "cluster-quorum"} <= set(shown)
     assert 'data-state="offline"' in fragments.messages[0]
 
 
 def test_a_change_of_the_cluster_replaces_what_depends_on_it() -> None:
     before = picture()
     fragments = told(before, "cluster", replace(before.cluster, config_version=3, store=None))
-    assert {"tree-list", "cluster-information", "cluster-quorum", "cluster-nodes", "cluster-health"} <= set(
-        pieces(fragments.messages)
-    )
+    assert {"tree-list", "cluster-information", "cluster-quorum", "cluster-nodes"} <= set(pieces(fragments.messages))
 
 
 def test_the_fragments_of_a_region_do_not_mark_what_is_inside_them() -> None:

@@ -56,7 +56,7 @@ def test_a_partition_and_its_heal_show_both_views_and_a_killed_node_is_unknown(m
         assert parts == [(["alpha", "beta"], True), (["gamma"], False)]
         wait_until(lambda: seen(alpha, "alpha", "link-down", "gamma"), SOON_S, "alpha saw the link go")
         assert "was down since" in seen(alpha, "alpha", "node-gone", "gamma")[0]["cause"]
-        assert seen(gamma, "gamma", "quorum-lost")[0]["cause"] == "because alpha and beta went"
+        assert seen(gamma, "gamma", "quorum-lost")[0]["cause"] == "because alpha and beta went offline"
 
         wait_until(lambda: lasted_s(alpha) > 2 * SHORTEST_S, SOON_S, "they are in parts for long enough to be told of")
         wire.control(socket, wire_frames.Heal())
@@ -80,4 +80,4 @@ def test_a_partition_and_its_heal_show_both_views_and_a_killed_node_is_unknown(m
         gamma.start()
         wait_until(lambda: seen(alpha, "gamma", "started-unclean"), SOON_S, "gamma tells that it had ended")
         ended = seen(alpha, "alpha", "node-gone", "gamma")[0]
-        assert ended["cause"].startswith(("because its service ended without a word", "because its link 0"))
+        assert ended["cause"].startswith(("because its service ended unexpectedly", "because its link 0"))

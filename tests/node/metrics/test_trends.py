@@ -1,4 +1,4 @@
-"""The small curves of tables: a point from a node's first figure on, then one for each whole minute."""
+"""Sparkline data: the recent samples at first, then one point for each whole minute."""
 
 from __future__ import annotations
 
@@ -29,9 +29,11 @@ def test_a_curve_begins_with_the_first_figures_and_goes_on_by_whole_minutes(tmp_
         clock.now_s += seconds
         return board.of("alpha").cpu
 
-    assert hear(0.5, AGAIN_S) == (*[None] * 58, 50)
-    assert board.of("alpha").memory == (*[None] * 58, 25)
-    assert hear(0.7, AGAIN_S) == (*[None] * 58, 60)
-    assert hear(0.6, 60.0) == (*[None] * 58, 60)
-    assert hear(0.1, 5.0)[-1] == 60  # the minute that runs is not in it
-    assert hear(0.1, 80.0)[-2:] == (60, 10)
+    assert hear(0.5, AGAIN_S) == (50,)
+    assert hear(0.7, AGAIN_S) == (50, 70)
+    assert board.of("alpha").memory == (25, 25)
+    assert hear(0.6, 60.0) == (50, 70, 60)
+    for _ in range(4):
+        by_minutes = hear(0.1, 60.0)
+    assert by_minutes == (*[None] * 54, 60, 10, 10, 10, 10)
+    assert hear(0.9, 5.0) == by_minutes  # the current minute is left out

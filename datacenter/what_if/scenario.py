@@ -1,7 +1,7 @@
-"""What the What-if page's switches say, as one supposition in its address, so that it can be shared. Pure.
+"""The Failure Simulator's form as a scenario that fits in a URL, so that it can be shared. Pure.
 
 An address has `off=beta,gamma&split=alpha,beta/gamma&links=1`. The form sends a field per switch (`node-off`,
-`group-alpha` …), marked by `form=1`; both become the same `Typed`.
+`group-alpha` …), marked by `form=1`; both become the same `Scenario`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ TEXT_CHARS_MAX = 4096
 
 
 @dataclass(frozen=True, slots=True)
-class Typed:
+class Scenario:
     """`groups` are names by the group they were put in."""
 
     off: tuple[str, ...] = ()
@@ -46,11 +46,11 @@ class Typed:
         return next((GROUPS[place] for place, group in enumerate(self.groups[: len(GROUPS)]) if name in group), "")
 
 
-def read(form: QueryDict, nodes: Iterable[NodeState]) -> Typed:
+def read(form: QueryDict, nodes: Iterable[NodeState]) -> Scenario:
     if form.get("form") == "1":
         return _from_switches(form, nodes)
     split = form.get("split", "")[:TEXT_CHARS_MAX].split("/")
-    return Typed(
+    return Scenario(
         tuple(_words(form.get("off", ""))),
         tuple(tuple(_words(group)) for group in split if any(_words(group))),
         tuple(_words(form.get("links", ""))),
@@ -59,10 +59,10 @@ def read(form: QueryDict, nodes: Iterable[NodeState]) -> Typed:
     )
 
 
-def _from_switches(form: QueryDict, nodes: Iterable[NodeState]) -> Typed:
+def _from_switches(form: QueryDict, nodes: Iterable[NodeState]) -> Scenario:
     names = [node.name for node in nodes]
     groups = (tuple(name for name in names if form.get(f"group-{name}") == group) for group in GROUPS)
-    return Typed(
+    return Scenario(
         tuple(name for name in names if name in form.getlist("node-off")),
         tuple(group for group in groups if group),
         tuple(form.getlist("link-off")),

@@ -1,0 +1,1 @@
+"""Charts and sparklines of nodes, guests and the cluster."""

@@ -1,0 +1,39 @@
+"""What the Summary needs from the daemon besides the cluster state, as far as the user may see it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from cluster.control.job_requests import BackupJobs
+from cluster.control.storage_requests import StorageStates
+from datacenter import gateway
+from datacenter.machines import inventory
+from datacenter.machines.inventory import Guest
+from datacenter.sheets.own import Own
+
+
+@dataclass(frozen=True, slots=True)
+class Facts:
+    """Configuration, which changes rarely. Usage comes from the cluster state.
+
+    `storages` maps each enabled (node, storage) to whether it is shared. `next_backup_s` is Unix time."""
+
+    own: Own
+    guests: list[Guest]
+    storages: dict[tuple[str, str], bool]
+    has_backup_job: bool
+    next_backup_s: float | None
+
+
+async def load(request: Any) -> Facts:
+    user = request.quire_user.username
+    storages = await gateway.call(StorageStates(user))
+    jobs = (await gateway.call(BackupJobs(user=user)))["jobs"]
+    return Facts(
+        own=await Own.of(request),
+        guests=await inventory.configured(user),
+        storages={(row["node"], row["storage"]): row["shared"] for row in storages if row["here"] and row["enabled"]},
+        has_backup_job=bool(jobs),
+        next_backup_s=min((job["next_s"] for job in jobs if job["next_s"]), default=None),
+    )

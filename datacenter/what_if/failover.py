@@ -1,0 +1,19 @@
+"""What high availability would do in a simulated failure, for the Failure Simulator and the Summary's map."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+
+from cluster.model import ClusterState
+from datacenter.api import internal_call
+
+
+async def fates(request: Any, cluster: ClusterState, result: dict[str, Any]) -> list[dict[str, Any]]:
+    """`result` answers `WhatIf`. HA treats a node that cannot write like one that is offline."""
+    lost = [*result["off"], *(node for side in result["sides"] if not side["writable"] for node in side["nodes"])]
+    if cluster.availability is None or not lost:
+        return []
+    rows = await internal_call.ask(request, "GET", "/cluster/ha/what-if", {"off": ",".join(lost)})
+    return list(msgspec.to_builtins(rows))
