@@ -218,6 +218,7 @@ class FakeDaemon:
             paths_ask.PlanExpected: lambda request: self._expected(request.expected),
             paths_ask.SetExpected: lambda request: self._expected(request.expected),
             access_ask.HeldRights: lambda request: self.held if request.user == ROOT else {},
+            access_ask.Permissions: lambda request: [{"paths": ["/"], "privs": self.held}] * (request.user == ROOT),
             access_ask.RealmList: lambda request: REALMS,
             guest_ask.Guests: lambda request: [],
             guest_ask.GuestInventory: lambda request: self.guests,
