@@ -7,6 +7,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from django.test import RequestFactory
 
 from cluster.model import AlertState, AvailabilityState, NodeState, Sample, StorageState
 from datacenter.charts import rows as chart_rows
@@ -162,10 +163,8 @@ async def test_history_accepts_only_known_timeframes(visitor: Visitor, timeframe
 async def test_new_usage_of_a_thousand_guests_asks_the_daemon_nothing_and_sends_little(daemon: FakeDaemon):
     daemon.form(30)
     daemon.run_guests(1000)
-    request, state = (
-        SimpleNamespace(quire_user=SimpleNamespace(username=ROOT, in_browser=True), META={}, headers={}),
-        {},
-    )
+    request, state = RequestFactory().get(PAGE), {}
+    request.quire_user = SimpleNamespace(username=ROOT, in_browser=True)
     before = await load_picture()
     await live.summary(Update(request, "", before, None, False, state))
     daemon.sample()
