@@ -10,7 +10,7 @@ from cluster.control.blocking import BlockingClient
 from cluster.control.requests import Status
 from cluster.errors import QuireError
 from cluster.node.simulation import plan
-from demo import sample_guests, sample_history, sample_images, showcase
+from demo import sample_guests, sample_history, sample_images, showcase, visitor
 from demo.nodes import Demo
 from demo.places import Trouble
 from demo.sample_guests import SHOWCASE, TASK_S, Guest
@@ -52,6 +52,7 @@ class Contents:
         """Raises Trouble."""
         if not self._wants_cluster and not self.simulated:
             return
+        visitor.lateness = 0.2  # nothing is measured here, so poll less and reuse connections
         try:
             cluster = Visit(json.loads(self.demo.as_json()), self.demo.state, 0)
             if self.simulated:

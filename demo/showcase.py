@@ -1,10 +1,11 @@
-"""Turns a demo into a cluster in use (`--showcase`): storages, guests, snapshots, backups, HA, users and a firewall.
+"""Turns a demo into a cluster in use (`--showcase`): storages, guests, snapshots, backups, replication, HA and users.
 
 Everything is set up through the REST API. Simulated peers have no API, so their guests only run.
 """
 
 from __future__ import annotations
 
+import ctypes.util
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
@@ -17,6 +18,7 @@ SNAPSHOTS = {
     105: (("before-migration", "Before the schema migration"),),
 }
 HA_GUESTS = (101, 102, 103, 105, 110, 112)
+REPLICATED = 106
 NOT_BACKED_UP = 100  # so that something needs attention
 FIREWALL_RULES = (
     {"macro": "SSH", "source": "10.0.0.0/8", "comment": "Administration"},
@@ -38,6 +40,7 @@ def furnish(cluster: Visit, nodes: Sequence[str], report: Callable[[str], None])
     if has_qemu_img():
         _add_snapshots(hosts)
         _back_up(cluster, hosts)
+        _add_replication(cluster)
     report("Enabling HA")
     _enable_ha(cluster.first, [guest for guest in hosts if guest.vmid in HA_GUESTS], len(cluster.nodes))
 
@@ -90,6 +93,14 @@ def _back_up(cluster: Visit, hosts: dict[Guest, Visited]) -> None:
 
     with ThreadPoolExecutor() as threads:
         list(threads.map(verify, cluster.nodes.values()))
+
+
+def _add_replication(cluster: Visit) -> None:
+    nodes = list(cluster.nodes)
+    source = next(guest for guest in SHOWCASE if guest.vmid == REPLICATED).node_among(nodes)
+    targets = [name for name in nodes if name != source]
+    if targets and ctypes.util.find_library("nbd"):
+        cluster.first.post("/cluster/replication", id=f"{REPLICATED}-0", type="local", target=targets[0])
 
 
 def _enable_ha(node: Visited, guests: Sequence[Guest], node_count: int) -> None:

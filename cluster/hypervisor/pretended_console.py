@@ -1,4 +1,4 @@
-"""What a pretended machine shows and answers: a login, and a shell that knows `echo`, as text and on a screen.
+"""What a simulated guest shows and answers: a login, and a shell that knows `echo`, as text and on a screen.
 
 The screen speaks RFB 3.8 (RFC 6143) without a password, as QEMU does on its socket, and draws in rectangles.
 """
@@ -14,7 +14,7 @@ PROMPT = "$ "
 WIDTH, HEIGHT, DOT = 640, 400, 4
 COLUMNS, LINES = WIDTH // (4 * DOT), HEIGHT // (6 * DOT)
 INK, PAPER = (0xD0, 0xD8, 0xE0), (0x10, 0x18, 0x20)
-NAME = b"a pretended machine"
+NAME = b"simulated guest"
 RRE = 2
 WAITING_MAX = 1024
 BACKSPACE, RETURN = 0xFF08, 0xFF0D
@@ -54,7 +54,7 @@ class _Shell:
         command, _, rest = line.partition(" ")
         if command == "echo":
             return f"{rest}\r\n"
-        return f"{command}: this machine is pretended\r\n" if command else ""
+        return f"{command}: not available in a simulated guest\r\n" if command else ""
 
 
 class _Queue:

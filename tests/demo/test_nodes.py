@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from datacenter.management.commands import runnode
 from demo.nodes import Demo, answers
 from demo.places import LoopbackPlaces, Trouble
 from demo.visitor import eventually
@@ -140,8 +141,23 @@ def test_a_killed_node_is_started_again_by_its_run_script(tmp_path: Path) -> Non
         assert not answers(node.place.url)
         subprocess.run(["setsid", "--fork", node.place.folder / "run"], check=True, stdin=subprocess.DEVNULL)
         eventually("alpha answers again", lambda: answers(node.place.url), 20)
+        restarted = demo.refresh()[0]
+        assert restarted.alive and restarted.pid != node.pid
+        assert f"kill -9 {restarted.pid}\n" in demo.as_text()
     finally:
         demo.stop()
+
+
+def test_a_node_ignores_the_watchdog_that_the_environment_names(tmp_path: Path, monkeypatch) -> None:
+    demo = demo_of(tmp_path, "alpha")
+    try:
+        demo.start()
+    finally:
+        demo.stop()
+    monkeypatch.setenv("QUIRE_WATCHDOG", str(tmp_path / "device"))  # as in the shell that runs the restart script
+    parser = runnode.Command().create_parser("manage.py", "runnode")
+    given = parser.parse_args(demo.nodes[0].command[len(STAND_IN) :])
+    assert runnode.read_options(vars(given)).watchdog == ""
 
 
 def test_a_state_too_deep_for_a_socket_is_refused_in_words(tmp_path: Path) -> None:

@@ -8,6 +8,8 @@ from collections.abc import Iterator
 import pytest
 
 from cluster.control import requests
+from demo.availability import SOON_S, runs_on
+from demo.sample_guests import Guest, create_all
 from demo.visitor import DEMO, PVECM, Refused, Visit, eventually
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
@@ -106,10 +108,24 @@ def test_what_one_node_writes_survives_the_death_of_all_three_daemons(office: Vi
     assert ask(office["beta"], requests.StoreRead("notes.cfg"))["version"] > version
 
 
-def test_a_killed_node_is_offline_on_the_others_and_online_when_it_is_back(office: Visit) -> None:
+def test_a_killed_node_goes_offline_fails_over_and_rejoins(office: Visit) -> None:
     others = [office["alpha"], office["beta"]]
+    office.first.post(
+        "/storage", storage="shared", type="dir", path=office.state / "shared", content="images", shared=1
+    )
+    eventually("the storage is active", lambda: office["gamma"].get("/nodes/gamma/storage/shared/status")["active"], 30)
+    small = {"node": 2, "cores": 1, "memory_mib": 64, "disk_gib": 1, "tags": "test"}
+    guests = [Guest(100, "web", "qemu", storage="shared", **small), Guest(101, "dns", "lxc", **small)]
+    create_all(office, NAMES, guests)
+    office.first.post("/cluster/ha/resources", sid="vm:100")
+    eventually("HA manages the VM", lambda: runs_on(office.first, 100) == "gamma", SOON_S)
+
     office["gamma"].kill()
     office.await_online(2, others, 10)
     assert office["alpha"].get("/cluster/status")[0]["quorate"] == 1
+    eventually("the VM fails over", lambda: runs_on(office.first, 100) in ("alpha", "beta"), SOON_S, pause_s=0.5)
+
     office["gamma"].start_again()
     office.await_online(3, list(office.nodes.values()), 30)
+    status = "/nodes/gamma/lxc/101/status/current"
+    eventually("the container starts at boot", lambda: office["gamma"].get(status)["status"] == "running", SOON_S)
