@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
-from playwright.sync_api import Browser, Page, expect
+from playwright.sync_api import Browser, Page
 
 from cluster.errors import QuireError
 from demo import browser as chrome
@@ -29,34 +29,31 @@ from demo.noise import TICKS_PER_S, noise, pss_mib, used_ticks
 from demo.visitor import Visit, Visited, eventually, visit
 from lab import guest
 
-ROUNDS, CHANGES, AT_REST, AT_ONCE, MANY = 5, 100, 10, 20, 200
+ROUNDS, CHANGES, AT_REST, AT_ONCE = 5, 100, 10, 20
 REST_S, SOON_S = 20.0, 60.0
 # When the state on a machine's page has changed and is on the screen.
-NEXT_STATE = """() => { const word = () => document.querySelector('.machine-state .state-word').textContent;
+NEXT_STATE = """() => { const word = () => document.querySelector('#guest-heading .status').textContent;
   const before = word();
   window.painted = new Promise((done) => new MutationObserver((_, observer) => {
     if (word() === before) return;
     observer.disconnect();
     requestAnimationFrame(() => setTimeout(() => done(Date.now() / 1000)));
-  }).observe(document.body, {subtree: true, childList: true})); }"""
+  }).observe(document.body, {subtree: true, childList: true, characterData: true})); }"""
 
 
 def run_guests(first_address: str) -> list[Line]:
     lines: list[Line] = []
-    plans = (("corosync", 2, "libvirt", (at_rest, first_line, painted, at_once)), ("loopback", 4, "simulated", (many,)))
-    with chrome.chromium() as browser:
-        for engine, count, hypervisor, parts in plans:
-            with (
-                tempfile.TemporaryDirectory(prefix="quire-g") as state,
-                visit(Path(state), count, engine, first_address, hypervisor=hypervisor) as here,
-            ):
-                here.form()
-                if hypervisor == "libvirt":
-                    furnish(here)
-                for part in parts:
-                    with noise(f"QUIRE_DEMO={here.state}") as during:
-                        read = list(part(here, browser))
-                    lines += [Line(*each[:4], during.foreign_share, each[4]) for each in read]
+    with (
+        chrome.chromium() as browser,
+        tempfile.TemporaryDirectory(prefix="quire-g") as state,
+        visit(Path(state), 2, "corosync", first_address, hypervisor="libvirt") as here,
+    ):
+        here.form()
+        furnish(here)
+        for part in (at_rest, first_line, painted, at_once):
+            with noise(f"QUIRE_DEMO={here.state}") as during:
+                read = list(part(here, browser))
+            lines += [Line(*each[:4], during.foreign_share, each[4]) for each in read]
     return lines
 
 
@@ -190,17 +187,3 @@ def at_once(here: Visit, _browser: Browser) -> Readings:
     ids = {row["vmid"] for row in here.first.get("/cluster/resources", type="vm") if row["name"].startswith("many-")}
     missing = AT_ONCE - min(len(ids), ended.count("OK"))
     yield f"{AT_ONCE} creates at once: failed", missing, "", 0, f"{len(ids)} ids in {time.monotonic() - began_s:.1f} s"
-
-
-def many(here: Visit, browser: Browser) -> Readings:
-    assert set(_make(here, MANY, start=1)) == {"OK"}
-    with signed_in(browser, here.first) as page:
-        usable_s = []
-        for _ in range(ROUNDS):
-            time.sleep(1)
-            page.goto(f"{here.first.url}/datacenter/machines", wait_until="commit")
-            listens = "() => document.documentElement.dataset.scripts === 'all' && performance.now() / 1000"
-            usable_s.append(page.wait_for_function(listens).json_value())
-            expect(page.locator(".table-machines tbody tr")).to_have_count(MANY)
-        yield f"{MANY} guests on four nodes: list usable", statistics.median(usable_s), "s", 0.5, "the whole page"
-        yield "… the site with that list open", percent_of_core(here.first), "% of a core", 15, "its daemon included"
