@@ -57,7 +57,9 @@ SITE_MAY_SEE = {
     "cluster.formats.key_values",
     "cluster.formats.text",
     "cluster.guests.schema",  # pure: guest settings
+    "cluster.guests.boot_order",
     "cluster.guests.keys",
+    "cluster.guests.privileges",
     "cluster.guests.properties",
     "cluster.model",
     "cluster.deadline",

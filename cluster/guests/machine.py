@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from cluster.guests import machine_type
+from cluster.guests import boot_order, machine_type
 from cluster.guests.board import Board, describe_board
 from cluster.guests.config import GuestConfig
 from cluster.guests.cpu import Cpu, HostCpu, describe_cpu
@@ -116,7 +116,7 @@ def describe(config: GuestConfig, guest_id: int, node: Node) -> Machine:
         networks=tuple(
             describe_nic(key, values[key], guest_id, type_, node.bridge_mtu, warn) for key in _numbered(values, "net")
         ),
-        boot=_boot(values, disks),
+        boot=boot_order.devices(values),
         vga=vga.get("type", "std"),
         vga_mib=whole("vga", vga.get("memory", "0")),
         keymap=optional(values, "keyboard", _KEYMAP, warn),
@@ -143,20 +143,3 @@ def _drives(values: Properties) -> list[tuple[str, str]]:
 def disk_size(value: str) -> int:
     """What a drive's value says of its size in bytes; 0 when it says nothing."""
     return size_bytes(parse_properties(value, "file").get("size", "")) or 0
-
-
-def _boot(values: Properties, disks: tuple[Disk, ...]) -> tuple[str, ...]:
-    """The devices in their order: as said, or in the old form of letters, which is disk, optical drives, network."""
-    if "boot" in values and (order := parse_properties(values["boot"], "legacy").get("order")) is not None:
-        return tuple(key for key in order.split(";") if key in values)
-    if values.get("boot") in ("", "order="):
-        return ()
-    letters = parse_properties(values.get("boot", ""), "legacy").get("legacy", "cdn")
-    plain = [disk.key for disk in disks if not disk.is_cdrom]
-    first = values.get("bootdisk", "")
-    found = {
-        "c": [first] if first in plain else [],
-        "d": [disk.key for disk in disks if disk.is_cdrom],
-        "n": _numbered(values, "net"),
-    }
-    return tuple(key for letter in letters for key in found.get(letter, ()))

@@ -10,10 +10,26 @@ from functools import cache
 
 from cluster.guests.keys import Kind, series_of
 from cluster.guests.schema import common, container, vm, vm_cpu, vm_devices, vm_drives
-from cluster.guests.schema.formats import Type, closest
-from cluster.guests.schema.setting import Setting, Support
+from cluster.guests.schema.formats import Choice, ListOf, Type, closest
+from cluster.guests.schema.setting import Options, Setting, Support
+from cluster.guests.schema.vm_cpu import CpuModel
+from cluster.guests.schema.vm_devices import NIC
 
-__all__ = ["Setting", "Support", "Type", "declared", "find", "public", "unknown_key", "warnings"]
+__all__ = [
+    "NIC",
+    "Choice",
+    "CpuModel",
+    "ListOf",
+    "Options",
+    "Setting",
+    "Support",
+    "Type",
+    "declared",
+    "find",
+    "public",
+    "unknown_key",
+    "warnings",
+]
 
 _TABLES: dict[Kind, tuple[Mapping[str, Setting], ...]] = {
     Kind.MACHINE: (
