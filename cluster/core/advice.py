@@ -17,7 +17,7 @@ DAY_S = 86400.0
 CERTIFICATE_S = 28 * DAY_S  # a daemon renews its own at 30 days: one that is nearer was not renewed
 CLOCK_APART_S = 3
 NAMED_MAX = 4
-QDEVICE = "A QDevice outside the cluster keeps one half quorate, but changes wait for more than half of the nodes."
+QDEVICE = "A QDevice keeps one half quorate, but configuration changes still need more than half of the nodes."
 SAME_NETWORK_BITS = {4: 24, 6: 64}  # how wide a network of these is taken to be; what is configured only its host knows
 
 
@@ -50,17 +50,19 @@ def _votes(cluster: ClusterState) -> Iterator[Advice]:
         return
     if len(voters) == 2:
         yield Advice(
-            "two-nodes", "Two nodes",
-            "When one of two nodes fails, the other cannot tell that from a broken link, so nothing can be changed "
-            "until both are back.",
+            "two-nodes",
+            "Two-node cluster",
+            "If either node fails, the other loses quorum and the configuration becomes read-only.",
             f"Add a third node. {QDEVICE}",
-        )  # fmt: skip
+        )
         return
     yield Advice(
-        "even-votes", {4: "Four nodes"}.get(len(voters), f"{total} votes, an even number"),
-        f"Split into halves of {total // 2} votes, neither half goes on. As many may fail as with one node less.",
+        "even-votes",
+        {4: "Four-node cluster"}.get(len(voters), f"Even number of votes ({total})"),
+        f"If the cluster splits into halves of {total // 2} votes, neither half has quorum. Fault tolerance "
+        "is the same as with one node fewer.",
         f"Add one more node. {QDEVICE}",
-    )  # fmt: skip
+    )
 
 
 def _links(cluster: ClusterState) -> Iterator[Advice]:
@@ -71,19 +73,22 @@ def _links(cluster: ClusterState) -> Iterator[Advice]:
     if single:
         who = "Every node has" if len(single) == len(peers) else f"{_names(single)} {_has(single)}"
         yield Advice(
-            "one-link", "One link only", f"{who} one link only: where it fails, nodes are lost.",
-            "Give each node a second link over another network.",
-        )  # fmt: skip
+            "one-link",
+            "No redundant link",
+            f"{who} only one link, so a single network failure can disconnect nodes.",
+            "Add a second link on a separate network.",
+        )
     sharing = [node for node in peers if _shared(node.links)]
     if sharing:
         one, other = _shared(sharing[0].links)
         where = "" if len(sharing) == len(peers) else f" of {_names(sharing)}"
         yield Advice(
-            "shared-network", "Links seem to share a network",
-            f"Links {one.number} and {other.number}{where} seem to be in one network, for their addresses begin alike: "
-            f"{one.address} and {other.address}. If so, what breaks or fills it takes both.",
-            "Look how these are cabled; put each link on a network of its own, over another switch.",
-        )  # fmt: skip
+            "shared-network",
+            "Links may share a network",
+            f"Links {one.number} and {other.number}{where} appear to be in the same subnet: {one.address} and "
+            f"{other.address}. An outage or congestion would affect both.",
+            "Put each link on a separate network and switch.",
+        )
 
 
 def _upkeep(cluster: ClusterState, now_s: float) -> Iterator[Advice]:
@@ -91,8 +96,7 @@ def _upkeep(cluster: ClusterState, now_s: float) -> Iterator[Advice]:
     if len(versions) > 1:
         held = ", ".join(f"{each} on {_names([one for one in cluster.nodes if one.version == each])}"
                          for each in versions[:NAMED_MAX])  # fmt: skip
-        yield Advice("versions", "Uneven versions", f"The nodes run different versions: {held}.",
-                     next_step(cluster))  # fmt: skip
+        yield Advice("versions", "Mixed versions", f"The nodes run different versions: {held}.", next_step(cluster))
     ending = [
         node for node in cluster.nodes
         if node.certificate_ends_s is not None and node.certificate_ends_s - now_s < CERTIFICATE_S
@@ -100,20 +104,22 @@ def _upkeep(cluster: ClusterState, now_s: float) -> Iterator[Advice]:
     if ending:
         days = max(0, int((min(node.certificate_ends_s or now_s for node in ending) - now_s) / DAY_S))
         yield Advice(
-            "certificate", "Certificates near their end",
+            "certificate",
+            "Certificates expire soon",
             f"The {'certificate' if len(ending) == 1 else 'certificates'} of {_names(ending)} "
-            f"{'ends' if len(ending) == 1 else 'end, the first'} in {days} {'day' if days == 1 else 'days'}.",
-            "A node renews its own when it starts with a writable store: restart its service.",
-        )  # fmt: skip
+            f"{'expires' if len(ending) == 1 else 'expire, the first'} in {days} {'day' if days == 1 else 'days'}.",
+            "To renew a certificate, restart quire-node on that node while the cluster has quorum.",
+        )
     apart = [node for node in cluster.nodes if node.online and abs(node.clock_apart_s) >= CLOCK_APART_S]
     if apart:
         most = max(abs(node.clock_apart_s) for node in apart)
         yield Advice(
-            "clocks", "Clocks apart",
+            "clocks",
+            "Clock skew",
             f"The {'clock' if len(apart) == 1 else 'clocks'} of {_names(apart)} {'is' if len(apart) == 1 else 'are'} "
-            f"up to {most} s from that of {cluster.local_node}: tickets and times of events go wrong.",
-            "Let all nodes follow the same time servers (NTP).",
-        )  # fmt: skip
+            f"up to {most} s off from {cluster.local_node}, which affects tickets and event times.",
+            "Use the same NTP servers on all nodes.",
+        )
 
 
 def _shared(links: tuple[Link, ...]) -> tuple[Link, ...]:

@@ -30,8 +30,8 @@ def about_engine_fixes(nodes: Sequence[NodeFacts]) -> list[Finding]:
     found = [each for versions, names in sorted(running.items()) for each in _about(*versions, names)]
     if not running or found:
         return found
-    where = "on all nodes" if len(nodes) > 1 else "here"
-    return [finding(CODE, "ok", f"corosync has the security fixes that are asked for, {where}.")]
+    where = "on all nodes" if len(nodes) > 1 else "on this node"
+    return [finding(CODE, "ok", f"corosync has the required security fixes {where}.")]
 
 
 def _about(version: str, package: str, names: Sequence[str]) -> list[Finding]:
@@ -42,9 +42,9 @@ def _about(version: str, package: str, names: Sequence[str]) -> list[Finding]:
     lacking = [each for each, revision in MENDED.items() if mended < revision]
     if upstream < OLDEST or (debian and lacking):
         sentence = f"corosync {shown} on {who} lacks security fixes ({', '.join(lacking)})."
-        advice = f"Update it, one node after the other; Debian 12 has them from {OLDEST_DEBIAN} on."
+        advice = f"Upgrade corosync, one node at a time; Debian 12 has the fixes since {OLDEST_DEBIAN}."
         return [finding(CODE, "warning", sentence, names[0], advice)]
     if debian or upstream > LAST_UNMENDED:
         return []
-    sentence = f"The version of corosync on {who}, {shown}, does not tell whether it has the security fixes."
-    return [finding(CODE, "info", sentence, names[0], f"See that its package's changelog names {', '.join(MENDED)}.")]
+    sentence = f"corosync {shown} on {who} may lack security fixes."
+    return [finding(CODE, "info", sentence, names[0], f"Check that the package changelog lists {', '.join(MENDED)}.")]

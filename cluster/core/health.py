@@ -49,9 +49,9 @@ def health(cluster: ClusterState, now_s: float) -> Health:
     if not reasons:
         if not cluster.in_cluster:
             return votes
-        return Health("good", "All is well", _well(cluster))
+        return Health("good", "Healthy", _well(cluster))
     first, others = reasons[0], len(reasons) - 1
-    more = f" There {'is one more reason' if others == 1 else f'are {others} more reasons'}." if others else ""
+    more = f" There {'is 1 more issue' if others == 1 else f'are {others} more issues'}." if others else ""
     on = f" {_goes_on(cluster)}" if first.level == "warning" and first.kind != "store" else ""
     return Health(first.level, first.short, f"{first.sentence}{on}{more}", reasons)
 
@@ -59,9 +59,9 @@ def health(cluster: ClusterState, now_s: float) -> Health:
 def quorum_standing(cluster: ClusterState) -> Health:
     """The votes alone: enough or not, and how many more may be lost."""
     if not cluster.in_cluster:
-        return Health("plain", "Standalone node", "This node works on its own. Create a cluster, or join one.")
+        return Health("plain", "Standalone node", "This node is not part of a cluster. Create a cluster, or join one.")
     if cluster.quorum is None:
-        return Health("unknown", "Quorum unknown", cluster.problem or "The cluster engine does not answer.")
+        return Health("unknown", "Quorum unknown", cluster.problem or "The cluster engine is not responding.")
     offline = [node for node in cluster.nodes if node.online is False]
     if not cluster.quorum.quorate:
         return Health("bad", "Not quorate", _not_quorate(cluster.quorum, offline))
@@ -70,8 +70,8 @@ def quorum_standing(cluster: ClusterState) -> Health:
         return Health("warning", word, _goes_on(cluster))
     witness = cluster.witness
     if witness is not None and witness.host and not (witness.resting or witness.connected):
-        sentence = f"{votes(cluster.quorum)} {spare(cluster.quorum)} {witness.host} does not answer."
-        return Health("warning", "The witness is gone", sentence)
+        sentence = f"{votes(cluster.quorum)} {spare(cluster.quorum)} {witness.host} is not responding."
+        return Health("warning", "QDevice offline", sentence)
     return Health("good", "Quorate", _goes_on(cluster))
 
 
@@ -84,16 +84,15 @@ def witness_votes(cluster: ClusterState) -> str:
     witness = cluster.witness
     if witness is None or not witness.votes:
         return ""
-    which = "One of them is" if witness.votes == 1 else f"{witness.votes} of them are"
-    return f" {which} the witness’s, {witness.host}."
+    return f" The QDevice {witness.host} provides {witness.votes} {'vote' if witness.votes == 1 else 'votes'}."
 
 
 def spare(quorum: Quorum) -> str:
     """How much more may be lost."""
     margin = quorum.total_votes - quorum.quorum
     if margin <= 0:
-        return "No vote may be lost."
-    return f"{margin} more {'vote' if margin == 1 else 'votes'} may be lost."
+        return "Losing one vote would break quorum."
+    return f"Quorum survives the loss of {margin} {'vote' if margin == 1 else 'votes'}."
 
 
 def names(nodes: Iterable[NodeState]) -> str:
@@ -107,11 +106,11 @@ def names(nodes: Iterable[NodeState]) -> str:
 def _reasons(cluster: ClusterState, now_s: float) -> Iterator[Reason]:
     yield from _of_votes(cluster)
     if cluster.configuration_fault:
-        yield Reason("bad", "configuration", "corosync.conf has to be mended", cluster.configuration_fault)
+        yield Reason("bad", "configuration", "Invalid corosync.conf", cluster.configuration_fault)
     if cluster.encrypted is False:
         sentence = (
-            f"corosync on {cluster.local_node} sends in clear text: whoever is on its networks can read and forge it. "
-            "Set secauth to on in corosync.conf."
+            f"corosync traffic on {cluster.local_node} is unencrypted and can be read or forged on the "
+            "network. Set secauth to on in corosync.conf."
         )
         yield Reason("bad", "encryption", "Cluster traffic is not encrypted", sentence)
     yield from _of_store(cluster)
@@ -131,10 +130,10 @@ def _of_votes(cluster: ClusterState) -> Iterator[Reason]:
     standing = quorum_standing(cluster)
     if standing.level in ("bad", "unknown"):
         yield Reason(standing.level, "quorum", standing.word, standing.sentence)
-    elif standing.word == "The witness is gone":
+    elif standing.word == "QDevice offline":
         yield Reason("warning", "witness", standing.word, standing.sentence)
     if cluster.lowered is not None:
-        sentence = f"{cluster.lowered.votes} votes are expected instead of {cluster.lowered.configured}, set by hand."
+        sentence = f"Expected votes were manually lowered from {cluster.lowered.configured} to {cluster.lowered.votes}."
         yield Reason("warning", "lowered", "Expected votes are lowered", sentence)
 
 
@@ -143,14 +142,14 @@ def _of_store(cluster: ClusterState) -> Iterator[Reason]:
     if store is None:
         return
     if store.trouble:
-        yield Reason("bad", "store", f"The store of {cluster.local_node} is in trouble", store.trouble)
+        yield Reason("bad", "store", f"Configuration store error on {cluster.local_node}", store.trouble)
     elif not store.writable and (cluster.quorum is None or cluster.quorum.quorate):
         sentence = f"The configuration is read-only on {cluster.local_node}. {store.reason}".strip()
         yield Reason("warning", "store", f"Read-only on {cluster.local_node}", sentence)
     if store.lagging:
         who = _listed(list(store.lagging), NAMES_MAX)
         verb = "has" if len(store.lagging) == 1 else "have"
-        sentence = f"{who} {verb} not confirmed for more than 10 s what the others have written."
+        sentence = f"{who} {verb} not acknowledged configuration changes for over 10 s."
         yield Reason("warning", "lagging", f"{who} {'lags' if verb == 'has' else 'lag'} behind", sentence)
 
 
@@ -160,9 +159,8 @@ def _of_nodes(cluster: ClusterState) -> Iterator[Reason]:
             yield Reason("warning", "node", f"{node.name} is offline", f"{node.name} is offline.", node.since_s)
     unknown = [node for node in cluster.nodes if node.online is None]
     if unknown and cluster.quorum is not None:
-        verb = _are(unknown)
-        sentence = f"Whether {names(unknown)} {verb} there is not known yet."
-        yield Reason("unknown", "node", f"{names(unknown)} {verb} unknown", sentence)
+        sentence = f"The status of {names(unknown)} is not known yet."
+        yield Reason("unknown", "node", f"Status of {names(unknown)} unknown", sentence)
 
 
 def _of_links(cluster: ClusterState) -> Iterator[Reason]:
@@ -186,14 +184,14 @@ def _of_upkeep(cluster: ClusterState, now_s: float) -> Iterator[Reason]:
         if node.online and abs(node.clock_apart_s) >= CLOCK_APART_S:
             way = "ahead of" if node.clock_apart_s > 0 else "behind"
             sentence = f"The clock of {node.name} is {abs(node.clock_apart_s)} s {way} that of {cluster.local_node}."
-            yield Reason("warning", "clock", f"The clock of {node.name} is apart", sentence)
+            yield Reason("warning", "clock", f"Clock skew on {node.name}", sentence)
 
 
 def certificate_ends(name: str, left_days: float) -> str:
     """The page and an alert say it alike."""
     whole = int(left_days)
-    ends = f"ends in {whole} {'day' if whole == 1 else 'days'}" if whole >= 1 else "ends within a day"
-    return f"The certificate of {name} {ends if left_days > 0 else 'has ended'}."
+    ends = f"expires in {whole} {'day' if whole == 1 else 'days'}" if whole >= 1 else "expires within a day"
+    return f"The certificate of {name} {ends if left_days > 0 else 'has expired'}."
 
 
 # --- sentences --------------------------------------------------------------------------------------------------------
@@ -201,9 +199,9 @@ def certificate_ends(name: str, left_days: float) -> str:
 
 def _well(cluster: ClusterState) -> str:
     count = len(cluster.nodes)
-    there = "The one node is online" if count == 1 else f"All {count} nodes are online"
+    there = "The only node is online" if count == 1 else f"All {count} nodes are online"
     measured = any(node.link_states for node in cluster.nodes)
-    links = ", every link is up" if measured else ""
+    links = " and all links are up" if measured else ""
     return f"{there}{links}. {_goes_on(cluster)}"
 
 
@@ -215,9 +213,8 @@ def _goes_on(cluster: ClusterState) -> str:
 
 def _not_quorate(quorum: Quorum, offline: list[NodeState]) -> str:
     missing = quorum.quorum - quorum.total_votes
-    wanted = (
-        f"{missing} more {'vote returns' if missing == 1 else 'votes return'}" if missing > 0 else "agreement returns"
-    )
+    returning = f"{missing} more {'vote returns' if missing == 1 else 'votes return'}"
+    wanted = returning if missing > 0 else "quorum is restored"
     waits = f" Offline: {names(offline)}." if offline else ""
     return f"{votes(quorum)} Configuration cannot be changed until {wanted}.{waits}"
 

@@ -41,8 +41,8 @@ def _passing(ways: Iterable[Way], protocol: str, what: str) -> list[Finding]:
     looked_at = [way for way in ways if way.protocol == protocol]
     known = [way for way in looked_at if way.passed is not None]
     if looked_at and not known:
-        return [finding(protocol, "info", f"{what}: could not be looked at here.")]
-    advice = "Open the port in the firewalls of both, and between; see that both still have their addresses."
+        return [finding(protocol, "info", f"{what} could not be tested.")]
+    advice = "Open the port in all firewalls on the path, and check the addresses of both nodes."
     blocked = [way for way in known if not way.passed]
     found = [
         finding(protocol, "error", f"{protocol.upper()} port {way.port} of {way.target} cannot be reached from "
@@ -50,10 +50,12 @@ def _passing(ways: Iterable[Way], protocol: str, what: str) -> list[Finding]:
         for way in blocked[:NAMED_MAX]
     ]  # fmt: skip
     if len(blocked) > NAMED_MAX:
-        found.append(finding(protocol, "error", f"{len(blocked) - NAMED_MAX} more such ways are closed.", "", advice))
+        found.append(
+            finding(protocol, "error", f"{len(blocked) - NAMED_MAX} more connections are blocked.", "", advice)
+        )
     if known and not blocked:
-        passing = "pass both ways on every link" if protocol == "udp" else "passes both ways between all nodes"
-        found.append(finding(protocol, "ok", f"{what} {passing}."))
+        where = "on every link" if protocol == "udp" else "between all nodes"
+        found.append(finding(protocol, "ok", f"{what} is open in both directions {where}."))
     return found
 
 
@@ -69,12 +71,17 @@ def _round_trips(ways: Iterable[Way]) -> list[Finding]:
     longest_ms, way = max(measured, key=lambda one: one[0])
     between = f"{longest_ms:.1f} ms between {way.source} and {way.target}{_where(way)}"
     if longest_ms <= ROUND_TRIP_WARNING_MS:
-        return [finding("round-trip", "ok", f"The longest round trip is {between}.")]
+        return [finding("round-trip", "ok", f"The highest latency is {between}.")]
     severity: Severity = "error" if longest_ms > ROUND_TRIP_ERROR_MS else "warning"
     return [
-        finding("round-trip", severity, f"A round trip takes {between}; a cluster wants less than "
-                f"{ROUND_TRIP_WARNING_MS:g} ms.", way.target, "Choose a nearer or less busy network for this link.")
-    ]  # fmt: skip
+        finding(
+            "round-trip",
+            severity,
+            f"Latency is {between}; corosync needs less than {ROUND_TRIP_WARNING_MS:g} ms.",
+            way.target,
+            "Use a faster or less busy network for this link.",
+        )
+    ]
 
 
 def _losses(ways: Iterable[Way]) -> list[Finding]:
@@ -83,10 +90,10 @@ def _losses(ways: Iterable[Way]) -> list[Finding]:
         return []
     most, way = max(measured, key=lambda one: one[0])
     if most <= 0:
-        return [finding("loss", "ok", "No packet was lost.")]
+        return [finding("loss", "ok", "No packet loss.")]
     sentence = f"{most:.0%} of the packets between {way.source} and {way.target} were lost on link {way.link}."
     severity: Severity = "error" if most >= LOSS_ERROR else "warning"
-    return [finding("loss", severity, sentence, way.target, "Look at cables, switches and the load of this network.")]
+    return [finding("loss", severity, sentence, way.target, "Check the cables, switches and network load.")]
 
 
 def _sizes(ways: Iterable[Way]) -> list[Finding]:
@@ -94,12 +101,18 @@ def _sizes(ways: Iterable[Way]) -> list[Finding]:
     stuck = [way for way in measured if not way.size_passed]
     if measured and not stuck:
         least = min(way.size for way in measured)
-        return [finding("mtu", "ok", f"Packets of {least} bytes pass whole on every link.")]
+        return [finding("mtu", "ok", f"Packets of {least} bytes pass unfragmented on every link.")]
     return [
-        finding("mtu", "error", f"Packets of {way.size} bytes do not pass whole between {way.source} and {way.target} "
-                f"on link {way.link}, smaller ones do.", way.target, "Set the same MTU on both and on what is between.")
+        finding(
+            "mtu",
+            "error",
+            f"Packets of {way.size} bytes are dropped between {way.source} and {way.target} on link {way.link}, "
+            "but smaller ones pass.",
+            way.target,
+            "Set the same MTU on both nodes and all switches between them.",
+        )
         for way in stuck[:NAMED_MAX]
-    ]  # fmt: skip
+    ]
 
 
 # --- nodes compared ---------------------------------------------------------------------------------------------------
@@ -113,10 +126,10 @@ def about_mtus(nodes: Sequence[NodeFacts]) -> list[Finding]:
         small = [name for name, mtu in said.items() if mtu < MTU_LEAST]
         if small:
             sentence = f"The MTU of {small[0]} on link {number} is {said[small[0]]}; corosync needs {MTU_LEAST}."
-            found.append(finding("mtu", "error", sentence, small[0], "Raise it."))
+            found.append(finding("mtu", "error", sentence, small[0], "Increase the MTU."))
         elif len(set(said.values())) > 1:
             listed = ", ".join(f"{name} {mtu}" for name, mtu in sorted(said.items()))
-            advice = "Set the same on all; the smallest decides."
+            advice = "Set the same MTU on all nodes; the smallest value applies."
             found.append(finding("mtu", "warning", f"The MTU on link {number} differs: {listed}.", "", advice))
     return found
 
@@ -126,11 +139,16 @@ def about_clocks(apart_s: Sequence[tuple[str, float]]) -> list[Finding]:
     if not apart_s:
         return []
     found = [
-        finding("clock", "error" if abs(seconds) > CLOCK_ERROR_S else "warning",
-                f"The clock of {name} is {abs(seconds):.1f} s {'ahead of' if seconds > 0 else 'behind'} this node's.",
-                name, "Let both follow the same time servers (NTP).")
-        for name, seconds in apart_s if abs(seconds) > CLOCK_WARNING_S
-    ]  # fmt: skip
+        finding(
+            "clock",
+            "error" if abs(seconds) > CLOCK_ERROR_S else "warning",
+            f"The clock of {name} is {abs(seconds):.1f} s {'ahead of' if seconds > 0 else 'behind'} this node's.",
+            name,
+            "Use the same NTP servers on both nodes.",
+        )
+        for name, seconds in apart_s
+        if abs(seconds) > CLOCK_WARNING_S
+    ]
     most = max(abs(seconds) for _, seconds in apart_s)
     return found or [finding("clock", "ok", f"The clocks agree within {max(most, 0.1):.1f} s.")]
 
@@ -138,12 +156,12 @@ def about_clocks(apart_s: Sequence[tuple[str, float]]) -> list[Finding]:
 def about_time_source(node: NodeFacts) -> list[Finding]:
     if node.synchronised:
         by = f" by {node.time_source}" if node.time_source else ""
-        return [finding("time-source", "ok", f"The clock of {node.name} is kept{by}.", node.name)]
+        return [finding("time-source", "ok", f"The clock of {node.name} is synchronized{by}.", node.name)]
     if node.time_source:
-        sentence = f"{node.time_source} runs on {node.name}, but its clock is not synchronised (yet)."
-        return [finding("time-source", "warning", sentence, node.name, "See whether it reaches its time servers.")]
-    sentence = f"Nothing that keeps the clock of {node.name} was found."
-    return [finding("time-source", "warning", sentence, node.name, "Install chrony, or switch systemd-timesyncd on.")]
+        sentence = f"{node.time_source} is running on {node.name}, but the clock is not synchronized yet."
+        return [finding("time-source", "warning", sentence, node.name, "Check that the NTP servers are reachable.")]
+    sentence = f"No time service is running on {node.name}."
+    return [finding("time-source", "warning", sentence, node.name, "Install chrony or enable systemd-timesyncd.")]
 
 
 def about_names(nodes: Sequence[NodeFacts]) -> list[Finding]:
@@ -155,12 +173,26 @@ def about_names(nodes: Sequence[NodeFacts]) -> list[Finding]:
         loops = [who for who, addresses in known.items() if who != name and all(map(_is_loopback, addresses))]
         if known and not frozenset.intersection(*known.values()):
             listed = "; ".join(f"{', '.join(sorted(addresses))} on {who}" for who, addresses in sorted(known.items()))
-            found.append(finding("names", "warning", f"{name} resolves to {listed}.", name,
-                                 "Write the same address in /etc/hosts of all nodes, or in DNS."))  # fmt: skip
+            found.append(
+                finding(
+                    "names",
+                    "warning",
+                    f"{name} resolves to {listed}.",
+                    name,
+                    "Use the same address in /etc/hosts on all nodes, or in DNS.",
+                )
+            )
         elif loops and len(known) > len(loops):
-            found.append(finding("names", "warning", f"{name} is a loopback address on {loops[0]}.", loops[0],
-                                 "Take the line out of /etc/hosts there."))  # fmt: skip
-    return found or ([finding("names", "ok", "Every name means the same on all nodes that know it.")] if names else [])
+            found.append(
+                finding(
+                    "names",
+                    "warning",
+                    f"{name} resolves to a loopback address on {loops[0]}.",
+                    loops[0],
+                    "Remove that line from /etc/hosts.",
+                )
+            )
+    return found or ([finding("names", "ok", "Host names resolve consistently on all nodes.")] if names else [])
 
 
 def _is_loopback(address: str) -> bool:
@@ -175,11 +207,13 @@ def about_networks(own: Mapping[int, str], networks: Mapping[str, str], members:
         network = networks.get(address, "")
         away = [one for one in members if is_in_network(one.addresses.get(number, ""), network) is False]
         if away:
-            sentence = f"Link {number}: {network} is not the network of {away[0].addresses[number]} of {away[0].name}."
-            advice = "Choose an address in the same network; through a router the link depends on that too."
+            sentence = (
+                f"Link {number}: {network} is not in the same subnet as {away[0].addresses[number]} of {away[0].name}."
+            )
+            advice = "Choose an address in the same subnet."
             found.append(Finding("networks", "warning", sentence, why=WHY["networks"], advice=advice,
                                  fix="choose-address"))  # fmt: skip
-    return found or [finding("networks", "ok", "On every link this node is in the members' network.")]
+    return found or [finding("networks", "ok", "All links are in the same subnets as the cluster's.")]
 
 
 def about_uniqueness(wanted: Wanted, members: Sequence[Listed]) -> list[Finding]:
@@ -191,19 +225,41 @@ def about_uniqueness(wanted: Wanted, members: Sequence[Listed]) -> list[Finding]
     ]  # fmt: skip
     same_id = [member.name for member in others if wanted.node_id is not None and member.node_id == wanted.node_id]
     found = [
-        finding("unique-name", "error", f"The cluster lists a node named {same_name} already.", wanted.name,
-                "Remove that one first if it is this machine's former self, or give this node another name.")
-        if same_name else finding("unique-name", "ok", f"No other node is named {wanted.name}.")
-    ]  # fmt: skip
+        finding(
+            "unique-name",
+            "error",
+            f"The cluster already has a node named {same_name}.",
+            wanted.name,
+            "If this host was reinstalled, remove the old node first; otherwise rename this node.",
+        )
+        if same_name
+        else finding("unique-name", "ok", f"No other node is named {wanted.name}.")
+    ]
     found += [
-        Finding("unique-address", "error", f"{address} is an address of {name} already.", True, name,
-                WHY["unique-address"], "Choose another address.", "choose-address")
+        Finding(
+            "unique-address",
+            "error",
+            f"{address} is already used by {name}.",
+            True,
+            name,
+            WHY["unique-address"],
+            "Choose another address.",
+            "choose-address",
+        )
         for address, name in taken
-    ] or [finding("unique-address", "ok", "No other node has these addresses.")]  # fmt: skip
+    ] or [finding("unique-address", "ok", "No other node has these addresses.")]
     if same_id:
-        return [*found, finding("unique-id", "error", f"{same_id[0]} has the node id {wanted.node_id} already.",
-                                same_id[0], "Leave the id out: the cluster gives the next free one.")]  # fmt: skip
-    sentence = f"Node id {wanted.node_id} is free." if wanted.node_id else "The cluster gives a free node id."
+        return [
+            *found,
+            finding(
+                "unique-id",
+                "error",
+                f"Node ID {wanted.node_id} is already used by {same_id[0]}.",
+                same_id[0],
+                "Omit the ID to use the next free one.",
+            ),
+        ]
+    sentence = f"Node ID {wanted.node_id} is free." if wanted.node_id else "The node ID is assigned automatically."
     return [*found, finding("unique-id", "ok", sentence)]
 
 
@@ -220,9 +276,9 @@ def about_versions(nodes: Sequence[NodeFacts]) -> list[Finding]:
 def _one_value(code: str, what: str, said: dict[str, str], severity: Severity) -> list[Finding]:
     values = sorted(set(said.values()))
     if len(values) == 1:
-        return [finding(code, "ok", f"{what} {values[0]} {'on all nodes' if len(said) > 1 else 'runs here'}.")]
+        return [finding(code, "ok", f"{what} {values[0]} {'on all nodes' if len(said) > 1 else 'on this node'}.")]
     listed = ", ".join(f"{value or 'none'} on {name}" for name, value in sorted(said.items()))
-    return [finding(code, severity, f"Different versions of {what} run: {listed}.", "", "Update the older nodes.")]
+    return [finding(code, severity, f"Mixed {what} versions: {listed}.", "", "Upgrade the older nodes.")]
 
 
 def about_processors(nodes: Sequence[NodeFacts]) -> list[Finding]:
@@ -230,14 +286,24 @@ def about_processors(nodes: Sequence[NodeFacts]) -> list[Finding]:
     models = {node.name: node.cpu_model for node in nodes if node.cpu_model != UNKNOWN}
     if len(set(vendors.values())) > 1:
         listed = ", ".join(f"{vendor} on {name}" for name, vendor in sorted(vendors.items()))
-        return [finding("cpu", "warning", f"Processors of different makers: {listed}.", "",
-                        "Running guests cannot move between them.")]  # fmt: skip
+        return [
+            finding(
+                "cpu", "warning", f"Mixed CPU vendors: {listed}.", "", "Do not live-migrate VMs between these nodes."
+            )
+        ]
     if len(set(models.values())) > 1:
         listed = ", ".join(f"{model} on {name}" for name, model in sorted(models.items()))
-        return [finding("cpu", "info", f"Different processors: {listed}.", "",
-                        "Give guests that are to move a CPU type that all have.")]  # fmt: skip
+        return [
+            finding(
+                "cpu",
+                "info",
+                f"Mixed CPU models: {listed}.",
+                "",
+                "For live migration, use a CPU type that all nodes support.",
+            )
+        ]
     model = next(iter(models.values()), "unknown")
-    said = f"All nodes have the processor {model}." if len(models) > 1 else f"The processor is {model}."
+    said = f"All nodes have the CPU model {model}." if len(models) > 1 else f"The CPU model is {model}."
     return [finding("cpu", "ok", said)]
 
 
@@ -245,48 +311,68 @@ def about_processors(nodes: Sequence[NodeFacts]) -> list[Finding]:
 
 
 def about_space(node: NodeFacts) -> list[Finding]:
-    free = f"{node.name} has {node.free_bytes >> 20} MiB free for the store"
+    free = f"{node.name} has {node.free_bytes >> 20} MiB free for the configuration store"
     if node.free_bytes < SPACE_ERROR_BYTES:
-        return [finding("space", "error", f"{free}.", node.name, "Make room first.")]
+        return [finding("space", "error", f"{free}.", node.name, "Free up disk space first.")]
     if node.free_bytes < SPACE_WARNING_BYTES:
-        return [finding("space", "warning", f"{free}, which is little.", node.name, "Make room in time.")]
+        return [finding("space", "warning", f"{free}, which is low.", node.name, "Free up disk space soon.")]
     return [finding("space", "ok", f"{free}.", node.name)]
 
 
 def about_ssh(node: NodeFacts) -> list[Finding]:
-    said = "answers" if node.ssh else "does not answer"
+    said = "is reachable" if node.ssh else "is not reachable"
     return [finding("ssh", "info", f"SSH {said} on {node.name}, port 22.", node.name)]
 
 
 def about_shared_networks(node: NodeFacts) -> list[Finding]:
-    advice = "Give the cluster a network of its own, or a second link on another one."
+    advice = "Use a dedicated cluster network, or add a second link on another network."
     found = [
         finding("shared-network", "warning", f"Link {link.number} of {node.name}: {link.shared}", node.name, advice)
         for link in node.links if link.shared
     ]  # fmt: skip
-    return found or [finding("shared-network", "ok", "No heavy traffic was found on the links' networks.", node.name)]
+    return found or [finding("shared-network", "ok", "No heavy traffic was found on the cluster networks.", node.name)]
 
 
 def about_bonds(node: NodeFacts) -> list[Finding]:
     found = []
     for link in node.links:
         if link.bond in BONDS_UNFIT:
-            found.append(finding("bond", "error", f"Link {link.number} of {node.name} runs over a bond in mode "
-                                 f"{link.bond}, which corosync does not bear.", node.name,
-                                 "Use active-backup, or 802.3ad with a fast LACP rate."))  # fmt: skip
+            found.append(
+                finding(
+                    "bond",
+                    "error",
+                    f"Link {link.number} of {node.name} uses a bond in mode {link.bond}, which corosync does not "
+                    "support.",
+                    node.name,
+                    "Use active-backup, or 802.3ad with a fast LACP rate.",
+                )
+            )
         elif link.bond == "802.3ad" and link.lacp == "slow":
-            found.append(finding("bond", "warning", f"Link {link.number} of {node.name} runs over an 802.3ad bond with "
-                                 "a slow LACP rate: a failed port is noticed after 90 s.", node.name,
-                                 "Set bond-lacp-rate fast, on the switch too."))  # fmt: skip
+            found.append(
+                finding(
+                    "bond",
+                    "warning",
+                    f"Link {link.number} of {node.name} uses an 802.3ad bond with a slow LACP rate, so a port "
+                    "failure takes 90 s to detect.",
+                    node.name,
+                    "Set bond-lacp-rate to fast on the node and the switch.",
+                )
+            )
     bonded = sorted({link.bond for link in node.links if link.bond})
-    fit = f"The bond below is fit ({', '.join(bonded)})." if bonded else "No link runs over a bond."
+    fit = f"The bond mode is supported ({', '.join(bonded)})." if bonded else "No link uses a bond."
     return found or [finding("bond", "ok", fit, node.name)]
 
 
 def about_leftovers(paths: Sequence[str]) -> list[Finding]:
     if not paths:
-        return [finding("leftovers", "ok", "Nothing of a former cluster is left.")]
+        return [finding("leftovers", "ok", "No files from a previous cluster were found.")]
     return [
-        Finding("leftovers", "warning", f"A former cluster left {', '.join(paths)}.", why=WHY["leftovers"],
-                advice="They are moved to a backup, not deleted.", fix="remove-leftovers")
-    ]  # fmt: skip
+        Finding(
+            "leftovers",
+            "warning",
+            f"Files from a previous cluster were found: {', '.join(paths)}.",
+            why=WHY["leftovers"],
+            advice="The cleanup moves them to a backup directory.",
+            fix="remove-leftovers",
+        )
+    ]

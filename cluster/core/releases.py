@@ -31,7 +31,7 @@ def next_step(cluster: ClusterState) -> str:
     older = [node for node in cluster.nodes if is_before(node.version, newest)]
     there = [node for node in older if node.online]
     if not there:
-        return f"Upgrade {_names(older)} before it writes again." if older else ""
+        return f"Upgrade {_names(older)} before rejoining the cluster." if older else ""
     node = min(there, key=_running)
     votes = {one.node_id: one.votes for one in cluster.nodes if one.votes}
     lagging = cluster.store.lagging if cluster.store is not None else ()
@@ -39,8 +39,10 @@ def next_step(cluster: ClusterState) -> str:
     if sum(votes.values()) - node.votes - sum(one.votes for one in away) >= needed(votes):
         return f"Upgrade {node.name} next."
     if away:
-        return f"Upgrade {node.name} next, once {_names(away)} can write again: until then no vote can be spared."
-    return f"Upgrade {node.name} next. While it restarts, nothing can be changed."
+        return (
+            f"Upgrade {node.name} next, but wait until {_names(away)} can write again: the cluster has no spare vote."
+        )
+    return f"Upgrade {node.name} next. The configuration is read-only while the node restarts."
 
 
 def _running(node: NodeState) -> int:

@@ -93,13 +93,13 @@ async def check_join(
         cluster = join_answer.read_join_information(information, plan.fingerprint)
         links = plan.links or await chosen_links(host, cluster.links)
     except QuireError as error:
-        tell([finding("peer", "error", error.message, "", "Nothing was asked of the cluster's side.")])
+        tell([finding("peer", "error", error.message, "", "The checks on the cluster's nodes were skipped.")])
         tell(alone(await surveyor.facts({link.number: link.address for link in plan.links}, [host.name])))
         return
     if not plan.links:
         tell(await preflight.link_rows(host, links))
     members, addresses = _listed(information), {link.number: link.address for link in links}
-    tell([finding("peer", "ok", f"{plan.hostname} is a member of {cluster.name} and lets this node in.")])
+    tell([finding("peer", "ok", f"{plan.hostname} is a member of {cluster.name} and accepted the credentials.")])
     tell(_link_numbers(cluster, links))
     tell(judge.about_networks(addresses, await host.local_addresses(), members))
     tell(judge.about_uniqueness(Wanted(host.name, addresses, plan.node_id), members))
@@ -112,9 +112,15 @@ def _link_numbers(cluster: join_answer.PeerCluster, links: Sequence[Link]) -> li
         return [finding("link-numbers", "ok", "This node has an address for every link of the cluster.")]
     wanted = ", ".join(map(str, sorted(cluster.links)))
     return [
-        Finding("link-numbers", "error", f"The cluster {cluster.name} uses the links {wanted}.", True,
-                advice="Give an address for each of them.", fix="choose-address")
-    ]  # fmt: skip
+        Finding(
+            "link-numbers",
+            "error",
+            f"The cluster {cluster.name} uses the links {wanted}.",
+            True,
+            advice="Select an address for each link.",
+            fix="choose-address",
+        )
+    ]
 
 
 async def _together(
@@ -138,7 +144,7 @@ async def _together(
     measured = [way for each in answers for way in each.ways]
     silent = sorted({member.name for member in members} - {each.facts.name for each in answers})
     tell(judge.about_ways([*measured, *ways]))
-    tell([finding("member", "warning", f"{name} did not answer the member that was asked.", name) for name in silent])
+    tell([finding("member", "warning", f"{name} did not respond to the peer node.", name) for name in silent])
     tell(judge.about_mtus(everyone))
     tell(judge.about_clocks(apart_s))
     tell([*judge.about_names(everyone), *judge.about_versions(everyone), *judge.about_processors(everyone)])
@@ -180,10 +186,15 @@ async def _asked(
             )
         )
     except PeerRefused as error:
-        return finding("peer", "warning", f"The cluster's side cannot look: {error.message}", "",
-                             "Update the cluster's nodes; the join itself may go on.")  # fmt: skip
+        return finding(
+            "peer",
+            "warning",
+            f"The checks on the cluster's nodes failed: {error.message}",
+            "",
+            "Upgrade the cluster's nodes to run these checks; you can still join.",
+        )
     except QuireError as error:
-        return finding("peer", "error", f"The cluster's side cannot look: {error.message}")
+        return finding("peer", "error", f"The checks on the cluster's nodes failed: {error.message}")
     ended_s = clock.unix_s()
     ahead_s = said.now_s - (ended_s - max(ended_s - begun_s - said.took_s, 0.0) / 2)
     return list(said.nodes), [(each.facts.name, ahead_s + each.apart_s) for each in said.nodes]

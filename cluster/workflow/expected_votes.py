@@ -90,10 +90,10 @@ def _sentences(
 ) -> list[str]:
     said = [
         f"{configured} votes are configured and {quorum.total_votes} present; {quorum.quorum} are needed now.",
-        f"With {votes} expected, {needed} would be needed: this side would {'' if quorate else 'not '}be quorate.",
-        "The configuration stays read-only all the same: the store counts the configured votes.",
+        f"With {votes} expected, {needed} would be needed: this partition would {'' if quorate else 'not '}be quorate.",
+        "The configuration stays read-only, because changes need a majority of the configured votes.",
     ]
     if absent:
         names = ", ".join(one.node for one in absent)
-        said.append(f"It is only safe when {names} {'is' if len(absent) == 1 else 'are'} certainly switched off.")
+        said.append(f"This is only safe if {names} {'is' if len(absent) == 1 else 'are'} powered off.")
     return said

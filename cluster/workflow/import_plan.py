@@ -103,7 +103,7 @@ class _Planning:
         for head, lines in _storages(self._own.get(STORAGE, b"")):
             kind, name = (part.strip() for part in head.split(":", 1))
             if self._theirs.storages.get(head) == digest_of(b"".join(lines)):
-                self._tell(STORAGE, head, "kept", "The cluster has the same.")
+                self._tell(STORAGE, head, "kept", "Identical in the cluster.")
                 continue
             fresh = _free(name, self._node, names)
             names.add(fresh)
@@ -122,17 +122,17 @@ class _Planning:
         elif (rules := _FIREWALL.fullmatch(path)) and int(rules[1]) in self._numbers:
             self._put(path, f"firewall/{self._numbers[int(rules[1])]}.fw", data, "re-numbered")
         elif self._theirs.files.get(path) == digest_of(data):
-            self._tell(path, "", "kept", "The cluster has the same.")
+            self._tell(path, "", "kept", "Identical in the cluster.")
         else:
             self._put(path, _free_path(path, self._node, self._theirs.files), data, "renamed")
 
     def _not_wanted(self, path: str, data: bytes) -> str:
         if path in _THE_CLUSTERS or path.startswith(("priv/", "ha/", "sdn/")) or path == "firewall/cluster.fw":
-            return "The cluster's counts; this one stays in the copy."
+            return "Not imported: the cluster's version is used."
         if path.startswith("nodes/") and not path.startswith(f"nodes/{self._node}/"):
-            return "It is of another node; it stays in the copy."
+            return "Not imported: belongs to another node."
         if len(data) > SMALL_BYTES or len(self._files) >= FILES_MAX:
-            return "It is too large to be brought along; it stays in the copy."
+            return "Not imported: too large."
         return ""
 
     def _guest(self, path: str, number: int, data: bytes) -> None:
@@ -140,9 +140,9 @@ class _Planning:
         target = f"{path.rsplit('/', 1)[0]}/{fresh}.conf"
         self._files[target] = b"".join(self._volume(line) for line in data.splitlines(keepends=True))
         if fresh == number:
-            self._tell(path, f"guest {number}", "kept", f"It keeps the number {number}.")
+            self._tell(path, f"guest {number}", "kept", f"Keeps ID {number}.")
         else:
-            said = f"It becomes guest {fresh}: the cluster has a {number}. Its volumes keep their names."
+            said = f"Gets ID {fresh}, because {number} is in use. Its volumes keep their names."
             self._tell(path, f"guest {number}", "re-numbered", said)
 
     def _volume(self, line: bytes) -> bytes:
@@ -152,9 +152,9 @@ class _Planning:
     def _put(self, path: str, target: str, data: bytes, changed: Becomes) -> None:
         self._files[target] = data
         if target == path:
-            self._tell(path, "", "kept", "It comes along as it is.")
+            self._tell(path, "", "kept", "Imported unchanged.")
         else:
-            self._tell(path, "", changed, f"It becomes {target}.")
+            self._tell(path, "", changed, f"Imported as {target}.")
 
     def _tell(self, path: str, what: str, becomes: Becomes, sentence: str) -> None:
         self._rows.append(Row(path, what, becomes, sentence))

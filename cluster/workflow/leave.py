@@ -136,14 +136,14 @@ class _Leaving:
         alive = await self._host.answering_nodes()
         silent = [name for name in absent if name not in alive]
         if silent:
-            run.warn(f"Nothing answers where {', '.join(silent)} should be.")
+            run.warn(f"No response from {', '.join(silent)}.")
         if not alive:
             return
         said = "; ".join(f"{name} answers at {', '.join(addresses)}" for name, addresses in sorted(alive.items()))
         if not self._even_if_alive:
             raise Conflict(
-                f"{said}, so not all the others are gone. Mend the links, or remove this node from there. To separate"
-                " this node all the same, say that it shall be done even if a node is alive."
+                f"{said}, so not all the other nodes are down. Repair the links, or remove this node from another "
+                "node. To leave anyway, confirm leaving even if a node is alive."
             )
         run.warn(f"{said}, and goes on as if this node were only away.")
 

@@ -26,12 +26,12 @@ def lost_addresses(document: Document | None, name: str, own: Mapping[str, str])
     free = {address: network for address, network in own.items() if address not in kept}
     found = in_their_networks(peers, free, "")
     said = "; ".join(
-        f"This machine has no {address} any more, its address on link {number}"
+        f"This host no longer has {address}, its address on link {number}"
         + (f"; it has {found[number]}" if found.get(number) else "")
         for number, address in sorted(lost.items())
     )
     wishes = " ".join(f"--link{number} {name}={found.get(number) or 'ADDRESS'}" for number in sorted(lost))
-    return f"{said}. Give it back, or change it on another node: pvecm links set {wishes}"
+    return f"{said}. Restore the address, or change the link from another node: pvecm links set {wishes}"
 
 
 def _others(document: Document, name: str, number: int) -> list[str]:

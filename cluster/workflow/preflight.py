@@ -48,11 +48,11 @@ async def inspect_now(host: Host) -> list[Finding]:
 async def inspect_rows(host: Host, links: Iterable[Link], joins: bool) -> list[Finding]:
     """Before create, or before a join (`joins`): what stands against it, and a word where nothing does."""
     parts = {
-        "membership": (await _membership(host), "This node is in no cluster."),
-        "engine": (await _engine(host), "No engine runs that is not Quire's."),
-        "key": (await _key(host) if joins else [], "There is no key in the way."),
-        "configuration": (await _old_configuration(host), "There is no corosync.conf left of a former cluster."),
-        "content": (await _content(host) if joins else [], "There is nothing here that would be replaced."),
+        "membership": (await _membership(host), "This node is standalone."),
+        "engine": (await _engine(host), "No other corosync instance is running."),
+        "key": (await _key(host) if joins else [], "No conflicting corosync key was found."),
+        "configuration": (await _old_configuration(host), "No corosync.conf from a previous cluster was found."),
+        "content": (await _content(host) if joins else [], "No local configuration will be replaced."),
     }
     rows = [
         each for code, (findings, sentence) in parts.items() for each in findings or [Finding(code, "ok", sentence)]
@@ -64,7 +64,7 @@ async def link_rows(host: Host, links: Iterable[Link]) -> list[Finding]:
     """Nothing where there are none yet."""
     links = tuple(links)
     addresses = ", ".join(link.address for link in links)
-    well = [Finding("link", "ok", f"{addresses} can carry this node's links.")] if links else []
+    well = [Finding("link", "ok", f"{addresses} can be used for cluster links.")] if links else []
     return await inspect_links(host, links) or well
 
 
@@ -78,7 +78,7 @@ async def _member(host: Host) -> list[Finding]:
     no_status = "The engine does not run." if engine.stopped else f"The engine is not responding: {engine.unanswered}."
     return [
         _told("engine", engine.running, "The engine runs.", no_status),
-        _told("address", not lost, "This node has its addresses on all links.", lost),
+        _told("address", not lost, "All link addresses are configured on this node.", lost),
         _told("quorum", quorate, "The cluster is quorate.", "The cluster has no quorum."),
         _told("store", store.writable, "The store can be written.", f"The store is read-only: {store.reason}"),
         _told("key", await host.read_local_key() is not None, "The key is there.", "The corosync key is missing."),
@@ -121,8 +121,8 @@ async def _engine(host: Host) -> list[Finding]:
     if not (await host.engine_status()).running or await host.configured_cluster():
         return []
     sentence = (
-        "corosync already runs on this node, with a configuration that is not Quire's. Stop it first "
-        "(systemctl disable --now corosync)."
+        "corosync is already running on this node with a configuration that Quire does not manage. Stop it "
+        "first (systemctl disable --now corosync)."
     )
     return [Finding("engine-running", "error", sentence)]
 
@@ -130,7 +130,7 @@ async def _engine(host: Host) -> list[Finding]:
 async def _key(host: Host) -> list[Finding]:
     if await host.read_local_key() is None:
         return []
-    sentence = "This node already has a corosync key (authkey), perhaps of a cluster it was in before; remove it first."
+    sentence = "This node already has a corosync key (authkey), possibly from a previous cluster; remove it first."
     return [Finding("key-present", "error", sentence, fix="remove-leftovers")]
 
 
@@ -143,7 +143,7 @@ async def _old_configuration(host: Host) -> list[Finding]:
     present = await host.read_local_configuration()
     if present is None or is_packaged_sample(present) or await host.configured_cluster():
         return []
-    sentence = "An older corosync.conf on this node, which is not Quire's, is replaced."
+    sentence = "The existing corosync.conf on this node, which Quire does not manage, will be replaced."
     return [Finding("configuration-present", "warning", sentence, fix="remove-leftovers")]
 
 
@@ -151,10 +151,10 @@ async def _content(host: Host) -> list[Finding]:
     guests = sorted(guests_in(await host.store_paths()))
     if guests:
         some = ", ".join(map(str, guests[:5])) + (" …" if len(guests) > 5 else "")
-        sentence = f"This node has guests ({some}); their ids could collide. Bring its own configuration along"
-        return [Finding("guests-present", "error", f"{sentence}: where the cluster has an id, they get another.")]
+        sentence = f"This node has guests ({some}) whose IDs could conflict. Import its configuration when joining"
+        return [Finding("guests-present", "error", f"{sentence}: guests with a conflicting ID get a new one.")]
     if not await host.store_is_pristine():
-        sentence = "This node's own configuration files give way to the cluster's; a copy of them is kept."
+        sentence = "The cluster's configuration will replace this node's; a backup is kept."
         return [Finding("content-replaced", "warning", sentence)]
     return []
 

@@ -71,13 +71,20 @@ def order_of(plan: RemovalPlan) -> tuple[str, ...]:
     """What to do, and in which order, for this removal to hurt nobody."""
     guests = sum(1 for each in plan.references if each.kind == "guest")
     word = "guest" if guests == 1 else "guests"
-    how = "Virtual machines → Maintenance and balance empties a node."
+    how = "Maintenance mode migrates them for you."
     first = (f"Migrate or stop the {guests} {word} of {plan.node}. {how}",) if guests else ()
     if plan.online:
-        return (*first, f"Remove {plan.node}: it leaves in good order, and then says so on its own page.",
-                "There, let it leave the cluster to use it on its own, or power it off.")  # fmt: skip
-    return (*first, f"Make sure that {plan.node} stays powered off.", f"Remove {plan.node}.",
-            "Should it be started again, it learns that it was removed and takes no part.")  # fmt: skip
+        return (
+            *first,
+            f"Remove {plan.node}: it disconnects cleanly and shows a notice in its web interface.",
+            "On that node, choose Leave Cluster to use it standalone, or power it off.",
+        )
+    return (
+        *first,
+        f"Make sure that {plan.node} stays powered off.",
+        f"Remove {plan.node}.",
+        "If it is started again, it detects the removal and stays out of the cluster.",
+    )
 
 
 def check_plan(plan: RemovalPlan) -> None:
@@ -96,16 +103,17 @@ def _standing(nodes: tuple[Node, ...], online: Collection[str]) -> Standing:
 
 def _obstacle(name: str, rest: tuple[Node, ...], before: Standing, after: Standing, writable: bool | None) -> str:
     if not rest:
-        return f"{name} is the last node of the cluster; there is nothing to take it out of."
+        return f"{name} is the last node of the cluster and cannot be removed."
     if not (before.quorate if writable is None else writable):
         return (
-            f"The cluster has no quorum: {before.present_votes} of the {before.needed_votes} votes needed are present. "
-            "Bring more nodes back first."
+            f"The cluster has no quorum: {before.present_votes} of the {before.needed_votes} votes needed are "
+            "present. Bring more nodes online first."
         )
     if not after.quorate:
         return (
-            f"Without {name} the cluster would have no quorum: {after.present_votes} votes would be present and "
-            f"{after.needed_votes} needed. Bring nodes back, or remove those that are gone for good first."
+            f"Without {name} the cluster would have no quorum: {after.present_votes} votes would be present "
+            f"and {after.needed_votes} needed. Bring more nodes online, or remove permanently failed nodes "
+            "first."
         )
     return ""
 
@@ -114,5 +122,5 @@ def _warnings(rest: tuple[Node, ...], after: Standing) -> tuple[str, ...]:
     if len(rest) == 2:
         return ("Two nodes remain: when either fails, the other has no quorum.",)
     if after.quorate and len(rest) > 1 and after.present_votes == after.needed_votes:
-        return ("Afterwards not one more vote may be lost: the cluster would have no quorum.",)
+        return ("After the removal, losing one vote would break quorum.",)
     return ()

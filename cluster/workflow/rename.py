@@ -73,20 +73,27 @@ class _Renaming:
     def workflow(self) -> Workflow:
         wish, word = self._wish, engine_word(self._host)
         what = f"the node {wish.node}" if wish.node else "the cluster"
-        title = f"Call {what} {wish.name} wherever it is named"
+        title = f"Rename {what} to {wish.name} in the configuration"
         took = f" Its daemon begins anew as {wish.name} within a moment." if wish.node else ""
         return Workflow(
             "rename",
             [
-                Step("check", "Check that the name is free and everybody is here", self._check, 30.0, looks=True),
+                Step("check", "Check that the name is free and all nodes are online", self._check, 30.0, looks=True),
                 Step("commit", title, self._commit, 30.0),
             ],
-            [Step("engine", f"Have every {word} read the configuration", self._activate, 15.0,
-                  "It is read at the next change as well."),
-             Step("folder", "Remove the empty folder of the former name", self._tidy, 15.0)],
+            [
+                Step(
+                    "engine",
+                    f"Reload {word} on all nodes",
+                    self._activate,
+                    15.0,
+                    "It is read at the next change as well.",
+                ),
+                Step("folder", "Delete the old node directory", self._tidy, 15.0),
+            ],
             undo_steps(self._host),
             f"{what[0].upper()}{what[1:]} is called {wish.name} now.{took} Rename it again to take this back.",
-        )  # fmt: skip
+        )
 
     async def _check(self, run: Run) -> None:
         stored = await self._host.store_read(CONFIGURATION)
@@ -106,7 +113,7 @@ class _Renaming:
         if self._document.node(node) is None:
             raise NotFound(f"No node named {node} is part of the cluster.")
         if node == name:
-            raise InvalidInput(f"The node is called {name} already.", fields={"name": "It has this name."})
+            raise InvalidInput(f"The node is called {name} already.", fields={"name": "This is the current name."})
         names.check_distinct(name, (one.name for one in self._document.nodes() if one.name != node), "name")
         conf.rename_node(self._document, node, name)
         stored = await self._host.store_read(tombstone.stone_path(name))
@@ -116,7 +123,7 @@ class _Renaming:
         if any(path.startswith(f"nodes/{name}/") for path in paths):
             raise Conflict(f"The store has a folder nodes/{name} already. Choose another name, or move it away.")
         if node not in await self._host.online_nodes():
-            raise Conflict(f"{node} is offline, and its machine has to take the new name. Start it first.")
+            raise Conflict(f"{node} must be online to be renamed. Start it first.")
 
     def _check_cluster(self) -> None:
         if self._document.cluster_name == self._wish.name:
@@ -124,7 +131,9 @@ class _Renaming:
             raise InvalidInput(sentence, fields={"name": sentence})
         quorum = self._document.root.only("quorum")
         if quorum is not None and quorum.all("device"):
-            raise Conflict("The witness knows the cluster by its name. Remove it, rename, and set it up again.")
+            raise Conflict(
+                "The QDevice is bound to the cluster name. Remove it, rename the cluster and set it up again."
+            )
 
     async def _commit(self, run: Run) -> None:
         wish = self._wish

@@ -118,7 +118,7 @@ def rests(record: WitnessRecord | None, count: int) -> str:
     """A sentence where the witness has no vote among so many nodes; else empty."""
     if record is None or count < 2 or record.algorithm != "ffsplit" or count % 2 == 0:
         return ""
-    return f"The witness rests afterwards: {count} nodes are an odd number, so it has no vote. It comes back by itself."
+    return f"The QDevice becomes inactive while the node count ({count}) is odd, and is reactivated automatically."
 
 
 async def check_votes(host: Host, document: conf.Document, votes: int) -> None:
@@ -141,9 +141,9 @@ def advice(document: conf.Document, record: WitnessRecord | None) -> str:
     except QuireError:
         return ""
     if has and count % 2:
-        return f"{count} is an odd number of nodes: the witness gains nothing, and everything depends on it. Remove it."
+        return f"With an odd node count ({count}), the QDevice is a single point of failure. Remove it."
     if has or count % 2 or count == 0:
         return ""
     if count == 2:
-        return "Two is an even number of nodes: a witness keeps one of them quorate when the other fails."
-    return f"{count} is an even number of nodes: a witness keeps one half quorate when they split down the middle."
+        return "With two nodes, a QDevice keeps one node quorate when the other fails."
+    return f"With {count} nodes, a QDevice keeps one half quorate after an even split."

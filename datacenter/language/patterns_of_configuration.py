@@ -5,7 +5,7 @@ from django.utils.translation import gettext_noop as _
 # fmt: off
 OF_CONFIGURATION = (
     # what holds meanwhile (`cluster/node/engine/configuration.py`, `status/cluster_state.py`, `membership/removed.py`)
-    _("corosync.conf has to be mended"),
+    _("Invalid corosync.conf"),
     _("corosync.conf damaged"),
     _("corosync.conf: {text}"),
     _("corosync.conf, line {n_line}: {text}"),
@@ -15,14 +15,14 @@ OF_CONFIGURATION = (
     _("The cluster has no corosync.conf any more."),
     _("corosync.conf names no cluster, or no nodes."),
     _("corosync.conf is larger than {n_kib} KiB."),
-    _("Version {n_version} of it holds on until it is mended."),
-    _("Nothing of it holds until it is mended."),
+    _("Version {n_version} stays in effect until the file is fixed."),
+    _("The file is ignored until it is fixed."),
     _("corosync.conf calls {name} by another name, {other}."),
     _("Correct it there."),
-    _("corosync.conf does not list {name} any more, and nobody removed it."),
-    _("It comes back by itself as soon as its entry is there again."),
+    _("corosync.conf no longer lists {name}, although the node was not removed."),
+    _("The node rejoins automatically when its entry is restored."),
     _("Cluster traffic is not encrypted"),
-    _("corosync on {name} sends in clear text: whoever is on its networks can read and forge it."),
+    _("corosync traffic on {name} is unencrypted and can be read or forged on the network."),
     _("Set secauth to on in corosync.conf."),
 
     # what a line has (`cluster/corosync/conf/parser.py`)

@@ -56,7 +56,7 @@ def test_disk_and_certificate_have_thresholds() -> None:
 
 @pytest.mark.parametrize(
     ("days", "ends"),
-    [(13.2, "ends in 13 days"), (1.9, "ends in 1 day"), (0.4, "ends within a day"), (-365.0, "has ended")],
+    [(13.2, "expires in 13 days"), (1.9, "expires in 1 day"), (0.4, "expires within a day"), (-365.0, "has expired")],
 )
 def test_a_certificate_near_its_end_or_past_it_is_told_as_it_is(days: float, ends: str) -> None:
     told = conditions(WELL, Facts(1000.0, certificate_days=days), THRESHOLDS)

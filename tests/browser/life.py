@@ -113,7 +113,7 @@ def checked_first(dialog: Locator) -> None:
 def compared(page: Page, names: list[str]) -> None:
     dialog = pages.open_dialog(page, "Compare Nodes")
     for name in names:
-        expect(dialog.locator(".findings")).to_contain_text(f"{name} has answered.", timeout=SOON_MS)
+        expect(dialog.locator(".findings")).to_contain_text(f"{name} responded.", timeout=SOON_MS)
     expect(dialog.locator(".findings-head")).not_to_contain_text("Looking", timeout=SOON_MS)
     dialog.get_by_role("button", name="Close").last.click()
 

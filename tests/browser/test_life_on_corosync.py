@@ -88,18 +88,20 @@ def test_a_node_that_has_content_is_shown_what_becomes_of_it_and_brings_it_along
     dialog = asked_to_join(alpha, gamma, office.visit.password)
     plan = dialog.locator(".plan-list")
     expect(plan.get_by_role("listitem").filter(has_text="storage.cfg")).to_contain_text("On this node only.")
-    expect(plan.get_by_role("listitem").filter(has_text=OWN_GUEST)).to_contain_text("It keeps the number 100.")
-    expect(plan.get_by_role("listitem").filter(has_text="datacenter.cfg")).to_contain_text("The cluster's counts")
+    expect(plan.get_by_role("listitem").filter(has_text=OWN_GUEST)).to_contain_text("Keeps ID 100.")
+    expect(plan.get_by_role("listitem").filter(has_text="datacenter.cfg")).to_contain_text(
+        "the cluster's version is used"
+    )
     look(gamma, "join-plan", ".plan-list")
 
     dialog.get_by_label("Bring it along into the cluster").uncheck()
     dialog.get_by_role("button", name="Join ‘office’").click()
-    expect(dialog.locator(".task-step")).to_contain_text("their ids could collide", timeout=SOON_MS)
+    expect(dialog.locator(".task-step")).to_contain_text("whose IDs could conflict", timeout=SOON_MS)
     close(gamma)
     gamma.set_viewport_size({"width": 360, "height": 740})
     gamma.get_by_role("button", name="Show tasks and log").click()
     status, beside = gamma.locator("#task-list .task-status").first, gamma.locator("#task-list td.num").first
-    expect(status).to_contain_text("Bring its own configuration along")
+    expect(status).to_contain_text("Import its configuration when joining")
     eventually("a long sentence covers nothing below it", lambda: is_below(beside, status), SOON_S)
     gamma.set_viewport_size({"width": 1280, "height": 720})
     assert office["alpha"].online() == {"alpha", "beta"}
@@ -109,7 +111,7 @@ def test_a_node_that_has_content_is_shown_what_becomes_of_it_and_brings_it_along
     expect(dialog.locator(".task-step")).to_have_text("Done", timeout=SOON_MS)
     log = dialog.get_by_role("list", name="Log")
     expect(log).to_contain_text("fast-gamma, on this node only: the cluster has another fast.")
-    expect(log).to_contain_text("It becomes guest 101: the cluster has a 100.")
+    expect(log).to_contain_text("Gets ID 101, because 100 is in use.")
     look(gamma, "join-log")
     close(gamma)
     pages.expect_nodes(alpha, NAMES, SOON_S)
@@ -215,7 +217,7 @@ def test_a_live_node_is_removed_by_its_plan_and_the_removal_is_taken_back(office
     page = opened(office.visit, visitor, "alpha")
     dialog = pages.open_dialog(page, "Remove gamma")
     expect(dialog.locator(".plan-votes")).to_contain_text("3 of 3")
-    expect(dialog.locator(".plan-order")).to_contain_text("it leaves in good order")
+    expect(dialog.locator(".plan-order")).to_contain_text("it disconnects cleanly")
     expect(dialog.locator(".plan-references")).to_contain_text("guest 101")
     confirm(dialog, "gamma", "Remove")
     signed_in_again(page, office.visit.password)
@@ -246,8 +248,8 @@ def test_votes_are_lowered_for_a_minute_and_a_node_that_lost_its_cluster_is_sepa
 
     dialog = pages.open_dialog(page, "Expected Votes")
     expect(dialog).to_contain_text("3 votes are configured and 1 present; 2 are needed now.")
-    expect(dialog).to_contain_text("With 1 expected, 1 would be needed: this side would be quorate.")
-    expect(dialog).to_contain_text("the store counts the configured votes")
+    expect(dialog).to_contain_text("With 1 expected, 1 would be needed: this partition would be quorate.")
+    expect(dialog).to_contain_text("a majority of the configured votes")
     expect(dialog.locator(".note", has_text="beta, 1 vote:")).to_contain_text("answers at none of its addresses.")
     alive = dialog.locator(".note", has_text="gamma, 1 vote:")
     expect(alive).to_contain_text(f"answers at {office.lab.management_address('gamma')}, so it is not off.")
@@ -286,7 +288,7 @@ def separate(office: Office, page: Page) -> None:
     expect(dialog).to_contain_text("What names gamma stays as it is: nothing is archived or taken out.")
     answers = f"alpha answers at {office.lab.management_address('alpha')}"
     expect(dialog.locator(".note-bad").last).to_contain_text(answers)
-    expect(dialog.locator(".note-bad").last).to_contain_text("so not all the others are gone")
+    expect(dialog.locator(".note-bad").last).to_contain_text("so not all the other nodes are down")
     look(page, "separate-dialog")
     dialog.get_by_label("Leave without asking the cluster").check()
     dialog.get_by_label("Separate this node even if another one is alive").check()

@@ -54,7 +54,7 @@ def test_create_and_join_are_looked_at_first_and_all_nodes_compared_after(visito
         expect(left).to_contain_text("Moved to the backup leftovers-")
         assert not key.exists()
         dialog = check(alpha)
-        expect(row(dialog, "leftovers")).to_contain_text("Nothing of a former cluster")
+        expect(row(dialog, "leftovers")).to_contain_text("No files from a previous cluster")
         for code in ("membership", "link", "space", "ssh", "bond", "shared-network", "cpu", "version", "time-source"):
             expect(row(dialog, code)).to_be_visible()
         dialog.get_by_role("button", name="Close").click()
@@ -74,7 +74,7 @@ def test_create_and_join_are_looked_at_first_and_all_nodes_compared_after(visito
 
         dialog = pages.open_dialog(alpha, "Compare Nodes")
         for name in ("alpha", "beta"):
-            expect(dialog.locator(".findings")).to_contain_text(f"{name} has answered.", timeout=CHECKED_MS)
+            expect(dialog.locator(".findings")).to_contain_text(f"{name} responded.", timeout=CHECKED_MS)
         expect(dialog.locator(".findings-head")).not_to_contain_text("Looking", timeout=CHECKED_MS)
         look(alpha, "compare")
         expect(row(dialog, "alike")).to_be_visible()

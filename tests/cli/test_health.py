@@ -110,7 +110,7 @@ async def test_a_check_before_creating_is_data_at_its_end(tmp_path: Path) -> Non
 
 
 async def test_leftovers_are_moved_and_named_or_only_told(tmp_path: Path) -> None:
-    left = {**FINE, "code": "leftovers", "sentence": "A former cluster left /x/authkey."}
+    left = {**FINE, "code": "leftovers", "sentence": "Files from a previous cluster were found: /x/authkey."}
     handlers = {
         looking.RemoveLeftovers: answering({"backup": "leftovers-1", "files": ["/x/authkey"]}),
         r.CheckNode: answering([FINE, left]),
@@ -119,4 +119,4 @@ async def test_leftovers_are_moved_and_named_or_only_told(tmp_path: Path) -> Non
         ran = await pvecm("leftovers", "remove", socket=socket)
         tried = await pvecm("leftovers", "remove", "--dry-run", socket=socket)
     assert (ran.code, ran.out) == (0, "Moved to the backup leftovers-1: /x/authkey.\n")
-    assert (tried.code, tried.out) == (0, "A former cluster left /x/authkey.\n")
+    assert (tried.code, tried.out) == (0, "Files from a previous cluster were found: /x/authkey.\n")

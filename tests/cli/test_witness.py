@@ -45,7 +45,7 @@ def test_a_line_without_tls_is_told():
 
 
 def test_without_one_there_is_the_advice():
-    advice = "Two is an even number of nodes: a witness keeps one of them quorate when the other fails."
+    advice = "With two nodes, a QDevice keeps one node quorate when the other fails."
     assert lines({**TOLD, "host": "", "advice": advice}) == ["This cluster has no witness.", advice]
 
 

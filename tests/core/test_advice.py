@@ -47,9 +47,12 @@ def test_a_node_on_its_own_is_given_no_advice() -> None:
 def test_one_link_only_names_the_nodes_unless_it_is_all_of_them() -> None:
     lone = replace(node(2), links=(Link(0, "10.0.0.2"),))
     (told,) = advice(with_second(cluster(3), lone), NOW_S)
-    assert (told.code, told.sentence) == ("one-link", "n2 has one link only: where it fails, nodes are lost.")
+    assert (told.code, told.sentence) == (
+        "one-link",
+        "n2 has only one link, so a single network failure can disconnect nodes.",
+    )
     all_lone = replace(cluster(3), nodes=tuple(replace(one, links=one.links[:1]) for one in cluster(3).nodes))
-    assert advice(all_lone, NOW_S)[0].sentence.startswith("Every node has one link only")
+    assert advice(all_lone, NOW_S)[0].sentence.startswith("Every node has only one link")
 
 
 @pytest.mark.parametrize(
@@ -76,7 +79,7 @@ def test_uneven_versions_say_which_node_runs_which() -> None:
 
 def test_a_certificate_that_was_not_renewed_in_time() -> None:
     (told,) = advice(with_second(cluster(3), replace(node(2), certificate_ends_s=NOW_S + 20 * DAY_S)), NOW_S)
-    assert told.sentence == "The certificate of n2 ends in 20 days."
+    assert told.sentence == "The certificate of n2 expires in 20 days."
 
 
 def test_clocks_apart_name_the_nodes_that_are_there() -> None:

@@ -49,9 +49,10 @@ def kinds(state: ClusterState, now_s: float = NOW_S) -> list[tuple[str, str]]:
 
 def test_when_nothing_is_wrong_one_sentence_says_so_and_what_may_still_be_lost() -> None:
     told = health(WELL, NOW_S)
-    assert (told.level, told.word, told.reasons) == ("good", "All is well", ())
+    assert (told.level, told.word, told.reasons) == ("good", "Healthy", ())
     assert told.sentence == (
-        "All 3 nodes are online, every link is up. 3 of 3 votes are present, 2 are needed. 1 more vote may be lost."
+        "All 3 nodes are online and all links are up. 3 of 3 votes are present, 2 are needed. Quorum survives "
+        "the loss of 1 vote."
     )
 
 
@@ -77,7 +78,9 @@ def test_a_node_on_its_own_is_no_trouble() -> None:
 def test_a_node_that_is_gone_is_named_with_the_moment_and_what_still_may_be_lost() -> None:
     told = health(ONE_GONE, NOW_S)
     assert (told.level, told.word) == ("warning", "gamma is offline")
-    assert told.sentence.startswith("gamma is offline. 2 of 3 votes") and told.sentence.endswith("No vote may be lost.")
+    assert told.sentence.startswith("gamma is offline. 2 of 3 votes") and told.sentence.endswith(
+        "Losing one vote would break quorum."
+    )
     assert told.reasons[0].since_s == 900.0
 
 
@@ -85,7 +88,7 @@ def test_without_quorum_that_comes_first_and_the_others_are_counted() -> None:
     told = health(cluster(ALPHA, replace(BETA, online=False), GONE, quorum=votes(3, 1)), NOW_S)
     assert (told.level, told.word) == ("bad", "Not quorate")
     assert "Configuration cannot be changed until 1 more vote returns. Offline: beta and gamma." in told.sentence
-    assert told.sentence.endswith("There are 2 more reasons.")
+    assert told.sentence.endswith("There are 2 more issues.")
 
 
 def test_several_missing_votes_return_in_the_plural() -> None:
@@ -115,7 +118,11 @@ def test_a_store_that_cannot_be_written_is_a_reason_of_its_own_only_beside_quoru
 
 @pytest.mark.parametrize(
     ("left_s", "level", "said"),
-    [(3.5 * DAY_S, "warning", "ends in 3 days"), (DAY_S, "warning", "ends in 1 day"), (-5.0, "bad", "has ended")],
+    [
+        (3.5 * DAY_S, "warning", "expires in 3 days"),
+        (DAY_S, "warning", "expires in 1 day"),
+        (-5.0, "bad", "has expired"),
+    ],
 )
 def test_a_certificate_near_its_end(left_s: float, level: str, said: str) -> None:
     told = health(cluster(ALPHA, replace(BETA, certificate_ends_s=NOW_S + left_s), quorum=votes(2, 2)), NOW_S)

@@ -39,7 +39,7 @@ def test_releases_are_compared_by_their_numbers() -> None:
         ((NEW, OLD, OLD), "Upgrade beta next."),
         ((NEW, NEW, OLD), "Upgrade gamma next."),
         ((NEW, "", NEW), ""),
-        ((NEW, OLD), "Upgrade beta next. While it restarts, nothing can be changed."),
+        ((NEW, OLD), "Upgrade beta next. The configuration is read-only while the node restarts."),
     ],
 )
 def test_older_nodes_are_upgraded_one_after_the_other(versions: tuple[str, ...], said: str) -> None:
@@ -53,7 +53,7 @@ def test_the_node_with_the_fewest_running_machines_goes_first() -> None:
 
 
 def test_no_node_is_taken_down_where_its_vote_is_needed() -> None:
-    waits = "Upgrade beta next, once gamma can write again: until then no vote can be spared."
+    waits = "Upgrade beta next, but wait until gamma can write again: the cluster has no spare vote."
     state = cluster(NEW, OLD, NEW)
     assert next_step(with_node(state, 2, online=False)) == waits
     behind = StoreState(True, "", Revision(1, 1), "", lagging=("gamma",))
@@ -62,4 +62,4 @@ def test_no_node_is_taken_down_where_its_vote_is_needed() -> None:
 
 
 def test_an_older_node_that_is_off_is_upgraded_before_it_comes_back() -> None:
-    assert next_step(with_node(cluster(NEW, OLD, NEW), 1, online=False)) == "Upgrade beta before it writes again."
+    assert next_step(with_node(cluster(NEW, OLD, NEW), 1, online=False)) == "Upgrade beta before rejoining the cluster."

@@ -62,4 +62,4 @@ def test_values_are_kept_and_the_rest_is_german() -> None:
     (closed,) = judge.about_ways([replace(TCP, passed=False)])
     with translation.override("de"):
         assert said(closed.sentence) == "TCP-Port 8006 von alpha ist von beta aus unter 10.0.0.1 nicht erreichbar."
-        assert said(closed.why).startswith("Knoten fragen einander")
+        assert said(closed.why).startswith("Knoten verwenden HTTPS")

@@ -15,7 +15,7 @@ from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
 
 PAGES = ["/", "/datacenter/cluster", "/datacenter/summary", "/nodes/alpha"]
-FAULT = "corosync.conf, line 12: section totem is not closed. Version 3 of it holds on until it is mended."
+FAULT = "corosync.conf, line 12: section totem is not closed. Version 3 stays in effect until the file is fixed."
 
 
 def bar(page: str) -> str:

@@ -255,7 +255,7 @@ def test_a_node_that_starts_before_its_network_waits_for_the_address_and_says_so
             assert listener.recv(200) == f"EXTEND_TIMEOUT_USEC=30000000\nSTATUS={waiting}".encode()
             daemon = BlockingClient(state / "alpha/control.sock")
             eventually(lambda: daemon.call(Status())["cluster"]["host_notes"], 20)
-            assert daemon.call(Status())["cluster"]["host_notes"][0]["short"] == "alpha lacks its address"
+            assert daemon.call(Status())["cluster"]["host_notes"][0]["short"] == "Address missing on alpha"
             add = [
                 "nsenter",
                 "--net",

@@ -58,7 +58,7 @@ async def test_the_cluster_page_shows_name_version_nodes_links_and_quorum(visito
     for shown in ("office", "Config version", "Link 0", "Link 1", "10.1.0.3", "beta", "gamma", "1.18"):
         assert shown in page
     assert "Link 2" not in page
-    assert "3 of 3 votes are present, 2 are needed. 1 more vote may be lost." in page
+    assert "3 of 3 votes are present, 2 are needed. Quorum survives the loss of 1 vote." in page
 
 
 async def test_a_lost_node_is_offline_and_its_old_figures_are_not_shown(visitor: Visitor, daemon: FakeDaemon) -> None:

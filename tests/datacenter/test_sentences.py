@@ -229,7 +229,8 @@ def test_a_sentence_is_said_with_its_values_in_the_language_of_the_page() -> Non
     with translation.override("de"):
         assert said(told.word) == "gamma ist offline"
         assert said(told.sentence) == (
-            "gamma ist offline. 2 von 3 Stimmen sind da, 2 sind nötig. Keine Stimme darf mehr ausfallen."
+            "gamma ist offline. 2 von 3 Stimmen vorhanden, 2 erforderlich. Beim Verlust einer Stimme geht das Quorum "
+            "verloren."
         )
     with translation.override("en"):
         assert said(told.sentence) == told.sentence

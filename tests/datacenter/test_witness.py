@@ -115,10 +115,8 @@ def test_the_drawing_has_it_apart_with_a_line_to_every_node(daemon: FakeDaemon) 
 def test_the_banner_names_it(daemon: FakeDaemon) -> None:
     daemon.form(2)
     assert (
-        "One of them is the witness’s, 10.0.0.9."
+        "The QDevice 10.0.0.9 provides 1 vote."
         in quorum_standing(replace(daemon.cluster, witness=witness(HERE))).sentence
     )
     gone = quorum_standing(replace(daemon.cluster, witness=witness(GONE, votes=0)))
-    assert (
-        gone.level == "warning" and gone.word == "The witness is gone" and "10.0.0.9 does not answer" in gone.sentence
-    )
+    assert gone.level == "warning" and gone.word == "QDevice offline" and "10.0.0.9 is not responding" in gone.sentence

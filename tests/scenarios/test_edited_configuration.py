@@ -70,7 +70,7 @@ def test_a_member_with_an_unreadable_configuration_says_so_everywhere_and_stays_
     gamma.kill()
     gamma.start_again()  # it holds to its own copy from now on, the others to what they have read
     wrong = re.compile(
-        r"corosync\.conf, line \d+: this opens no section.* Version \d+ of it holds on until it is mended\."
+        r"corosync\.conf, line \d+: this opens no section.* Version \d+ stays in effect until the file is fixed\."
     )
     for node in (alpha, gamma):
         eventually("it says so", lambda at=node: wrong.search(at.pvecm("status").stderr.replace("\n", " ")), SOON_S)
@@ -107,7 +107,7 @@ def test_a_node_whose_entry_was_gone_comes_back_with_it(office: Office) -> None:
     entry = r"/^  node {/{:a;N;/\n  }/!ba;/name: gamma/d}"
     before = alpha.command("cat", "/etc/pve/corosync.conf").stdout
     assert edit(alpha, entry) == ""
-    left_out = "corosync.conf does not list gamma any more, and nobody removed it."
+    left_out = "corosync.conf no longer lists gamma, although the node was not removed."
     eventually("gamma says so", lambda: left_out in page(gamma, "/"), SOON_S)
     now = int(alpha.get("/cluster/config/totem")["config_version"])  # its engine may not have read that yet
     again = re.sub(r"config_version: \d+", f"config_version: {now + 1}", before)

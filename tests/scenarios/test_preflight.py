@@ -176,7 +176,7 @@ def test_an_address_of_a_member_is_not_free(whole: Hall) -> None:
 
 def test_ssh_that_is_absent_is_only_information(whole: Hall) -> None:
     found = whole.look()["ssh"]
-    assert (found["severity"], found["sentence"]) == ("info", "SSH does not answer on gamma, port 22.")
+    assert (found["severity"], found["sentence"]) == ("info", "SSH is not reachable on gamma, port 22.")
 
 
 def test_members_look_for_nobody_who_shows_neither_token_nor_right(whole: Hall) -> None:
@@ -228,17 +228,17 @@ def misfortune(hall: Hall, tmp_path_factory: pytest.TempPathFactory) -> Iterator
     ("code", "severity", "words"),
     [
         ("names", "warning", ["beta resolves to 10.77.0.2 on alpha", "10.99.99.99 on gamma"]),
-        ("unique-name", "error", ["The cluster lists a node named gamma already."]),
-        ("unique-id", "error", ["beta has the node id 2 already."]),
-        ("version", "warning", ["Different versions of Quire run:", "0.0.9 on gamma"]),
-        ("engine-version", "error", ["Different versions of corosync run:", "2.4.5 on gamma"]),
+        ("unique-name", "error", ["The cluster already has a node named gamma."]),
+        ("unique-id", "error", ["Node ID 2 is already used by beta."]),
+        ("version", "warning", ["Mixed Quire versions:", "0.0.9 on gamma"]),
+        ("engine-version", "error", ["Mixed corosync versions:", "2.4.5 on gamma"]),
         ("space", "error", ["gamma has ", " MiB free for the store."]),
-        ("cpu", "warning", ["Processors of different makers:", "AuthenticOther on gamma"]),
+        ("cpu", "warning", ["Mixed CPU vendors:", "AuthenticOther on gamma"]),
         ("clock", "warning", ["The clock of ", " s behind this node's."]),
         ("time-source", None, ["chrony"]),  # whether that keeps it is the kernel's to say
-        ("ssh", "info", ["SSH answers on gamma, port 22."]),
+        ("ssh", "info", ["SSH is reachable on gamma, port 22."]),
         ("shared-network", "warning", ["Link 1 of gamma: ", "NFS"]),
-        ("bond", "error", ["Link 0 of gamma runs over a bond in mode balance-rr, which corosync does not bear."]),
+        ("bond", "error", ["Link 0 of gamma uses a bond in mode balance-rr, which corosync does not support."]),
     ],
 )
 def test_each_misfortune_is_told_with_its_code_and_sentence_by_command_and_api(

@@ -26,7 +26,7 @@ def test_what_a_node_had_comes_along_and_is_its_own_again_once_the_join_is_undon
     asked = JoinCluster(peer["pve_addr"], peer["pve_fp"], Secret(PASSWORD), brings=True)
     assert [row["becomes"] for row in beta.client.call(PlanImport())] == ["kept"]
     plan = beta.client.call(Plan(asked), 35.0)
-    assert plan["obstacle"] == "" and "It becomes guest 101" in " ".join(plan["warnings"])
+    assert plan["obstacle"] == "" and "Gets ID 101" in " ".join(plan["warnings"])
 
     upid = beta.client.call(asked)["upid"]
     assert finish(beta, upid) == "OK", beta.client.call(TaskLog(upid))

@@ -164,7 +164,7 @@ async def test_a_wrong_password_is_told_and_this_side_is_looked_at_all_the_same(
 async def test_a_cluster_whose_version_cannot_look_is_a_warning(flight):
     flight.refuses = True
     found = await flight.run()
-    assert found["peer"].severity in ("ok", "warning") and any("cannot look" in one.sentence for one in flight.told)
+    assert found["peer"].severity in ("ok", "warning") and any("nodes failed" in one.sentence for one in flight.told)
     assert found["tcp"].severity == "ok"
 
 

@@ -123,7 +123,7 @@ async def test_a_foreign_address_and_a_running_corosync_are_both_told(world):
     world.alpha.engine_runs = True
     story = Story()
     sentence = await world.failed(world.create(world.alpha, story, links={0: "10.9.9.9"}))
-    assert "corosync already runs" in sentence and "1 more" in sentence
+    assert "corosync is already running" in sentence and "1 more" in sentence
     assert "* Link 0: 10.9.9.9 is not an address of this node." in story.lines
     assert world.alpha.engine_runs, "a corosync that is not ours is not stopped"
 

@@ -16,8 +16,8 @@ def test_a_survivor_would_be_quorate_and_the_store_read_only_all_the_same() -> N
     plan = plan_expected(NODES, ALONE, [1], {}, 1)
     assert (plan.needed_votes, plan.quorate, plan.configured_votes) == (1, True, 3)
     assert [one.node for one in plan.absent] == ["beta", "gamma"]
-    assert "stays read-only all the same" in " ".join(plan.sentences)
-    assert "beta, gamma are certainly switched off" in plan.sentences[-1]
+    assert "stays read-only" in " ".join(plan.sentences)
+    assert "beta, gamma are powered off" in plan.sentences[-1]
     check_plan(plan, force=False)
 
 

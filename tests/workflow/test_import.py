@@ -98,7 +98,7 @@ async def test_what_was_planned_is_in_the_cluster_and_all_of_it_in_the_copy(two:
     assert files["storage.cfg"].startswith(THEIRS["storage.cfg"]) and b"\nnfs: far\n" in files["storage.cfg"]
     assert "user.cfg" not in files
     assert OWN.items() <= two.beta.disk.backups["store-0"].files.items()
-    assert "re-numbered. It becomes guest 102" in story.text
+    assert "re-numbered. Gets ID 102" in story.text
     assert "Bring this node's own configuration along: OK, " in story.text
 
 
@@ -106,7 +106,7 @@ async def test_the_plan_is_told_before_anything_is_asked_for(two: Any) -> None:
     before = [host.disk.snapshot() for host in two.network.hosts]
     plan = plan_join(two.beta, two.alpha.address, FINGERPRINTS[two.alpha.address], Secret(PASSWORD), brings=True)
     told = await foretell_join(two.beta, plan, two.peer, "root@pam", two.clock)
-    assert told.obstacle == "" and any("It becomes guest 102" in line for line in told.warnings)
+    assert told.obstacle == "" and any("Gets ID 102" in line for line in told.warnings)
     assert [host.disk.snapshot() for host in two.network.hosts] == before
 
 

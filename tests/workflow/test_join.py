@@ -72,7 +72,7 @@ async def test_the_joiner_s_own_store_is_replaced_and_a_copy_is_kept(created):
     story = await created.join(created.beta, created.alpha)
     assert "user.cfg" not in created.beta.disk.store.files
     assert created.beta.disk.backups["store-0"].files["user.cfg"] == b"beta's own"
-    assert any("give way" in line for line in story.warnings)
+    assert any("will replace" in line for line in story.warnings)
 
 
 async def test_the_log_tells_the_join_in_plain_words(created):
@@ -231,7 +231,7 @@ async def test_a_member_with_guests_key_and_running_corosync_hears_all_of_it(cre
     story = Story()
     sentence = await created.failed(created.join(created.beta, created.alpha, story))
     assert "2 more above" in sentence and created.peer_calls == []
-    for words in ("corosync already runs", "already has a corosync key", "has guests (100)", "they get another"):
+    for words in ("corosync is already running", "already has a corosync key", "has guests (100)", "get a new one"):
         assert any(line.startswith("* ") and words in line for line in story.lines), words
 
 

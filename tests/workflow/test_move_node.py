@@ -38,8 +38,8 @@ THREE = cluster("alpha", "beta", "gamma")
 def test_a_machine_that_has_another_address_says_so_and_how_to_change_it() -> None:
     own = {"127.0.0.1": "127.0.0.1/8", "192.168.1.9": "192.168.1.9/24", "10.0.0.33": "10.0.0.33/24"}
     assert lost_addresses(THREE, "gamma", own) == (
-        "This machine has no 10.0.0.3 any more, its address on link 0; it has 10.0.0.33. Give it back, or change it on "
-        "another node: pvecm links set --link0 gamma=10.0.0.33"
+        "This host no longer has 10.0.0.3, its address on link 0; it has 10.0.0.33. Restore the address, or "
+        "change the link from another node: pvecm links set --link0 gamma=10.0.0.33"
     )
 
 

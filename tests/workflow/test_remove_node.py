@@ -274,7 +274,8 @@ async def test_the_plan_says_that_the_witness_will_rest(three):
     assert not any("witness" in warning for warning in (await read_plan(three.alpha, "delta")).warnings)
     three.alpha.disk.store.files[witness_rule.PATH] = witness_rule.encode(RECORD)
     assert any(
-        "The witness rests afterwards: 3 nodes" in one for one in (await read_plan(three.alpha, "delta")).warnings
+        "The QDevice becomes inactive while the node count (3)" in one
+        for one in (await read_plan(three.alpha, "delta")).warnings
     )
     three.alpha.disk.store.files["corosync.conf"] = conf.render(document).encode()
     assert not any("witness" in warning for warning in (await read_plan(three.alpha, "gamma")).warnings)

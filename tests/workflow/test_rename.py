@@ -135,7 +135,7 @@ async def test_an_offline_node_is_not_renamed_behind_its_back(three: Any) -> Non
 async def test_asking_for_the_plan_changes_nothing(three: Any) -> None:
     before = [host.disk.snapshot() for host in three.network.hosts]
     told = await foretell_rename(three.alpha, plan_rename("gamma", "delta"), "root@pam", three.clock)
-    assert told.obstacle == "" and told.steps[1] == "Call the node gamma delta wherever it is named"
+    assert told.obstacle == "" and told.steps[1] == "Rename the node gamma to delta in the configuration"
     assert [host.disk.snapshot() for host in three.network.hosts] == before
 
 

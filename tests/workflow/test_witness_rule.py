@@ -54,8 +54,8 @@ def test_which_algorithm_it_gets():
 
 
 def test_what_is_advised():
-    assert "keeps one of them quorate" in advice(document_of(2), None)
-    assert "a witness keeps one half quorate" in advice(document_of(4), None)
+    assert "keeps one node quorate" in advice(document_of(2), None)
+    assert "a QDevice keeps one half quorate" in advice(document_of(4), None)
     assert advice(document_of(3), None) == "" == advice(fitted(document_of(2), RECORD), RECORD)
     assert "Remove it" in advice(fitted(document_of(3), LMS), LMS)
 

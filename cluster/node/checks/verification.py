@@ -119,10 +119,10 @@ class Verification:
         path, _ = first_start.certificate_paths(name)
         certificate, authority = tree.read(path), tree.read(first_start.AUTHORITY)
         if certificate is None or authority is None:
-            return "has no certificate in the store"
+            return "has no certificate in the cluster configuration"
         now = datetime.fromtimestamp(self._now_s(), UTC)
         if certificate_authority.needs_renewal(certificate, authority, name, [], now):
-            return "has a certificate that has expired, is for another name, or is not of the cluster's authority"
+            return "has a certificate that has expired, has the wrong name or was not issued by the cluster CA"
         return ""
 
     def _stored_certificate(self, name: str) -> str:
@@ -168,20 +168,42 @@ def compare(document: conf.Document, heard: Mapping[int, Heard], certified: Mapp
     versions = sorted({one.said.version for one in heard.values()})
     for node in document.nodes():
         if certified.get(node.name):
-            found.append(finding("certificate", "error", f"{node.name} {certified[node.name]}.", node.name,
-                                 "Restart its daemon; it makes a new one when the store can be written."))  # fmt: skip
+            found.append(
+                finding(
+                    "certificate",
+                    "error",
+                    f"{node.name} {certified[node.name]}.",
+                    node.name,
+                    "Restart quire-node on that node to issue a new one.",
+                )
+            )
         if node.node_id not in heard:
-            found.append(finding("offline", "error", f"{node.name} does not answer.", node.name,
-                                 "Start it, look at its links, or remove it if it is gone for good."))  # fmt: skip
+            found.append(
+                finding(
+                    "offline",
+                    "error",
+                    f"{node.name} is not responding.",
+                    node.name,
+                    "Start the node and check its links, or remove it if it has failed permanently.",
+                )
+            )
         else:
             found += _compare_one(node, heard[node.node_id], document.config_version, digest, keys)
     if len(versions) > 1:
-        found.append(finding("version", "warning", f"Different versions run: {', '.join(versions)}.", "",
-                             "Update the older nodes."))  # fmt: skip
+        found.append(
+            finding("version", "warning", f"Mixed versions: {', '.join(versions)}.", "", "Upgrade the older nodes.")
+        )
     engines = sorted({one.said.corosync for one in heard.values() if one.said.corosync})
     if len(engines) > 1:
-        found.append(finding("corosync", "warning", f"Different versions of corosync run: {', '.join(engines)}.", "",
-                             "Update the older nodes, one after the other."))  # fmt: skip
+        found.append(
+            finding(
+                "corosync",
+                "warning",
+                f"Mixed corosync versions: {', '.join(engines)}.",
+                "",
+                "Upgrade the older nodes, one at a time.",
+            )
+        )
     return found + _compare_stores(document.nodes(), heard)
 
 
@@ -190,12 +212,19 @@ def compare_certificates(
 ) -> list[Finding]:
     """Pure: who serves another certificate than the cluster has for it."""
     return [
-        finding("certificate-served", "warning", f"{node.name} serves another certificate than the cluster has for it.",
-                node.name, "Run 'pvecm updatecerts' there, or restart its daemon.")
+        finding(
+            "certificate-served",
+            "warning",
+            f"{node.name} serves a certificate that differs from the one in the cluster configuration.",
+            node.name,
+            "Run 'pvecm updatecerts' on that node, or restart quire-node.",
+        )
         for node in document.nodes()
-        if node.node_id in heard and heard[node.node_id].said.certificate and stored.get(node.name)
+        if node.node_id in heard
+        and heard[node.node_id].said.certificate
+        and stored.get(node.name)
         and heard[node.node_id].said.certificate != stored[node.name]
-    ]  # fmt: skip
+    ]
 
 
 def compare_members(document: conf.Document, heard: Mapping[int, Heard]) -> list[Finding]:
@@ -203,42 +232,79 @@ def compare_members(document: conf.Document, heard: Mapping[int, Heard]) -> list
     most = _most([",".join(map(str, one.said.members)) for one in heard.values()])
     names = {node.node_id: node.name for node in document.nodes()}
     return [
-        finding("members", "error", f"{names[node_id]} sees the nodes "
-                f"{','.join(map(str, one.said.members)) or 'none'}, others see {most or 'none'}.", names[node_id],
-                "Look at its links; wait until it settles.")
+        finding(
+            "members",
+            "error",
+            f"{names[node_id]} sees the nodes "
+            f"{','.join(map(str, one.said.members)) or 'none'}, others see {most or 'none'}.",
+            names[node_id],
+            "Check its links and wait for the membership to settle.",
+        )
         for node_id, one in sorted(heard.items())
         if node_id in names and ",".join(map(str, one.said.members)) != most
-    ]  # fmt: skip
+    ]
 
 
 def lagging(document: conf.Document, late: Collection[int]) -> list[Finding]:
     """Pure: members that do not confirm what they are sent."""
     return [
-        finding("lagging", "warning", f"{node.name} has not confirmed for more than 10 s what the others have written.",
-                node.name, "Look at the disk and the load there.")
-        for node in document.nodes() if node.node_id in late
-    ]  # fmt: skip
+        finding(
+            "lagging",
+            "warning",
+            f"{node.name} has not acknowledged configuration changes for over 10 s.",
+            node.name,
+            "Check that node's disk and load.",
+        )
+        for node in document.nodes()
+        if node.node_id in late
+    ]
 
 
 def _compare_one(node: Node, one: Heard, version_: int, digest: str, key: str) -> list[Finding]:
     said, found = one.said, []
     if said.config_digest != digest:
-        found.append(finding("configuration", "error",
-                                 f"{node.name} has corosync.conf version {said.config_version} on its disk, not the "
-                                 f"cluster's version {version_}.", node.name,
-                                 "Restart its daemon, which copies it."))  # fmt: skip
+        found.append(
+            finding(
+                "configuration",
+                "error",
+                f"{node.name} has corosync.conf version {said.config_version} on its disk, not the "
+                f"cluster's version {version_}.",
+                node.name,
+                "Restart quire-node on that node to update the file.",
+            )
+        )
     if said.key_digest != key:
-        found.append(finding("key", "error", f"{node.name} has another corosync key on its disk.", node.name,
-                             "Copy authkey from another node, or let it leave and join again."))  # fmt: skip
+        found.append(
+            finding(
+                "key",
+                "error",
+                f"{node.name} has a different corosync key.",
+                node.name,
+                "Copy authkey from another node, or remove and rejoin the node.",
+            )
+        )
     if not said.writable:
-        found.append(finding("store", "error", f"{node.name} cannot write its store now.", node.name,
-                             "Its page says why."))  # fmt: skip
+        found.append(
+            finding(
+                "store",
+                "error",
+                f"{node.name} is read-only.",
+                node.name,
+                "Open that node's web interface for the reason.",
+            )
+        )
     if abs(one.clock_s) > CLOCK_WARNING_S:
         severity: Severity = "error" if abs(one.clock_s) > CLOCK_ERROR_S else "warning"
         way = "ahead of" if one.clock_s > 0 else "behind"
-        found.append(finding("clock", severity,
-                                 f"The clock of {node.name} is {abs(one.clock_s):.1f} s {way} this node's.",
-                                 node.name, "Let both follow the same time servers (NTP)."))  # fmt: skip
+        found.append(
+            finding(
+                "clock",
+                severity,
+                f"The clock of {node.name} is {abs(one.clock_s):.1f} s {way} this node's.",
+                node.name,
+                "Use the same NTP servers on both nodes.",
+            )
+        )
     return found
 
 
@@ -249,13 +315,25 @@ def _compare_stores(nodes: tuple[Node, ...], heard: Mapping[int, Heard]) -> list
     found = []
     for name, said in stands:
         if (said.epoch, said.index) != newest:
-            found.append(finding("revision", "warning",
-                                 f"{name} is at revision {said.epoch}.{said.index}, others at {newest[0]}.{newest[1]}.",
-                                 name,
-                                 "Nothing while changes are being made; else look at the node's log."))  # fmt: skip
+            found.append(
+                finding(
+                    "revision",
+                    "warning",
+                    f"{name} is at revision {said.epoch}.{said.index}, others at {newest[0]}.{newest[1]}.",
+                    name,
+                    "This is normal during changes; otherwise check the node's log.",
+                )
+            )
         elif said.store_digest != digests:
-            found.append(finding("digest", "error", f"The store of {name} differs from that of the others.", name,
-                                 "Run 'pvecm store verify' on it; let it leave and join again."))  # fmt: skip
+            found.append(
+                finding(
+                    "digest",
+                    "error",
+                    f"The configuration store of {name} differs from the other nodes'.",
+                    name,
+                    "Run 'pvecm store verify' on that node, then remove and rejoin it.",
+                )
+            )
     return found
 
 

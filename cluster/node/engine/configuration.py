@@ -39,8 +39,12 @@ class HeldConfiguration:
             self.fault = " ".join(f"corosync.conf: {note}" for note in self.document.notes)
         except InvalidInput as error:
             self.document = before
-            holds = f"Version {self.document.config_version} of it holds on" if self.document else "Nothing of it holds"
-            self.fault = f"{error.message} {holds} until it is mended."
+            meanwhile = (
+                f"Version {self.document.config_version} stays in effect until the file is fixed."
+                if self.document
+                else "The file is ignored until it is fixed."
+            )
+            self.fault = f"{error.message} {meanwhile}"
         self.own = self._entry(self.document, before)
         if self.fault:
             log.error("%s", self.fault)

@@ -62,10 +62,10 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
         async def work(tell: Tell) -> None:
             def answered(name: str, one: Heard) -> None:
-                tell([Finding("answer", "ok", f"{name} has answered.", node=name)])
+                tell([Finding("answer", "ok", f"{name} responded.", node=name)])
 
             _, findings = await verification.verify(answered)
-            tell(findings or [Finding("alike", "ok", "All nodes are alike, and nothing is wrong.")])
+            tell(findings or [Finding("alike", "ok", "All nodes are consistent.")])
 
         return {"id": checks.start("verify", work)}
 

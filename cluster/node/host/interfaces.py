@@ -177,21 +177,27 @@ def _advice(name: str, kind: str, active: bool, speed_mbit: int, addresses: list
     if not active:
         return f"{name} is down."
     if name.startswith(_INSIDE_ONLY):
-        return f"{name} connects containers or virtual machines inside this host; other nodes do not reach it."
+        return f"{name} is a host-only network for guests, which other nodes cannot reach."
     if kind == "wlan":
-        return "A wireless network loses and delays packets; a link on it makes the cluster unstable."
+        return "Packet loss and latency on a wireless network make the cluster unstable."
     storage = next((traffic.storage[str(a.ip)] for a in addresses if str(a.ip) in traffic.storage), "")
     if storage:
-        return f"{storage} storage is used over this network; its bursts delay others. A network of its own is better."
+        return (
+            f"{storage} storage traffic uses this network and can delay cluster traffic. A dedicated network "
+            "is recommended."
+        )
     if kind == "tunnel":
-        return "A tunnel adds delay; above 5 ms between nodes the cluster becomes unstable."
+        return "A tunnel adds latency; above 5 ms between nodes the cluster becomes unstable."
     shared = sorted(beneath(name) & {port for route in traffic.default_routes for port in beneath(route)})
     if name in traffic.default_routes:
         return (
-            "This network also carries the default route, so other traffic shares it. A network of its own is better."
+            "This network also carries the default route, so other traffic shares it. A dedicated network is "
+            "recommended."
         )
     if shared:
-        return f"{name} runs over {shared[0]}, which also carries the default route. A network of its own is better."
+        return (
+            f"{name} runs over {shared[0]}, which also carries the default route. A dedicated network is recommended."
+        )
     if 0 < speed_mbit < 1000:
         return f"{name} is slow ({speed_mbit} Mbit/s)."
     return ""

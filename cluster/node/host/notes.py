@@ -35,7 +35,7 @@ class HostNotes:
             lost = self._lost()
             found = await asyncio.to_thread(self._look)
             if lost:
-                found = (HostNote("link-address", f"{self._name} came back at another address", lost), *found)
+                found = (HostNote("link-address", f"The address of {self._name} has changed", lost), *found)
             if found != self.found:
                 self.found = found
                 self._changed()
@@ -58,14 +58,16 @@ def _is_missing(address: str, here: Sequence[str] | dict[str, str]) -> bool:
 
 
 def no_address(name: str, address: str) -> HostNote:
-    sentence = f"{name} does not have its address {address}: it cannot be reached there until its network is up."
-    return HostNote("address", f"{name} lacks its address", sentence)
+    sentence = (
+        f"The address {address} is not configured on {name}, so the node is unreachable there until its network is up."
+    )
+    return HostNote("address", f"Address missing on {name}", sentence)
 
 
 def below_the_mount(name: str, mount: Path, hidden: Sequence[str]) -> HostNote:
     names = ", ".join(hidden[:NAMED_MAX]) + (f" and {len(hidden) - NAMED_MAX} more" if len(hidden) > NAMED_MAX else "")
     sentence = (
-        f"On the disk of {name} there are files in {mount} that the store hides: {names}. To bring them in, run mount"
-        f" --bind {mount.parent} /mnt, copy them from /mnt/{mount.name} to {mount}, and remove them there."
+        f"The configuration mount on {name} hides local files in {mount}: {names}. To import them, run "
+        f"mount --bind {mount.parent} /mnt, copy them from /mnt/{mount.name} to {mount}, and delete the originals."
     )
-    return HostNote("hidden-files", f"Files are hidden below {mount}", sentence)
+    return HostNote("hidden-files", f"Hidden files under {mount}", sentence)

@@ -56,13 +56,13 @@ class Removed:
             return ""
         if self.readmission.told is None and not was_removed(self._local_store.tree, self._name):
             return (
-                f"corosync.conf does not list {self._name} any more, and nobody removed it. It comes back by itself as "
-                "soon as its entry is there again."
+                f"corosync.conf no longer lists {self._name}, although the node was not removed. The node "
+                "rejoins automatically when its entry is restored."
             )
         return (
-            f"{self._name} was removed from the cluster {document.cluster_name}. Its copy of the configuration is "
-            "read-only and is not kept up to date. Let it leave the cluster to make it stand-alone; then it may join "
-            "again."
+            f"{self._name} was removed from the cluster {document.cluster_name}. Its copy of the "
+            "configuration is read-only and is not kept up to date. Choose Leave Cluster to make it "
+            "standalone; it can then join again."
         )
 
     def _copied_from(self, document: Document) -> str:

@@ -51,7 +51,7 @@ def test_different_versions_are_told_once_of_all():
 
 def test_a_silent_node_and_a_bad_certificate_are_errors():
     heard = {1: Heard(SAID, 100.0), 3: Heard(SAID, 100.0)}
-    found = compare(DOCUMENT, heard, CERTIFIED | {"alpha": "has no certificate in the store"})
+    found = compare(DOCUMENT, heard, CERTIFIED | {"alpha": "has no certificate in the cluster configuration"})
     assert [(one.node, one.code) for one in found] == [("alpha", "certificate"), ("beta", "offline")]
     assert all(one.advice for one in found)
 

@@ -126,7 +126,7 @@ async def test_a_damaged_configuration_that_is_there_already_makes_nobody_a_node
             shown = await state(node)
             assert (shown["name"], shown["config_version"]) == ("demo", 1)
             assert said in str(shown["configuration_fault"])
-            assert "Version 1 of it holds on until it is mended." in str(shown["configuration_fault"])
+            assert "Version 1 stays in effect until the file is fixed." in str(shown["configuration_fault"])
             assert (await node.ask(ClusterConfig()))["totem"]["cluster_name"] == "demo"
             with pytest.raises(Conflict, match="in the cluster demo already"):
                 await node.ask(CreateCluster("other"))
@@ -139,7 +139,7 @@ def test_after_a_start_the_host_s_own_copy_holds() -> None:
     held = HeldConfiguration("node1", 1, lambda: GOLDEN.encode())
     held.look(b"totem {\n")
     assert held.document is not None and held.document.cluster_name == "demo"
-    assert held.fault.startswith("corosync.conf, line 1: section totem is not closed. Version 1 of it holds on")
+    assert held.fault.startswith("corosync.conf, line 1: section totem is not closed. Version 1 stays in effect")
     held.look(GOLDEN.replace("version: 1", "version: 2").encode())
     assert (held.document.config_version, held.fault) == (2, "")
 
@@ -149,7 +149,7 @@ def test_where_nothing_can_be_read_that_is_said(copy: bytes | None) -> None:
     held = HeldConfiguration("node1", 1, lambda: copy)
     held.look(None)
     assert held.document is None
-    assert held.fault == "The cluster has no corosync.conf any more. Nothing of it holds until it is mended."
+    assert held.fault == "The cluster has no corosync.conf any more. The file is ignored until it is fixed."
 
 
 def test_a_comment_that_corosync_takes_for_a_value_is_a_fault_of_a_configuration_that_holds() -> None:

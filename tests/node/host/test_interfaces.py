@@ -191,7 +191,7 @@ def test_a_network_that_carries_storage_is_advised_against(machine):
     ("name", "settings", "word"),
     [
         ("wlan0", {"parts": ["wireless"]}, "wireless"),
-        ("docker0", {"parts": ["bridge"]}, "inside this host"),
+        ("docker0", {"parts": ["bridge"]}, "host-only network"),
         ("tun0", {"parts": ["tun_flags"]}, "tunnel"),
         ("eno4", {"up": False}, "down"),
         ("eno5", {"speed": 100}, "slow"),

@@ -35,8 +35,9 @@ async def test_files_below_the_mount_are_named_with_the_way_in_until_they_are_go
     async with asyncio.timeout(10):
         await changed.wait()
         assert notes.found[0].sentence == (
-            "On the disk of alpha there are files in /etc/pve that the store hides: a.cfg, b.cfg, c.cfg and 1 more."
-            " To bring them in, run mount --bind /etc /mnt, copy them from /mnt/pve to /etc/pve, and remove them there."
+            "The configuration mount on alpha hides local files in /etc/pve: a.cfg, b.cfg, c.cfg and 1 more."
+            " To import them, run mount --bind /etc /mnt, copy them from /mnt/pve to /etc/pve,"
+        " and delete the originals."
         )
         changed.clear()
         hidden.clear()

@@ -57,7 +57,7 @@ def test_a_node_that_was_left_out_comes_back_once_it_is_listed_again(nodes: list
     alpha, _, gamma = nodes
     before = conf.parse(read(alpha, CONFIGURATION))
     edit(alpha, conf.remove_node(before, "gamma"))
-    left_out = "corosync.conf does not list gamma any more, and nobody removed it."
+    left_out = "corosync.conf no longer lists gamma, although the node was not removed."
     wait_until(lambda: state(gamma)["problem"].startswith(left_out), SOON_S, "gamma says so")
     wait_until(lambda: not state(gamma)["store"]["writable"], SOON_S, "gamma takes no part")
     edit(alpha, before)
