@@ -16,8 +16,7 @@ from datacenter.language.views import choose as choose_language
 from datacenter.live.views import why_not
 from datacenter.log import views as log
 from datacenter.machines import machine_views as machine
-from datacenter.machines import maintenance, many, migration
-from datacenter.machines import views as machines
+from datacenter.machines import maintenance
 from datacenter.membership import checks, expected, join_tokens, link_dialog, link_history, removal, renaming, witness
 from datacenter.membership import views as membership
 from datacenter.metrics.views import metrics
@@ -79,24 +78,13 @@ urlpatterns = [
     path("datacenter/tasks", tasks.tasks_page, name="tasks"),
     path("datacenter/log", log.log_page, name="log"),
     path("", include("datacenter.networks.urls")),  # before the guest list, which would match its former URL
-    path("datacenter/machines", machines.machines_page, name="machines"),
-    path("datacenter/machines/many/<str:name>", many.act, name="machines-many"),
-    path("datacenter/machines/<str:name>", machines.machines_page, name="machines-sheet"),
-    path("datacenter/machines/<str:name>/<str:act>", machines.act),
+    path("", include("datacenter.machines.urls")),
     path("", include("datacenter.guest_forms.urls")),
     path("", include("datacenter.backups.urls")),
     path("", include("datacenter.replication.urls")),
     path("", include("datacenter.availability.urls")),
-    path("machines/migration-plan", migration.plan, name="migration-plan"),
     path("machines/maintenance-plan", maintenance.plan, name="maintenance-plan"),
     path("machines/tree", machine.tree, name="machines-tree"),
-    path("machines/<int:vmid>", machine.machine_page, name="machine"),
-    path("machines/<int:vmid>/inside", machine.inside, name="machine-inside"),
-    path("machines/<int:vmid>/figures", machine.figures, name="machine-figures"),
-    path("machines/<int:vmid>/<str:name>", machine.machine_page, name="machine-tab"),
-    path("machines/<int:vmid>/<str:name>/<str:act>", machine.act),
-    path("consoles/<int:vmid>", consoles.console, name="console"),
-    path("consoles/<int:vmid>/<str:kind>", consoles.console, name="console-kind"),
     path("datacenter/firewall", firewall.firewall_page, name="firewall"),
     path("datacenter/firewall/reach", firewall.reach, name="firewall-reach"),
     path("datacenter/firewall/<str:name>", firewall.firewall_page, name="firewall-sheet"),

@@ -1,6 +1,5 @@
-"""The page of a machine's console: a document of its own, for what draws screens and terminals makes styles itself.
-
-The same address opened as a WebSocket is the console's line (`sockets.py`).
+"""A guest's console. It is a separate document, in its own window or in a frame of the guest's page, because noVNC and
+xterm.js need inline styles. A WebSocket at the same URL carries the console's data (`sockets.py`).
 """
 
 from __future__ import annotations
@@ -19,15 +18,16 @@ from django.views.decorators.http import require_GET
 from cluster.errors import Forbidden, NotFound
 from datacenter.api import internal_call
 from datacenter.api.call import Call
-from datacenter.api.permission import in_words, perm, permitted
+from datacenter.api.permission import perm, permitted
 from datacenter.headers import CONTENT_SECURITY_POLICY
 from datacenter.machines import listed
 from datacenter.membership.views import cluster_page
 from datacenter.session.page import page
 
 POLICY = CONTENT_SECURITY_POLICY.replace("style-src 'self'", "style-src 'self' 'unsafe-inline'")
+EMBEDDED_POLICY = POLICY.replace("frame-ancestors 'none'", "frame-ancestors 'self'")
 VMID = re.compile(r"[1-9][0-9]{2,8}")
-KINDS = {"screen": _("Screen"), "text": _("Text")}
+KINDS = {"screen": _("Display"), "text": _("Serial")}
 # What browsers and phones do not hand on, or have no key for.
 KEYS = {
     "screen": (
@@ -38,7 +38,7 @@ KEYS = {
 }  # fmt: skip
 CAPS = {
     "Ctrl": _("Ctrl"), "Del": _("Del"), "Backspace": _("Backspace"), "Super": _("Windows key"),
-    "Print": _("Print screen"), "size": _("Tell the shell this size"),
+    "Print": _("Print screen"), "size": _("Set terminal size"),
 }  # fmt: skip
 
 
@@ -48,8 +48,8 @@ async def console(request: Any, vmid: int, kind: str = "") -> HttpResponse:
     """Without `kind` the one that the machine has, its screen first."""
     needed = perm(f"/vms/{vmid}", "VM.Console")
     if not await permitted(Call.of(request), needed):
-        raise Forbidden(gettext("You may not do this. It takes {words}.").format(words=in_words(needed)))
-    machine, _figures = await listed.machine(request, vmid)
+        raise Forbidden(gettext("Requires VM.Console on this guest."))
+    machine, _guest = await listed.machine(request, vmid)
     there = ["text"]
     if machine["type"] == "qemu":
         asked = {"node": machine["node"], "vmid": vmid}
@@ -61,8 +61,11 @@ async def console(request: Any, vmid: int, kind: str = "") -> HttpResponse:
         "machine": machine, "kind": kind, "keys": [(key, _words(key)) for key in KEYS[kind]],
         "kinds": [{"name": name, "label": KINDS[name]} for name in dict.fromkeys((*there, kind))],
     }  # fmt: skip
-    response = render(request, "consoles/console.html", context)
-    response.headers["Content-Security-Policy"] = POLICY
+    embedded = "embedded" in request.GET
+    response = render(request, "consoles/console.html", {**context, "embedded": embedded})
+    response.headers["Content-Security-Policy"] = EMBEDDED_POLICY if embedded else POLICY
+    if embedded:
+        response.headers["X-Frame-Options"] = "SAMEORIGIN"
     return response
 
 

@@ -100,17 +100,13 @@ def news(picture: Picture, changed: frozenset[str], page: str) -> tuple[str, ...
     parts = Parts(picture)
     if MACHINES in changed:
         parts.add("machines/_tree_changed.html")
-    elif page in changed and page.startswith(MACHINE):
-        parts.add("machines/_measured.html", vmid=page.removeprefix(MACHINE))
-        return parts.unmarked()
-    is_about = page in changed or (page.startswith(MACHINE) and MACHINES in changed)
-    return parts.unmarked() + (node_page(picture, page) if is_about else ())
+    return parts.unmarked() + (node_page(picture, page) if page in changed else ())
 
 
 def node_page(picture: Picture, name: str) -> tuple[str, ...]:
     """What the page of this node shows; of the configuration's page, that it may have something to fetch."""
     node, parts = picture.cluster.node(name), Parts(picture)
-    if name in (STORAGES, MACHINES) or name.startswith(MACHINE):
+    if name in (STORAGES, MACHINES):
         parts.add("live/_store_changed.html")
     elif name == CONFIGURATION:
         parts.add("configs/_revision.html", "live/_store_changed.html")
@@ -285,7 +281,6 @@ def _what_differs(before: Picture, now: Picture) -> Iterator[str]:
             and any(heat_map.looks_different(known.get(node.name), node) for node in now.cluster.nodes)
         ):
             yield LINKS
-        yield from _measured(before, now)
     if _work(before) != _work(now):
         yield from (STORAGES, MACHINES)
     if before.cluster.store != now.cluster.store:
@@ -295,13 +290,6 @@ def _what_differs(before: Picture, now: Picture) -> Iterator[str]:
         yield STORAGES
     if list(map(_run, before.cluster.nodes)) != list(map(_run, now.cluster.nodes)):
         yield MACHINES
-
-
-def _measured(before: Picture, now: Picture) -> Iterator[str]:
-    """The machines that have other figures than before."""
-    known = {one.guest_id: one for node in before.cluster.nodes for one in node.machines}
-    for node in now.cluster.nodes:
-        yield from (f"{MACHINE}{one.guest_id}" for one in node.machines if known.get(one.guest_id) != one)
 
 
 def _stored(node: NodeState) -> tuple[Any, ...]:

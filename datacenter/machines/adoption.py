@@ -1,4 +1,4 @@
-"""The sheet of machines that were made in a node's libvirt or LXC, and what only an adopted one offers."""
+"""Unmanaged guests, which were created directly in a node's libvirt or LXC, and the actions on adopted ones."""
 
 from __future__ import annotations
 
@@ -8,13 +8,14 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api.adoption import PATH
 from datacenter.api.internal_call import ask_nodes
-from datacenter.machines.listed import STATES, UNKNOWN
-from datacenter.machines.turns import KEYS, ONE
+from datacenter.machines.inventory import STATUS_LABELS
+from datacenter.machines.listed import TYPE_LABELS
+from datacenter.machines.migration import storage_choices
+from datacenter.machines.turns import action
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 
-WHY = _("Only root@pam may do this.")
-KINDS = {"qemu": _("Virtual machine"), "lxc": _("Container")}
+WHY = _("Only root@pam can do this.")
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -22,8 +23,8 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
         {
             **row,
             "label": row["name"],
-            "kind": KINDS[row["type"]],
-            "state": STATES.get(row["status"], UNKNOWN),
+            "kind": TYPE_LABELS[row["type"]],
+            "state": STATUS_LABELS.get(row["status"], STATUS_LABELS["unknown"]),
             "why": " ".join(row["obstacles"]),
         }
         for row in await ask_nodes(request, PATH)
@@ -34,34 +35,61 @@ def _may(own: Own, _row: Values) -> bool:
     return own.is_root
 
 
-FOREIGN = Sheet(
-    "foreign", _("Found on nodes"), "machine",
+async def _storages(request: Any, row: Values) -> Values:
+    return {"storages": tuple(each for each in await storage_choices(request, row, row["node"]) if each[0])}
+
+
+ADOPT = Act(
+    "adopt",
+    _("Adopt"),
+    _("Adopt guest"),
+    "POST",
+    PATH,
+    (Field("vmid", _("ID"), "number", placeholder=_("auto"), optional=True),),
+    ("node", "uuid"),
+    lead=_("The guest keeps running with its disks, devices and addresses. You can release it again later."),
+    applies=lambda row: not row["why"],
+    may=_may,
+    why=WHY,
+)
+UNMANAGED = Sheet(
+    "foreign",
+    _("Unmanaged guests"),
+    "vm",
     (
-        Column("name", _("Name"), "name"), Column("node", _("Node"), "name"), Column("state", _("State"), "words"),
-        Column("kind", _("Kind"), "words"), Column("why", _("Not to be adopted"), "said"),
+        Column("name", _("Name"), "name"),
+        Column("kind", _("Type"), "words"),
+        Column("state", _("Status"), "words"),
+        Column("node", _("Node"), "name"),
+        Column("why", _("Problems"), "said"),
     ),
     _rows,
-    (_("No node has machines of its own"),
-     _("Those made with virsh, virt-manager or lxc-create stand here, to be adopted.")),
-    of_row=(
-        Act(
-            "adopt", _("Adopt"), _("Adopt"), "POST", PATH,
-            (Field("vmid", _("ID"), "number", hint=_("Empty: the next free one."), optional=True),), ("node", "uuid"),
-            lead=_("It runs on with its disks, devices and addresses, and can be given back."),
-            applies=lambda row: not row["why"], may=_may, why=WHY,
-        ),
-    ),
-)  # fmt: skip
-GIVE_BACK = Act(
-    "give-back", _("Give Back to libvirt"), _("Give Back to libvirt"), "POST", f"{ONE}/give-back", (), KEYS,
-    lead=_("It runs on where it is, and is no guest of the cluster any more."), may=_may, why=WHY,
+    (_("No unmanaged guests"), _("Guests created with virsh, virt-manager or lxc-create can be adopted here.")),
+    of_row=(ADOPT,),
+)
+GIVE_BACK = action(
+    "give-back",
+    _("Release to libvirt"),
+    "POST /give-back",
+    icon="sign-out",
+    lead=_("The guest keeps running on its node, but the cluster no longer manages it."),
+    may=_may,
+    why=WHY,
     applies=lambda row: row["adopted"] and bool(row["status"]),
-)  # fmt: skip
-CONVERT = Act(
-    "convert", _("Convert"), _("Convert"), "POST", f"{ONE}/convert", (Field("storage", _("Storage"), value="local"),),
-    KEYS, dangerous=True, may=_may, why=WHY, applies=lambda row: row["adopted"] and row["status"] == "stopped",
+)
+CONVERT = action(
+    "convert",
+    _("Convert to native VM"),
+    "POST /convert",
+    (Field("storage", _("Target storage"), "choice", choices="storages", value="local"),),
+    icon="wrench",
     lead=_(
-        "Its disks are copied to the storage, and it gets Quire's hardware: the system inside may find its network "
-        "cards under other names. It can then be changed and cloned, and no longer be given back."
+        "Copies the disks and switches the VM to Quire's virtual hardware, so network interfaces may get new names. "
+        "The VM can then be edited and cloned, but no longer released to libvirt."
     ),
-)  # fmt: skip
+    dangerous=True,
+    fill=_storages,
+    may=_may,
+    why=WHY,
+    applies=lambda row: row["adopted"] and row["status"] == "stopped",
+)

@@ -1,7 +1,4 @@
-"""The cluster's machines and containers as lists and pages show them: one row each, if the caller may see it.
-
-What changes with every measurement is left out: the page is told of what is news.
-"""
+"""Guests as rows for dialogs and actions, which decide by a row's `status` what can be done."""
 
 from __future__ import annotations
 
@@ -13,100 +10,58 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import NotFound
 from datacenter.api import internal_call
+from datacenter.live.picture import Picture
+from datacenter.machines import inventory
+from datacenter.machines.inventory import STATUS_LABELS, Guest
 from datacenter.pages import load_picture
 
-STATES = {
-    "running": _("Running"),
-    "stopped": _("Stopped"),
-    "paused": _("Paused"),
-    "template": _("Template"),
-    "hibernated": _("Hibernated"),
-    "io-error": _("Storage full"),
-}
-UNKNOWN, BUSY = _("Unknown"), _("Busy")
-# How a state is drawn (`widgets.icon`); its word stands beside.
-SIGNS = {
-    "running": "online",
-    "stopped": "stop",
-    "paused": "paused",
-    "template": "copy",
-    "hibernated": "paused",
-    "io-error": "offline",
-    "": "running",
-}
-FIGURES = (
-    "cpu",
-    "maxcpu",
-    "mem",
-    "memhost",
-    "maxmem",
-    "uptime",
-    "netin",
-    "netout",
-    "diskread",
-    "diskwrite",
-    "disk",
-    "maxdisk",
-)
+TYPE_LABELS = {"qemu": _("VM"), "lxc": _("Container")}
 
 
-async def machines(request: Any) -> list[dict[str, Any]]:
-    rows, working = await _told_and_worked_on(request)
-    return [_row(each, str(each["vmid"]) in working) for each in rows]
+async def machines(request: Any, vmid: int = 0) -> list[dict[str, Any]]:
+    """All that the user may see, or the one with `vmid`."""
+    return [row for row, _guest in await _load(request, vmid, await load_picture())]
 
 
-async def machine(request: Any, vmid: int) -> tuple[dict[str, Any], dict[str, Any]]:
-    """One of them, and its figures. Raises NotFound."""
-    rows, working = await _told_and_worked_on(request)
-    found = next((each for each in rows if each["vmid"] == vmid), None)
-    if found is None:
-        raise NotFound(gettext("There is no machine {vmid} that you may look at.").format(vmid=vmid))
-    return _row(found, str(vmid) in working), _figures(found)
+async def machine(request: Any, vmid: int, picture: Picture | None = None) -> tuple[dict[str, Any], Guest]:
+    """Raises NotFound."""
+    found = await _load(request, vmid, picture or await load_picture()) if vmid else []
+    if not found:
+        message = gettext("Guest {vmid} does not exist, or you do not have permission to view it.")
+        raise NotFound(message.format(vmid=vmid))
+    return found[0]
 
 
-async def _told_and_worked_on(request: Any) -> tuple[list[dict[str, Any]], set[str]]:
-    """Tasks matter only where there is a lock."""
-    rows = await told(request)
-    if not any("lock" in each for each in rows):
-        return rows, set()
-    working = await _worked_on()
-    return await told(request), working | await _worked_on()
+async def _load(request: Any, vmid: int, picture: Picture) -> list[tuple[dict[str, Any], Guest]]:
+    guests = inventory.with_usage(await inventory.configured(request.quire_user.username, vmid), picture.cluster)
+    # A lock is stale only if no task ran before or after it was read.
+    tasks = (*picture.tasks, *(await load_picture()).tasks) if any(each.lock for each in guests) else ()
+    busy = {task.id for task in tasks if task.end_time_s is None}
+    return [(row_of(each, has_task=str(each.vmid) in busy), each) for each in guests]
 
 
-def _figures(told: dict[str, Any]) -> dict[str, Any]:
-    found = {key: told[key] for key in FIGURES if key in told}
-    whole = found.get("maxmem") or 1
-    return {**found, "mem_share": found.get("mem", 0) / whole, "memhost_share": found.get("memhost", 0) / whole}
+def row_of(guest: Guest, *, has_task: bool = False) -> dict[str, Any]:
+    """A locked guest has no `status`, so that no action applies to it."""
+    return {
+        "vmid": guest.vmid,
+        "type": guest.type,
+        "name": guest.name,
+        "node": guest.node,
+        "label": f"{gettext(TYPE_LABELS[guest.type])} {guest.vmid} ({guest.name})",
+        "status": "" if guest.lock else guest.status,
+        "state": _("Locked") if guest.lock else STATUS_LABELS[guest.status],
+        "sign": {"running": "online", "stopped": "stop"}.get(guest.status, "unknown"),
+        "tags": list(guest.tags),
+        "pool": guest.pool,
+        "abandoned": bool(guest.lock) and not has_task,
+        "adopted": guest.adopted,
+    }
 
 
 async def told(request: Any) -> list[dict[str, Any]]:
-    """As the API has them, by their ids."""
+    """The API's rows, by ID."""
     rows = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "vm"}))
     return sorted(rows, key=lambda row: int(row["vmid"]))
-
-
-async def type_of(request: Any, vmid: str) -> str:
-    """qemu or lxc."""
-    return str(next((each["type"] for each in await told(request) if str(each["vmid"]) == vmid), "qemu"))
-
-
-async def _worked_on() -> set[str]:
-    """Machines that a task is about: it began before it was asked which are locked, or still runs afterwards."""
-    return {task.id for task in (await load_picture()).tasks if task.end_time_s is None}
-
-
-def _row(told: dict[str, Any], is_worked_on: bool) -> dict[str, Any]:
-    hibernates = told.get("lock") == "suspended"
-    is_busy = "lock" in told and not hibernates  # being made, copied, kept …
-    status = "template" if told.get("template") else told["status"]
-    status = "" if is_busy else "hibernated" if hibernates else status
-    return {
-        "vmid": told["vmid"], "name": told["name"], "node": told["node"], "status": status, "type": told["type"],
-        "state": BUSY if is_busy else STATES.get(status, UNKNOWN), "sign": SIGNS.get(status, "unknown"),
-        "cores": told.get("maxcpu", ""), "memory": told.get("maxmem", 0) >> 20 or "",
-        "disk": told.get("maxdisk", 0) >> 30 or "", "tags": tags_of(told.get("tags", "")),
-        "pool": told.get("pool", ""), "abandoned": is_busy and not is_worked_on, "adopted": bool(told.get("adopted")),
-    }  # fmt: skip
 
 
 def tags_of(text: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""The dialog that moves a machine to another node, and the plan that it shows."""
+"""The dialog that migrates a guest to another node, and the forecast in it."""
 
 from __future__ import annotations
 
@@ -6,60 +6,98 @@ from typing import Any
 
 import msgspec
 from django.http import HttpResponse
+from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
 from cluster.errors import InvalidInput, QuireError
 from datacenter.api import internal_call
 from datacenter.machines import listed
-from datacenter.machines.turns import KEYS, ONE, may
+from datacenter.machines.turns import action, may
 from datacenter.pages import fragment
 from datacenter.session.page import page
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.sheet import Choices, Field, Values
+
+CONTENT = {"qemu": "images", "lxc": "rootdir"}
 
 
 async def nodes(request: Any) -> list[dict[str, Any]]:
-    """As the API's resources have them; that with most free memory first."""
+    """The API's rows: online nodes first, those with the most free memory first."""
     rows = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "node"}))
     return sorted(rows, key=lambda row: (row["status"] != "online", (row.get("mem") or 0) - (row.get("maxmem") or 0)))
 
 
-async def _targets(request: Any, row: Values) -> Values:
-    others = [each["node"] for each in await nodes(request) if each["node"] != row["node"]]
-    chosen = request.GET.get("target") or row.get("target") or next(iter(others), "")
-    return {"targets": tuple((name, name) for name in sorted(others)), "target": chosen}
+async def storage_choices(request: Any, row: Values, node: str = "") -> Choices:
+    """The storages that can hold this guest's disks, on `node` or on any node."""
+    rows = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
+    content = CONTENT[row.get("type", "qemu")]
+    usable = (each for each in rows if node in ("", each["node"]) and content in each.get("content", "").split(","))
+    return (("", _("Same as source")), *((name, name) for name in sorted({each["storage"] for each in usable})))
 
 
-def with_target(typed: dict[str, Any]) -> dict[str, Any]:
-    if not typed["target"]:
-        raise InvalidInput("no target", fields={"target": "There is no other node."})
-    return typed
+async def targets(request: Any, row: Values) -> Values:
+    """The nodes other than `row`'s own. The one with the most free memory is preselected."""
+    others = {each["node"]: each["status"] for each in await nodes(request) if each["node"] != row["node"]}
+    offline = gettext("{node} (offline)")
+    return {
+        "targets": tuple(
+            (name, offline.format(node=name) if others[name] == "offline" else name) for name in sorted(others)
+        ),
+        "target": request.GET.get("target") or row.get("target") or next(iter(others), ""),
+    }
 
 
-MIGRATE = Act(
-    "migrate", _("Migrate"), _("Move a virtual machine to another node"), "POST", f"{ONE}/migrate",
+async def _defaults(request: Any, row: Values) -> Values:
+    return {**await targets(request, row), "storages": await storage_choices(request, row)}
+
+
+def with_target(values: dict[str, Any]) -> dict[str, Any]:
+    if not values["target"]:
+        raise InvalidInput("no target", fields={"target": gettext("There is no other node to migrate to.")})
+    return values
+
+
+TARGET = Field("target", _("Target node"), "choice", choices="targets")
+MIGRATE = action(
+    "migrate",
+    _("Migrate"),
+    "POST /migrate",
     (
-        Field("target", _("To the node"), "choice", choices="targets"),
-        Field("targetstorage", _("Storage"), hint=_("For local disks. Empty: the one of the same name."), optional=True,
-              advanced=True),
-        Field("bwlimit", _("At most KiB/s"), "number", optional=True, advanced=True),
+        TARGET,
+        Field(
+            "targetstorage",
+            _("Target storage"),
+            "choice",
+            choices="storages",
+            hint=_("Applies to local disks only."),
+            optional=True,
+            advanced=True,
+        ),
+        Field("bwlimit", _("Bandwidth limit (KiB/s)"), "number", optional=True, advanced=True),
     ),
-    KEYS, fixed={"online": "1"}, fill=_targets, given=with_target, plan="migration-plan", may=may("VM.Migrate"),
-    why=_("This needs VM.Migrate on the machine."),
+    icon="migrate",
+    fixed={"online": "1"},
+    fill=_defaults,
+    given=with_target,
+    plan="migration-plan",
+    may=may("VM.Migrate"),
+    why=_("Requires VM.Migrate on this guest."),
     applies=lambda row: row["status"] in ("running", "paused", "stopped", "template"),
-)  # fmt: skip
+)
 
 
 @require_GET
 @page
 async def plan(request: Any) -> HttpResponse:
-    asked = {name: text for name in (*KEYS, "target", "targetstorage") if (text := request.GET.get(name, "").strip())}
+    params = {name: text for name in ("target", "targetstorage") if (text := request.GET.get(name, "").strip())}
+    vmid = request.GET.get("vmid", "")[:10]
     try:
-        type_ = await listed.type_of(request, asked.get("vmid", ""))
-        told = await internal_call.ask(request, "GET", MIGRATE.path.replace("qemu", type_), asked)
+        _row, guest = await listed.machine(request, int(vmid) if vmid.isdecimal() else 0)
+        params |= {"node": guest.node, "vmid": guest.vmid}
+        result = await internal_call.ask(request, "GET", MIGRATE.path.replace("qemu", guest.type), params)
     except QuireError as error:
         return fragment(request, "machines/_no_plan.html", error=error)
-    chosen = next((each for each in told["plan"]["nodes"] if each["node"] == told["plan"]["target"]), None)
-    return fragment(
-        request, "machines/_migration_plan.html", told=told, plan=told["plan"], chosen=chosen, restarts=type_ == "lxc"
-    )
+    found = result["plan"]
+    target = next((each for each in found["nodes"] if each["node"] == found["target"]), None)
+    context = {"result": result, "plan": found, "target": target, "restarts": guest.type == "lxc"}
+    return fragment(request, "machines/_migration_plan.html", **context)

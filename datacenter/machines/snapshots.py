@@ -1,21 +1,23 @@
-"""The tab Snapshots: moments that a machine can go back to, as the tree that they are, with where it is now in it."""
+"""The Snapshots section of a guest's page: the tree of snapshots, with the current state in it."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
 from cluster.control.guest_requests import GuestSnapshots
 from datacenter import gateway
+from datacenter.machines.container_acts import of_containers
 from datacenter.machines.turns import ONE, may
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 
-NOW = "current"  # the API's name for what the machine is
+CURRENT = "current"  # the API's name for the current state
 PATH, KEYS = f"{ONE}/snapshot/{{snapname}}", ("snapname",)
-WHY = _("This needs VM.Snapshot on the machine.")
+WHY = _("Requires VM.Snapshot on this guest.")
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -26,8 +28,8 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
 
 
 def _row(told: Values, steps: int, vmid: int) -> dict[str, Any]:
-    is_now = told["name"] == NOW
-    words = _("The machine as it is now") if is_now else told["name"]
+    is_now = told["name"] == CURRENT
+    words = _("Current state") if is_now else told["name"]
     return {
         "vmid": vmid, "snapname": told["name"], "is_now": is_now, "taken_s": told.get("snaptime", ""),
         "branch": {"steps": [""] * steps, "is_now": is_now, "words": words}, "memory": bool(told.get("vmstate")),
@@ -36,7 +38,7 @@ def _row(told: Values, steps: int, vmid: int) -> dict[str, Any]:
 
 
 def in_tree(rows: Iterable[Values]) -> Iterator[tuple[Values, int]]:
-    """Each after the one that it was taken after, with how many lie before it. One whose own is gone begins anew."""
+    """Each snapshot after its parent, with its depth. One whose parent is missing becomes a root."""
     every = {row["name"]: row for row in rows}
     seen: set[str] = set()
 
@@ -53,48 +55,85 @@ def in_tree(rows: Iterable[Values]) -> Iterator[tuple[Values, int]]:
             seen.add(name)
             yield row, 0
             yield from below(name, 1)
-    yield from ((row, 0) for name, row in every.items() if name not in seen)  # a file may say that they go in a ring
+    yield from ((row, 0) for name, row in every.items() if name not in seen)  # an edited file may contain a cycle
 
 
-def _may_go_back(own: Own, row: Values) -> bool:
+def _may_roll_back(own: Own, row: Values) -> bool:
     return any(own.holds(each, f"/vms/{row['vmid']}") for each in ("VM.Snapshot", "VM.Snapshot.Rollback"))
 
 
 _DESCRIPTION = Field("description", _("Description"), "area")
-
-SNAPSHOTS = Sheet(
-    "snapshots", _("Snapshots"), "restore",
+TAKE = Act(
+    "take",
+    _("Take snapshot"),
+    _("Take snapshot"),
+    "POST",
+    f"{ONE}/snapshot",
     (
-        Column("branch", _("Name"), "branch"), Column("taken_s", _("Taken"), "moment"),
-        Column("memory", _("With memory"), "flag"), Column("description", _("Description")),
+        Field("snapname", _("Name"), hint=_("Letters, digits, - and _, starting with a letter."), required=True),
+        Field("vmstate", _("Include RAM"), "check"),
+        _DESCRIPTION,
+    ),
+    icon="snapshot",
+    may=may("VM.Snapshot"),
+    why=WHY,
+)
+ROLL_BACK = Act(
+    "back",
+    _("Roll back"),
+    _("Roll back to snapshot"),
+    "POST",
+    f"{PATH}/rollback",
+    (Field("start", _("Start after rollback"), "check"),),
+    KEYS,
+    lead=_("All changes to disks and configuration since this snapshot are lost."),
+    dangerous=True,
+    may=_may_roll_back,
+    why=WHY,
+    applies=lambda row: not row["is_now"] and not row["busy"],
+)
+EDIT = Act(
+    "describe",
+    _("Edit"),
+    _("Edit snapshot"),
+    "PUT",
+    f"{PATH}/config",
+    (_DESCRIPTION,),
+    KEYS,
+    may=may("VM.Snapshot"),
+    why=WHY,
+    applies=lambda row: not row["is_now"],
+)
+DELETE = Act(
+    "delete",
+    _("Delete"),
+    _("Delete snapshot"),
+    "DELETE",
+    PATH,
+    keys=KEYS,
+    lead=_("The guest's current state is not affected. This cannot be undone."),
+    dangerous=True,
+    may=may("VM.Snapshot"),
+    why=WHY,
+    applies=lambda row: not row["is_now"],
+)
+SNAPSHOTS = Sheet(
+    "snapshots",
+    _("Snapshots"),
+    "snapshot",
+    (
+        Column("branch", _("Name"), "branch"),
+        Column("taken_s", _("Created"), "moment"),
+        Column("memory", _("RAM"), "flag"),
+        Column("description", _("Description")),
     ),
     _rows,
-    (_("There is no snapshot"), _("Take one before a risky change: the machine can go back to it.")),
-    (
-        Act(
-            "take", _("Take a snapshot"), _("Take a snapshot"), "POST", f"{ONE}/snapshot",
-            (
-                Field("snapname", _("Name"), hint=_("It begins with a letter; letters, digits, - and _ follow.")),
-                Field("vmstate", _("Keep the memory as well: it goes on from this very moment"), "check"), _DESCRIPTION,
-            ),
-            may=may("VM.Snapshot"), why=WHY, lead=_("Each disk needs the format qcow2."),
-        ),
-    ),
-    (
-        Act(
-            "back", _("Go back"), _("Take a machine back to a snapshot"), "POST", f"{PATH}/rollback",
-            (Field("start", _("Start it afterwards"), "check"),), KEYS, dangerous=True,
-            lead=_("What was written to its disks since then is lost, and its settings are those of that moment."),
-            may=_may_go_back, why=WHY, applies=lambda row: not row["is_now"] and not row["busy"],
-        ),
-        Act(
-            "describe", _("Edit"), _("Describe a snapshot"), "PUT", f"{PATH}/config", (_DESCRIPTION,), KEYS,
-            may=may("VM.Snapshot"), why=WHY, applies=lambda row: not row["is_now"],
-        ),
-        Act(
-            "delete", _("Delete"), _("Delete a snapshot"), "DELETE", PATH, (), KEYS, dangerous=True,
-            lead=_("The machine stays as it is; it can no longer go back to this moment."), may=may("VM.Snapshot"),
-            why=WHY, applies=lambda row: not row["is_now"],
-        ),
-    ),
-)  # fmt: skip
+    (_("No snapshots"), _("Take a snapshot before a risky change, so that you can roll back.")),
+    (TAKE,),
+    (ROLL_BACK, EDIT, DELETE),
+)
+CONTAINER_FROZEN = _("A running container is frozen while its volumes are copied, which is fast on XFS and Btrfs.")
+CONTAINER_SNAPSHOTS = replace(
+    of_containers(SNAPSHOTS, take=CONTAINER_FROZEN),
+    columns=tuple(each for each in SNAPSHOTS.columns if each.key != "memory"),
+)

@@ -1,67 +1,113 @@
-"""The summary of a machine: what it is made of, where it is reached, and what was noted about it."""
+"""The Summary section of a guest's page: tiles, details and a screenshot of the console."""
 
 from __future__ import annotations
 
-import asyncio
 import base64
-from ipaddress import ip_address
+import contextlib
 from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
 from cluster.control.console_requests import OpenConsole
+from cluster.control.guest_requests import GuestConfig, GuestSnapshots
 from cluster.errors import QuireError
+from cluster.model import NodeState
 from datacenter import gateway
 from datacenter.api import internal_call
-from datacenter.api.call import Call
-from datacenter.consoles.picture import picture
-from datacenter.machines import devices
+from datacenter.api.ha import PATH as HA
+from datacenter.backups.guests import STANDINGS
+from datacenter.consoles import picture as console
+from datacenter.live.picture import Picture
+from datacenter.machines import devices, listed
+from datacenter.machines.inventory import Guest
+from datacenter.machines.options import SYSTEMS
+from datacenter.machines.snapshots import CURRENT
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Values
 
-CHARTS = (("processor", "CPU"), ("guest", _("Memory")), ("disks", _("Disks")), ("network", _("Network")))
-ADDRESSES_MAX = 8
-INTERFACES = {
-    "qemu": "/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces",
-    "lxc": "/nodes/{node}/lxc/{vmid}/interfaces",
+OS_NAME_CHARS_MAX = 100
+HA_STATES = {
+    **dict.fromkeys(("disabled", "ignored"), (_("Disabled"), "plain")),
+    **dict.fromkeys(("fence", "recovery"), (_("Failover in progress"), "warning")),
+    "freeze": (_("Frozen"), "warning"),
+    "error": (_("Error"), "bad"),
+    "": (_("Not enabled"), "plain"),
 }
-FRAMES = ("hour", "day", "week", "month", "year")
 
 
-async def content(request: Any, machine: Values, _own: Own) -> dict[str, Any]:
-    asked = {"node": machine["node"], "vmid": machine["vmid"], "current": "1"}
-    config = await internal_call.ask(request, "GET", f"/nodes/{{node}}/{machine['type']}/{{vmid}}/config", asked)
+async def tiles(request: Any, guest: Guest, node: NodeState | None) -> dict[str, Any]:
+    config = await _config(request, guest)
+    state = next((each for each in node.machines if each.guest_id == guest.vmid), None) if node else None
+    disk_used = state.root_used if state else 0
     return {
-        "disks": devices.disks(config), "cards": devices.cards(config), "notes": config.get("description", ""),
-        "system": config.get("ostype", ""), "starts_with_node": bool(config.get("onboot")),
-        "protected": bool(config.get("protection")), "charts": CHARTS, "frames": FRAMES,
-        "unprivileged": bool(config.get("unprivileged")),
-    }  # fmt: skip
+        "memory": guest.mem / guest.maxmem if guest.started_s and guest.maxmem else None,
+        "host_memory": state.memory_host if state else 0,
+        "disk_used": disk_used,
+        "disk": disk_used / guest.maxdisk if disk_used and guest.maxdisk else None,
+        "storages": sorted({each["volume"].partition(":")[0] for each in devices.disks(config)}),
+        "nic": next(iter(devices.cards(config)), None),
+    }
 
 
-async def inside(request: Any, machine: Values) -> dict[str, Any]:
-    """What only the running machine can tell: its screen, and by its agent its addresses. Either may be missing."""
-    screen, addresses = await asyncio.gather(_screen(request, machine), _addresses(request, machine))
-    return {"screen": screen, "addresses": addresses}
+async def details(request: Any, guest: Guest, own: Own, picture: Picture) -> dict[str, Any]:
+    config, node = await _config(request, guest), picture.cluster.node(guest.node)
+    ostype = config.get("ostype", "")
+    return {
+        "os": dict(SYSTEMS).get(ostype or "other", ostype) if guest.type == "qemu" else ostype.capitalize(),
+        "has_agent": guest.type == "qemu" and "agent" in config and guest.status == "running",
+        "started_s": guest.started_s,
+        "ha": HA_STATES.get(guest.ha, (_("Enabled"), "good")),
+        "failover": await _failover(request, guest) if guest.ha and own.holds("Sys.Audit") else None,
+        "backup_s": guest.backup_s,
+        "backup": STANDINGS.get(guest.backup_status),
+        "snapshots": await _snapshots(request, guest),
+        "start_at_boot": config.get("onboot") == "1",
+        "order": devices.parts(config.get("startup", "")).get("order", ""),
+        "waiting": dict(node.waiting).get(guest.vmid, "") if node else "",
+        "unprivileged": config.get("unprivileged") == "1",
+        "protected": config.get("protection") == "1",
+        "notes": config.get("description", "").strip(),
+        "may_edit": own.holds("VM.Config.Options", f"/vms/{guest.vmid}"),
+    }
 
 
-async def _screen(request: Any, machine: Values) -> str:
-    if machine["type"] == "lxc":
-        return ""
+async def screenshot(request: Any, vmid: int) -> str:
+    """A PNG in Base64. Empty if the guest has no display or the user may not open its console."""
     try:
-        line = await gateway.line(OpenConsole(machine["vmid"], user=Call.of(request).user))
-        return base64.b64encode(await picture(line)).decode()
+        line = await gateway.line(OpenConsole(vmid, user=request.quire_user.username))
+        return base64.b64encode(await console.picture(line)).decode()
     except QuireError:
         return ""
 
 
-async def _addresses(request: Any, machine: Values) -> list[str]:
-    """The guest may answer anything."""
-    asked = {"node": machine["node"], "vmid": machine["vmid"]}
+async def reported_os(request: Any, vmid: int) -> str:
+    """The name that the guest agent reports, if any. The agent can return anything."""
     try:
-        told = await internal_call.ask(request, "GET", INTERFACES[machine["type"]], asked)
-        cards = told if machine["type"] == "lxc" else told["result"]
-        found = [ip_address(each["ip-address"]) for card in cards for each in card.get("ip-addresses", ())]
-    except (QuireError, ValueError, TypeError, KeyError, AttributeError):
-        return []
-    return [str(each) for each in found if not (each.is_loopback or each.is_link_local)][:ADDRESSES_MAX]
+        _row, guest = await listed.machine(request, vmid)
+        params = {"node": guest.node, "vmid": vmid}
+        info = await internal_call.ask(request, "GET", "/nodes/{node}/qemu/{vmid}/agent/get-osinfo", params)
+        return str(info["result"]["pretty-name"])[:OS_NAME_CHARS_MAX]
+    except (QuireError, TypeError, KeyError):
+        return ""
+
+
+async def _config(request: Any, guest: Guest) -> Values:
+    """Read from this node's copy of the store, which also works while the guest's node is offline."""
+    values: Values = (await gateway.call(GuestConfig(guest.vmid, user=request.quire_user.username)))["values"]
+    return values
+
+
+async def _snapshots(request: Any, guest: Guest) -> list[str] | None:
+    """Oldest first; None if they cannot be read."""
+    with contextlib.suppress(QuireError):
+        rows = await gateway.call(GuestSnapshots(guest.vmid, user=request.quire_user.username))
+        return [row["name"] for row in rows if row["name"] != CURRENT]
+    return None
+
+
+async def _failover(request: Any, guest: Guest) -> Values | None:
+    """What would happen to the guest if its node failed."""
+    with contextlib.suppress(QuireError):
+        services = (await internal_call.ask(request, "GET", f"{HA}/status/overview"))["services"]
+        return next((each["fate"] for each in services if each["sid"].partition(":")[2] == str(guest.vmid)), None)
+    return None

@@ -1,4 +1,4 @@
-"""The tabs of a machine's page, in their order: what each shows is found by `content`, and drawn by its template."""
+"""The sections of a guest's page, in menu order."""
 
 from __future__ import annotations
 
@@ -10,62 +10,71 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from cluster.errors import NotFound
-from datacenter.availability.guests import OF_GUEST as KEPT_RUNNING
+from datacenter.availability import guests as availability
 from datacenter.backups import of_guest as backups
-from datacenter.firewall.views import OF_GUEST
-from datacenter.machines import summary, work
-from datacenter.machines.container_acts import CONTAINER_SNAPSHOTS, of_containers
-from datacenter.machines.container_sheets import CONTAINER_OPTIONS, RESOURCES
-from datacenter.machines.hardware_sheet import HARDWARE
-from datacenter.machines.options import OPTIONS_SHEET
-from datacenter.machines.past import HISTORY
+from datacenter.firewall import views as firewall
+from datacenter.guest_forms.sections import SECTIONS
+from datacenter.machines import tasks
+from datacenter.machines.container_acts import of_containers
+from datacenter.machines.history import HISTORY
+from datacenter.machines.inventory import Guest
 from datacenter.machines.rights import PERMISSIONS
-from datacenter.machines.snapshots import SNAPSHOTS
+from datacenter.machines.snapshots import CONTAINER_SNAPSHOTS, SNAPSHOTS
 from datacenter.replication import of_guest as replication
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Sheet, Values
 
+CONFIGURE, PROTECT, ACTIVITY = _("Configure"), _("Protect"), _("Activity")
+
 
 @dataclass(frozen=True, slots=True)
-class MachineTab:
-    """One that is a list has `sheets`; any other has `content` and a template of its own. `may` says who is offered it:
-    whoever may look at the machine, unless it takes more."""
+class GuestSection:
+    """A section shows its `sheets`, or its own `template` with what `content` returns. The menu lists it if it
+    `applies` to the guest and the user."""
 
     name: str
     label: str
-    template: str = "machines/_sheets.html"
-    content: Callable[[Any, Values, Own], Awaitable[dict[str, Any]]] | None = None
+    group: str = ""
     sheets: tuple[Sheet, ...] = ()
-    may: Callable[[Own], bool] = lambda own: True
+    template: str = "machines/_section.html"
+    content: Callable[[Any, Values, Own], Awaitable[dict[str, Any]]] | None = None
+    applies: Callable[[Guest, Own], bool] = lambda guest, own: True
 
 
-TABS = (
-    MachineTab("summary", _("Summary"), "machines/_summary.html", summary.content),
-    MachineTab("hardware", _("Hardware"), sheets=(HARDWARE,)),
-    MachineTab("options", _("Options"), sheets=(OPTIONS_SHEET,)),
-    MachineTab("snapshots", _("Snapshots"), sheets=(SNAPSHOTS,)),
-    MachineTab("backup", _("Backup"), sheets=(*backups.SHEETS, *replication.SHEETS)),
-    MachineTab("availability", _("High availability"), sheets=(KEPT_RUNNING,), may=lambda own: own.holds("Sys.Audit")),
-    MachineTab("firewall", _("Firewall"), sheets=OF_GUEST),
-    MachineTab("history", _("History"), sheets=(HISTORY,), may=lambda own: own.holds("Sys.Audit")),
-    MachineTab("tasks", _("Tasks"), "machines/_tasks.html", work.content),
-    MachineTab("permissions", _("Permissions"), sheets=(PERMISSIONS,)),
-)
-_DIFFERENT = {each.name: each for each in (RESOURCES, CONTAINER_OPTIONS, CONTAINER_SNAPSHOTS)}
+def _has_console(guest: Guest, own: Own) -> bool:
+    return not guest.template and own.holds("VM.Console", f"/vms/{guest.vmid}")
 
 
-def _of_container(tab: MachineTab) -> MachineTab:
-    if its := _DIFFERENT.get(tab.name):
-        return replace(tab, label=its.title, sheets=(its,))
-    return replace(tab, sheets=tuple(map(of_containers, tab.sheets)))
+def _has_ha(guest: Guest, own: Own) -> bool:
+    return not guest.template and own.holds("Sys.Audit")
 
 
-TABS_OF = {"qemu": TABS, "lxc": tuple(map(_of_container, TABS))}
+def _sections(type_: str) -> tuple[GuestSection, ...]:
+    snapshots = SNAPSHOTS if type_ == "qemu" else CONTAINER_SNAPSHOTS
+    shared = (
+        GuestSection("firewall", _("Firewall"), CONFIGURE, firewall.OF_GUEST),
+        GuestSection("permissions", _("Permissions"), CONFIGURE, (PERMISSIONS,)),
+        GuestSection("snapshots", _("Snapshots"), PROTECT, (snapshots,), applies=lambda guest, own: not guest.template),
+        GuestSection("backup", _("Backup"), PROTECT, backups.SHEETS),
+        GuestSection("replication", _("Replication"), PROTECT, replication.SHEETS),
+        GuestSection("availability", _("High Availability"), PROTECT, (availability.OF_GUEST,), applies=_has_ha),
+        GuestSection("tasks", _("Tasks"), ACTIVITY, template="machines/_tasks.html", content=tasks.content),
+        GuestSection("history", HISTORY.title, ACTIVITY, (HISTORY,), applies=lambda guest, own: own.holds("Sys.Audit")),
+    )
+    return (
+        GuestSection("summary", _("Summary"), template="machines/_summary.html"),
+        GuestSection("console", _("Console"), template="machines/_console.html", applies=_has_console),
+        *(GuestSection(sheet.name, sheet.title, CONFIGURE, (sheet,)) for sheet in SECTIONS[type_]),
+        *(each if type_ == "qemu" else replace(each, sheets=tuple(map(of_containers, each.sheets))) for each in shared),
+    )
 
 
-def named(name: str, type_: str) -> MachineTab:
+TABS_OF = {type_: _sections(type_) for type_ in ("qemu", "lxc")}
+
+
+def named(name: str, type_: str) -> GuestSection:
     """Raises NotFound."""
-    found = next((tab for tab in TABS_OF[type_] if tab.name == name), None)
+    found = next((each for each in TABS_OF[type_] if each.name == name), None)
     if found is None:
         raise NotFound(gettext("There is no such page."))
     return found

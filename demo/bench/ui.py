@@ -18,6 +18,7 @@ from typing import Any, TypeVar
 from playwright.sync_api import Browser, BrowserContext, CDPSession, Page
 
 from demo import browser as chrome
+from demo.bench import guest_list
 from demo.bench.pair import Pair, pair
 from demo.bench.sockets import Crowd
 from demo.noise import noise
@@ -54,12 +55,12 @@ Readings = Iterator[tuple[str, float, str, float, str]]
 def run_ui(first_address: str, quick: bool) -> list[Line]:
     lines: list[Line] = []
     parts: list[tuple[int, int, Callable[[Pair, Browser], Readings]]] = [
-        (4, 2, first_load), (4, 2, painted), (4, 2, idle), (32, 8, busy),
+        (4, 2, first_load), (4, 2, painted), (4, 2, idle), (32, 8, busy), (12, 2, many_guests),
         *([] if quick else [(4, 2, crowd), (4, 2, a_day)]),
     ]  # fmt: skip
     with chrome.chromium() as browser:
         for count, links, part in parts:
-            with pair(count, links, first_address) as here:
+            with pair(count, links, first_address, stable=part is many_guests) as here:
                 with noise(here.tag) as during:
                     read = list(part(here, browser))
                 lines += [Line(*each[:4], during.foreign_share, each[4]) for each in read]
@@ -94,7 +95,12 @@ SHIFT = """() => { window.shifted = 0; new PerformanceObserver((list) => {
 
 
 def first_load(here: Pair, browser: Browser) -> Readings:
-    for name, path, goal in (("without charts", "/datacenter/cluster", 60), ("with charts", "/nodes/alpha", 90)):
+    for name, path, goal in (
+        ("without charts", "/datacenter/cluster", 60),
+        ("Guests", "/datacenter/machines", 100),
+        ("with charts", "/nodes/alpha", 100),
+        ("Summary", "/datacenter/summary", 100),
+    ):
         weights = [weight(here, browser, path) for _ in range(3)]
         yield f"first load, {name}, compressed", statistics.median(weights) / 1024, "KiB", goal, ""
     painted_s, shifts = [], []
@@ -208,6 +214,11 @@ def busy(here: Pair, browser: Browser) -> Readings:
         )
         worked_s = after["TaskDuration"] - before["TaskDuration"]
         yield "32 nodes × 8 links: main thread of the page", worked_s / took_s * 100, "%", 10, ""
+
+
+def many_guests(here: Pair, browser: Browser) -> Readings:
+    with contextlib.closing(signed_in(browser, here)) as context:
+        yield from guest_list.measure(here, context.new_page())
 
 
 def a_day(here: Pair, browser: Browser) -> Readings:

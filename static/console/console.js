@@ -22,7 +22,7 @@ async function connect() {
   say("connecting", t("Connecting…"));
   try {
     viewer ??= await import(`./${kind}.js`).catch(() => {
-      throw new Ended(t("This node has no viewer for consoles. Its set-up gets it where npm is installed: script/setup."));
+      throw new Ended(t("The console viewer is not installed on this node. Install npm and run script/setup."));
     });
     const socket = await open(path);
     socket.addEventListener("close", (event) => stop(ended(event)));
@@ -56,7 +56,7 @@ function say(name, words) {
 }
 
 note.querySelector("[data-connect]").addEventListener("click", connect);
-note.querySelector("[data-sign-in]").addEventListener("click", () => location.reload());
+note.querySelector("[data-sign-in]").addEventListener("click", () => top.location.reload());
 
 // --- keys by menu ---
 

@@ -3,9 +3,9 @@
 import { t } from "../js/words.js";
 
 const REASONS = {
-  1012: t("This node's site is starting anew."),
-  4403: t("You have been signed out, or may no longer see this console."),
-  4410: t("The machine has closed its console: it has ended, or starts anew."),
+  1012: t("The web service on this node is restarting."),
+  4403: t("You have been signed out, or no longer have access to this console."),
+  4410: t("The guest has stopped or is restarting."),
 };
 const NOT_ALLOWED = new Set(["unauthenticated", "forbidden"]);
 // What waiting can change: the machine is started, the other node comes back.

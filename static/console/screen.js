@@ -37,7 +37,7 @@ function functionKey(name) {
 // Why a text cannot be typed, if it cannot.
 export function refusal(text) {
   const strange = text.match(/[^\x20-\x7e\n\t]/u);
-  return strange ? t("The machine's keyboard is an English one and has no %s.").replace("%s", strange[0]) : "";
+  return strange ? t("The character %s cannot be sent with the US keyboard layout.").replace("%s", strange[0]) : "";
 }
 
 export async function type(text) {

@@ -1,41 +1,50 @@
-// The guests that the user may see, kept current over the live socket. The sending end is datacenter/machines/stream.py.
+// The guests that the user may see, read from the elements of machines/_feed.html, which the live socket keeps current.
+// The sending end is datacenter/machines/feed.py.
+const PARTS = ["snapshot", "changes", "usage"];
 const guests = new Map();
 const listeners = new Set();
-let loaded = false;
+const parts = {};
+const stale = new Set();
 let clockOffset = 0;
 
-// Calls `listener(guests, changed)` after every update: `guests` maps IDs to guests, and `changed` is false if only CPU
-// and memory usage changed. Returns a function that ends the subscription.
+// Calls `listener(guests, changed)` now, if the page has data, and after every update. `guests` maps IDs to guests, and
+// `changed` is false if only CPU and memory usage changed. Returns a function that ends the subscription.
 export function watchGuests(listener) {
   listeners.add(listener);
-  if (listeners.size === 1) subscribe(true);
-  else if (loaded) listener(guests, true);
-  return () => listeners.delete(listener) && !listeners.size && subscribe(false);
+  for (const name of PARTS) stale.add(name);
+  update();
+  return () => listeners.delete(listener);
 }
 
-// Unix time by the node's clock, which the times in a guest refer to.
+// Unix time by the node's clock, which a guest's times refer to.
 export const now = () => Date.now() / 1000 + clockOffset;
 
-export function setClock(nodeTime) {
-  clockOffset = nodeTime - Date.now() / 1000;
-}
-
-function subscribe(wanted) {
-  loaded = false;
-  document.dispatchEvent(new CustomEvent("quire:send", { detail: { guests: wanted } }));
-}
-
-document.addEventListener("htmx:wsOpen", () => listeners.size && subscribe(true));
-
-document.addEventListener("quire:data", ({ detail }) => {
-  if (!detail.guests) return;
-  const { all, changed = [], usage = [], removed = [] } = detail.guests;
-  if (!all && !loaded) return; // left over from an earlier subscription
-  if (all) guests.clear();
-  loaded = true;
-  setClock(detail.now_s);
-  for (const guest of all ?? changed) guests.set(guest.vmid, guest);
-  for (const [vmid, cpu, mem] of usage) Object.assign(guests.get(vmid), { cpu, mem });
-  for (const vmid of removed) guests.delete(vmid);
-  for (const listener of listeners) listener(guests, Boolean(all || changed.length || removed.length));
+document.addEventListener("quire:morphed", ({ target }) => {
+  const name = PARTS.find((each) => target.id === `guest-${each}`);
+  if (!name || !listeners.size) return;
+  if (!stale.size) queueMicrotask(update);
+  stale.add(name);
 });
+
+function update() {
+  for (const name of stale) parts[name] = JSON.parse(document.getElementById(`guest-${name}`)?.textContent || "null");
+  const { snapshot, changes, usage } = parts;
+  if (snapshot && stale.has("snapshot")) clockOffset = snapshot.taken_s - Date.now() / 1000;
+  const changed = stale.has("snapshot") || stale.has("changes");
+  stale.clear();
+  if (!snapshot) return;
+  if (changed) {
+    guests.clear();
+    for (const guest of snapshot.guests) guests.set(guest.vmid, guest);
+    // A large snapshot travels alone, ahead of its changes.
+    if (changes?.taken_s === snapshot.taken_s) {
+      for (const guest of changes.changed) guests.set(guest.vmid, guest);
+      for (const vmid of changes.removed) guests.delete(vmid);
+    }
+  }
+  for (const [vmid, cpu, mem] of usage ?? []) {
+    const guest = guests.get(vmid);
+    if (guest?.started_s) [guest.cpu, guest.mem] = [cpu, mem];
+  }
+  for (const listener of listeners) listener(guests, changed);
+}

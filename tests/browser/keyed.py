@@ -40,7 +40,6 @@ DIALOGS: dict[str, dict[str, str]] = {
     "test_real_machine.py": {"storage/_upload.html": "act-title"},
     "test_axe.py": {"backups/_form.html": "act-title", "backups/_view.html": "act-title"},
     "test_survival.py": {"availability/_replay.html": "act-title", "replication/_log.html": "act-title"},
-    "chosen machines": {"machines/_many.html": "act-title"},
     "session": {
         "account/_totp.html": "act-title", "session/_again.html": "again-title",
         "session/_again_second.html": "again-title",

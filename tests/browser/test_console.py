@@ -69,16 +69,16 @@ def test_the_screen_is_drawn_and_what_it_cannot_type_is_said_before(signed_in: P
     expect(page.locator("#console-place canvas")).to_be_visible()
     page.evaluate(AXE)
     assert page.evaluate(BY_AXE, "body") == []
-    page.get_by_role("button", name="Type a text").click()
+    page.get_by_role("button", name="Send text").click()
     page.get_by_label("Text", exact=True).fill("Grüße")
-    page.get_by_role("button", name="Type it").click()
-    expect(page.get_by_role("alert")).to_have_text("The machine's keyboard is an English one and has no ü.")
+    page.get_by_role("button", name="Send", exact=True).click()
+    expect(page.get_by_role("alert")).to_have_text("The character ü cannot be sent with the US keyboard layout.")
 
 
 def test_a_console_says_why_it_ended_and_is_there_when_the_machine_is(signed_in: Page, here: Visit) -> None:
     page, alpha = opened(signed_in, here, "text"), here["alpha"]
     assert alpha.task_end(alpha.post(f"{MACHINE}/status/stop")) == "OK"
-    expect(page.get_by_role("alert")).to_contain_text("The machine has closed its console")
+    expect(page.get_by_role("alert")).to_contain_text("The guest has stopped or is restarting")
     expect(page.get_by_role("alert")).to_contain_text("VM 100 not running.")
     assert alpha.task_end(alpha.post(f"{MACHINE}/status/start")) == "OK"
     expect(page.get_by_role("status")).to_have_text("Connected")

@@ -22,7 +22,7 @@ DIALOG_WIDTHS = (360, 1440)  # dialogs have a maximum width, so 1024 would show 
 THEMES = ("light", "dark")
 DATACENTER = (
     "summary", "cluster", "what-if", "options", "machines", "machines/removed", "networks",
-    "machines/maintenance", "machines/foreign", "storage", "images",
+    "machines/foreign", "storage", "images",
     "backup", "backup/guests", "backup/archives", "backup/calendar", "replication",
     "permissions", "permissions/groups", "permissions/pools", "permissions/roles",
     "permissions/acl", "permissions/tokens", "permissions/two-factor", "permissions/realms",
@@ -33,7 +33,7 @@ NODE = ("", "/network", "/storage", "/time", "/services", "/journal", "/certific
 PAGES = [f"/datacenter/{name}" for name in DATACENTER] + [f"/nodes/alpha{tab}" for tab in NODE] + ["/account"]
 # Of a machine that `furnished.py` makes.
 MACHINE = [f"/machines/100{tab}" for tab in (
-    "", "/hardware", "/options", "/snapshots", "/backup", "/history", "/tasks", "/permissions"
+    "", "/hardware", "/options", "/snapshots", "/backup", "/replication", "/history", "/tasks", "/permissions"
 )]  # fmt: skip
 FIREWALL = [*(f"/datacenter/firewall{tab}" for tab in ("", "/nodes", "/sets")), "/machines/100/firewall"]
 AVAILABILITY = [*(f"/datacenter/availability{tab}" for tab in ("", "/rules", "/nodes")), "/machines/105/availability"]

@@ -371,6 +371,24 @@ class FakeDaemon:
             self.cluster = replace(self.cluster, nodes=tuple(changed if one is node else one for one in others))
             self.publish("node", changed)
 
+    def add_guests(self, count: int) -> None:
+        """Running VMs and containers in turn on the first node, from ID 100 on, with an address each."""
+        common = {"node": self.cluster.nodes[0].name, "cpus": 2, "maxmem": 2 << 30, "tags": ["prod"]}
+        self.guests = [
+            {"vmid": 100 + each, "type": "lxc" if each % 2 else "qemu", "name": f"guest-{each + 1}", **common}
+            | {"addresses": [f"10.0.{each // 100}.{each % 100}"]}
+            for each in range(count)
+        ]
+        self.measure_guests(cores=0.1, stopped=[])
+
+    def measure_guests(self, cores: float, stopped: list[int]) -> None:
+        """The first node reports that all guests except `stopped` are running and use so many `cores`."""
+        ids = (guest["vmid"] for guest in self.guests if guest["vmid"] not in stopped)
+        first, *others = self.cluster.nodes
+        first = replace(first, machines=tuple(MachineState(vmid, "running", 1.0, cores, 1 << 30) for vmid in ids))
+        self.cluster = replace(self.cluster, nodes=(first, *others))
+        self.publish("node", first)
+
     def _begin_check(self, kind: str) -> dict[str, str]:
         self.check = {"id": f"c{next(self._serial)}", "kind": kind, "done": False, "findings": []}
         return {"id": self.check["id"]}

@@ -38,6 +38,17 @@ async def test_only_its_own_document_may_make_styles(node: Alone) -> None:
     assert "unsafe-inline" not in other.headers["Content-Security-Policy"]
 
 
+async def test_only_the_embedded_console_may_be_framed_and_only_by_this_site(node: Alone) -> None:
+    root = Reader(node, ROOT)
+    section = await root.get("/machines/100/console")
+    assert 'src="/consoles/100?embedded=1"' in section.content.decode()
+    assert "frame-src 'self'" in section.headers["Content-Security-Policy"]
+    for query, ancestors, option in (({}, "'none'", "DENY"), ({"embedded": "1"}, "'self'", "SAMEORIGIN")):
+        headers = (await root.get("/consoles/100", **query)).headers
+        assert f"frame-ancestors {ancestors};" in headers["Content-Security-Policy"]
+        assert headers["X-Frame-Options"] == option
+
+
 async def test_a_page_has_the_keys_of_what_it_shows(node: Alone) -> None:
     root = Reader(node, ROOT)
     screen, text = await root.page("/consoles/100/screen"), await root.page("/consoles/100/text")

@@ -13,8 +13,11 @@ import pytest
 from cluster.control.guest_requests import ChangeGuest
 from cluster.control.storage_requests import PoolAdd, PoolChange
 from cluster.errors import Forbidden
+from cluster.hypervisor.simulated import address_of
 from datacenter import gateway
 from datacenter.access import tickets
+from datacenter.machines.actions import POWER
+from tests.datacenter.guest_list import listed, wait_for_statuses
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
 
@@ -43,47 +46,64 @@ async def shown(reader: Reader, path: str, words: str) -> str:
     return page
 
 
-async def test_the_summary_says_what_a_machine_is_made_of_and_where_it_is_reached(node: Alone) -> None:
+async def test_the_summary_shows_a_stopped_guests_size_address_and_notes(node: Alone) -> None:
     await node.write("nodes/alpha/qemu-server/100.conf", WEB + "scsi0: vm:100/vm-100-disk-0.qcow2,size=1G\n")
     answer = await Reader(node, ROOT).get("/machines/100")
     page = answer.content.decode()
     assert answer.status_code == 200
-    for words in ("web", "Stopped", "192.0.2.7", "BC:24:11:00:00:01", "1G", "shop", "512 MiB"):
+    for words in ("web", "Stopped", "192.0.2.7", "vmbr0", "1.0 GiB", "shop", "512 MiB"):
         assert words in page, words
     assert "bought &lt;b&gt;2026&lt;/b&gt;" in page
 
 
 async def test_the_page_shows_what_a_guest_waits_for_at_boot(node: Alone) -> None:
     node.daemon.guests.watcher.show_waiting({100: "Waiting for storage nas."})
-    assert "Start at boot: Waiting for storage nas." in await shown(Reader(node, ROOT), "/machines/100", "Waiting")
+    page = await shown(Reader(node, ROOT), "/machines/100", "Waiting")
+    assert re.search("Start at boot</dt>.*Waiting for storage nas.", page)
 
 
-async def test_a_machine_is_started_paused_resumed_and_stopped_on_its_page(node: Alone) -> None:
-    root = Reader(node, ROOT)
-    for act, becomes in (("start", "Running"), ("suspend", "Paused"), ("resume", "Running"), ("stop", "Stopped")):
-        page = await shown(root, "/machines/100", f"/life/{act}?")
+def enabled_actions(html: str) -> set[str]:
+    return set(re.findall(r'/life/([\w-]+)" hx-target="#dialog-slot">', html))
+
+
+async def test_the_page_and_the_menu_offer_the_power_actions_that_fit_the_status(node: Alone) -> None:
+    root, power = Reader(node, ROOT), {each.name for each in POWER}
+    running = {"shutdown", "reboot", "suspend", "hibernate", "stop", "reset"}
+    for act, status, offered in (
+        ("start", "running", running),
+        ("suspend", "paused", {"resume", "stop"}),
+        ("resume", "running", running),
+        ("stop", "stopped", {"start"}),
+    ):
+        assert "VM 100 (web)" in await root.page(f"/machines/100/life/{act}")
         assert (await root.post(f"/machines/100/life/{act}", **ONE)).status_code == 200
-        await shown(root, "/machines/100", f'<span class="state-word">{becomes}')
-        assert f"/life/{act}?" in page
+        await wait_for_statuses(root, {100: status})
+        for path in ("/machines/100", "/menus/guests/100"):
+            assert enabled_actions(await root.page(path)) & power == offered
 
 
-async def test_a_page_that_shows_all_there_is_gets_nothing_and_asks_for_the_figures_alone(node: Alone) -> None:
+async def test_a_template_offers_clone_and_an_auditor_gets_no_actions(node: Alone) -> None:
+    await node.write("nodes/alpha/qemu-server/101.conf", "name: base\ntemplate: 1\n")
+    await node.write("user.cfg", "user:bob@pve:1:0::::::\nacl:1:/vms/100:bob@pve:PVEAuditor:\n")
+    page = await Reader(node, ROOT).page("/machines/101")
+    assert enabled_actions(page) == {"clone", "migrate", "backup", "remove"} and "/101/console" not in page
+    page = await Reader(node, "bob@pve").page("/machines/100")
+    assert enabled_actions(page) == set() and "/100/console" not in page
+    assert "Requires VM.PowerMgmt" in page
+
+
+async def test_a_page_that_is_current_is_not_sent_again(node: Alone) -> None:
     root = Reader(node, ROOT)
-    mark = re.search(r'name="mark" value="(\w+)">\s*<section class="machine-life"', await root.page("/machines/100"))
+    mark = re.search(r'id="shown">\s*<input type="hidden" name="mark" value="(\w+)">', await root.page("/machines/100"))
     assert mark is not None
     assert (await root.get("/machines/100", mark=mark[1])).status_code == 204
-    figures = await root.page("/machines/100/figures")
-    assert figures.startswith('<section class="panel" id="machine-figures"') and "<h1>" not in figures
-
-
-async def test_what_a_page_asks_about_a_machine_that_has_just_gone_is_no_error(node: Alone) -> None:
-    for part in ("figures", "inside"):
-        assert (await Reader(node, ROOT).get(f"/machines/999/{part}")).status_code == 204
+    assert (await root.get("/machines/999", mark=mark[1])).headers["HX-Redirect"] == "/datacenter/machines"
 
 
 async def test_a_removed_machine_leaves_its_page_and_the_tree(node: Alone) -> None:
     root = Reader(node, ROOT)
     assert "100 web" in await root.page("/machines/tree")
+    root.headers["HX-Current-URL"] = "https://testserver/machines/100/options"
     answer = await root.post("/machines/100/life/remove", **ONE)
     assert answer.headers["HX-Redirect"] == "/datacenter/machines"
     async with asyncio.timeout(30):
@@ -114,14 +134,15 @@ async def test_the_tree_has_machines_by_pool_and_by_tag(node: Alone) -> None:
     assert folders.count("100 web") == 3
 
 
-async def test_a_running_machine_shows_its_addresses_and_to_who_may_use_its_console_its_screen(node: Alone) -> None:
+async def test_a_running_vm_shows_its_address_and_a_screenshot_to_users_with_console_access(node: Alone) -> None:
     await node.write("nodes/alpha/qemu-server/100.conf", WEB + "agent: 1\n")
     await node.write("user.cfg", "user:bob@pve:1:0::::::\nacl:1:/vms/100:bob@pve:PVEAuditor:\n")
-    await Reader(node, ROOT).post("/machines/100/life/start", **ONE)
-    await shown(Reader(node, ROOT), "/machines/100/inside", "10.0.100.1")
-    page = await shown(Reader(node, ROOT), "/machines/100/inside", "data:image/png;base64,iVBOR")
-    assert "127.0.0.1" not in page
-    assert "There is no picture" in await Reader(node, "bob@pve").page("/machines/100/inside")
+    root = Reader(node, ROOT)
+    await root.post("/machines/100/life/start", **ONE)
+    await shown(root, "/machines/100/screenshot", "data:image/png;base64,iVBOR")
+    assert "data:image" not in await Reader(node, "bob@pve").page("/machines/100/screenshot")
+    await shown(root, "/machines/100", address_of(100, 0))
+    assert (await listed(root))[100]["addresses"] == [address_of(100, 0)]
 
 
 async def test_nobody_gets_the_disk_of_a_machine_that_is_not_theirs(node: Alone) -> None:

@@ -12,7 +12,7 @@ import pytest
 
 from datacenter import gateway
 from datacenter.access import tickets
-from datacenter.machines.past import differences, settings_in
+from datacenter.machines.history import differences, settings_in
 from datacenter.machines.snapshots import in_tree
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
@@ -53,24 +53,24 @@ def test_snapshots_stand_below_the_one_they_were_taken_after() -> None:
 
 
 async def test_a_snapshot_is_taken_gone_back_to_described_and_deleted(node: Alone, root: Reader) -> None:
-    assert "There is no snapshot" in await root.page(f"{PLACE}/snapshots")
+    assert "No snapshots" in await root.page(f"{PLACE}/snapshots")
     given = {"snapname": "before-update", "description": "as it was"}
     assert (await root.post(f"{PLACE}/snapshots/take", **given)).status_code == 200
     page = await shown(root, "snapshots", "/snapshots/back?")
-    assert "before-update" in page and "as it was" in page and "The machine as it is now" in page
+    assert "before-update" in page and "as it was" in page and "Current state" in page
     assert (await root.post(f"{PLACE}/snapshots/back", snapname="before-update")).status_code == 200
     await shown(root, "tasks", "Roll Back to Snapshot 100")
     described = await root.post(f"{PLACE}/snapshots/describe", snapname="before-update", description="well")
     assert described.status_code == 200
     await shown(root, "snapshots", "well")
     assert (await root.post(f"{PLACE}/snapshots/delete", snapname="before-update")).status_code == 200
-    await shown(root, "snapshots", "There is no snapshot")
+    await shown(root, "snapshots", "No snapshots")
 
 
 async def test_a_setting_is_put_back_from_the_history(node: Alone, root: Reader) -> None:
     await root.post(f"{PLACE}/hardware/edit-processors", key="cores", cores="8", sockets="", cpu="", cpulimit="")
     page = await root.page(f"{PLACE}/history")
-    assert "The machine was made" in page
+    assert "Guest created" in page
     found = re.search(r'hx-get="(/machines/100/history/return\?[^"]*cores[^"]*)"', page)
     assert found is not None
     dialog = await root.page(found[1].replace("&amp;", "&"))

@@ -1,4 +1,4 @@
-"""Datacenter → Virtual machines over a real daemon with a simulated hypervisor."""
+"""The Guests page over a real daemon with a simulated hypervisor."""
 
 from __future__ import annotations
 
@@ -12,11 +12,12 @@ import pytest
 from cluster.node.outgoing.web_file import WebFiles
 from datacenter import gateway
 from datacenter.access import tickets
+from tests.datacenter.guest_list import listed, wait_for_statuses
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
 from tests.node.outgoing.web import served
 
-PLACE, ROOT = "/datacenter/machines", "root@pam"
+PLACE, CREATE, ROOT = "/datacenter/machines", "/create/vm", "root@pam"
 WEB = {
     "name": "web", "node": "alpha", "cores": "2", "memory": "512", "storage": "vm", "scsi0": "1", "net0": "nat",
 }  # fmt: skip
@@ -33,52 +34,52 @@ async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
         await gateway.client().close()
 
 
-async def shown(root: Reader, words: str) -> str:
-    """The page, once it says that: work goes on as a task."""
-    async with asyncio.timeout(30):
-        while words not in (page := await root.page(PLACE)):  # noqa: ASYNC110 - as a visitor looks
-            await asyncio.sleep(0.05)
-    return page
-
-
 async def dialog(root: Reader) -> str:
     """The one that makes a machine, once the storage has been measured."""
     async with asyncio.timeout(30):
-        while '<option value="vm"' not in (page := await root.page(f"{PLACE}/machines/create")):  # noqa: ASYNC110
+        while '<option value="vm"' not in (page := await root.page(CREATE)):  # noqa: ASYNC110
             await asyncio.sleep(0.05)
     return page
 
 
 async def test_a_machine_is_made_started_stopped_and_removed(node: Alone) -> None:
     root = Reader(node, ROOT)
-    assert "There is no virtual machine" in await root.page(PLACE)
+    assert await listed(root) == {}
     assert '<option value="vm"' in await dialog(root)
-    assert (await root.post(f"{PLACE}/machines/create", **WEB)).status_code == 200
-    page = await shown(root, "/machines/start?")
-    assert "Stopped" in page and "web" in page and "/machines/shutdown?" not in page
+    assert (await root.post(CREATE, **WEB)).status_code == 200
+    await wait_for_statuses(root, {100: "stopped"})
+    assert (await listed(root))[100]["name"] == "web"
     config = node.daemon.local_store.tree.read("nodes/alpha/qemu-server/100.conf")
     assert config is not None and b"scsi0: vm:100/vm-100-disk-0.qcow2,discard=on,size=1G" in config
-    assert (await root.post(f"{PLACE}/machines/start", **ONE)).status_code == 200
-    await shown(root, "/machines/shutdown?")
+    assert (await root.post("/machines/100/life/start", **ONE)).status_code == 200
+    await wait_for_statuses(root, {100: "running"})
     assert (await root.post(f"{PLACE}/many/stop", vmids="100")).status_code == 200
-    await shown(root, "/machines/start?")
+    await wait_for_statuses(root, {100: "stopped"})
     assert (await root.post(f"{PLACE}/many/remove", vmids="100")).status_code == 200
-    await shown(root, "There is no virtual machine")
+    await wait_for_statuses(root, {})
+    assert "/removed/restore?" in await root.page(f"{PLACE}/removed")
+
+
+@pytest.mark.parametrize(
+    ("old", "new"), [("machines", "machines"), ("maintenance", "cluster"), ("bridges", "networks")]
+)
+async def test_former_subpages_redirect(visitor: Any, old: str, new: str) -> None:
+    assert (await visitor.get(f"{PLACE}/{old}")).headers["Location"] == f"/datacenter/{new}"
 
 
 async def test_what_cannot_be_is_told_beside_its_field(node: Alone) -> None:
     root = Reader(node, ROOT)
     for field, wrong in (("name", "my machine"), ("scsi0", "much"), ("storage", ""), ("memory", "x")):
-        answer = await root.post(f"{PLACE}/machines/create", **{**WEB, field: wrong})
+        answer = await root.post(CREATE, **{**WEB, field: wrong})
         assert answer.status_code == 422 and f'data-field="{field}"' in text(answer), field
 
 
 async def test_a_machine_whose_making_was_cut_off_is_unlocked_and_removed(node: Alone) -> None:
     await node.write("nodes/alpha/qemu-server/100.conf", "lock: create\nname: half\n")
     root = Reader(node, ROOT)
-    assert "Busy" in await shown(root, "/machines/unlock?")
-    assert (await root.post(f"{PLACE}/machines/unlock", **ONE)).status_code == 200
-    await shown(root, "/machines/start?")
+    assert "/life/unlock" in await root.page("/menus/guests/100")
+    assert (await root.post("/machines/100/life/unlock", **ONE)).status_code == 200
+    await wait_for_statuses(root, {100: "stopped"})
 
 
 async def test_a_cloud_image_becomes_a_machine_that_knows_who_signs_in(node: Alone) -> None:
@@ -89,8 +90,8 @@ async def test_a_cloud_image_becomes_a_machine_that_knows_who_signs_in(node: Alo
     with served() as web:
         key = f"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI{'A' * 43} alice@example.org"
         asked = {**WEB, "url": f"{web.url}/noble.img", "sshkeys": key, "start": "1", "cpu": "x86-64-v2-AES"}
-        assert (await root.post(f"{PLACE}/machines/create", **asked)).status_code == 200
-        await shown(root, "/machines/shutdown?")
+        assert (await root.post(CREATE, **asked)).status_code == 200
+        await wait_for_statuses(root, {100: "running"})
     config = (node.daemon.local_store.tree.read("nodes/alpha/qemu-server/100.conf") or b"").decode()
     assert "scsi0: vm:100/vm-100-disk-0.qcow2,discard=on,size=1G" in config and "agent: 1" in config
     assert "scsi1: vm:100/vm-100-cloudinit.raw,media=cdrom,size=4M" in config and "sshkeys: ssh-ed25519%20" in config

@@ -79,7 +79,7 @@ class Inventory:
 def visible(
     rows: Iterable[Row], reported: Mapping[int, addresses.Addresses], privileges: Callable[[str], Container[str]]
 ) -> list[Row]:
-    """What a user with these `privileges` by path may see. Addresses that a guest `reported` replace configured ones."""
+    """What a user with these `privileges` by path may see. `reported` addresses replace configured ones."""
     may_see_pool = cache(lambda pool: "Pool.Audit" in privileges(f"/pool/{pool}"))
     found = []
     for shared in rows:

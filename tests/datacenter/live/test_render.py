@@ -163,18 +163,15 @@ def test_new_figures_of_a_machine_are_news_for_its_own_page_alone() -> None:
         before.cluster.nodes[1], machines=(MachineState(100, "running", 1.0), MachineState(101, "running", 1.0))
     )
     started = told(before, "node", runs)
-    assert {"@machines", "@machine/100"} <= started.nodes
+    assert "@machines" in started.nodes
     busier = replace(runs, machines=(runs.machines[0], MachineState(101, "running", 1.0, cpu_cores=0.5)))
     measured = told(after(before, Change(before.number + 1, "node", as_plain(runs), 55.0)), "node", busier).nodes
-    assert "@machine/101" in measured and not {"@machines", "@machine/100"} & measured
-    assert pieces(render.news(before, measured, "@machine/101")) == ["machine-measured"]
-    assert render.news(before, measured, "@machine/100") == render.news(before, measured, "@machines") == ()
+    assert "@machines" not in measured and render.news(before, measured, "@machines") == ()
 
 
 def test_a_machine_that_starts_or_ends_is_news_for_every_tree_and_for_the_pages_of_machines() -> None:
-    for page in ("@machine/100", "@machines"):
-        shown = pieces(render.news(picture(), frozenset({"@machines", "@machine/101"}), page))
-        assert shown == ["tree-machines-changed", "store-changed"]
+    shown = pieces(render.news(picture(), frozenset({"@machines"}), "@machines"))
+    assert shown == ["tree-machines-changed", "store-changed"]
     assert pieces(render.news(picture(), frozenset({"@machines"}), "")) == ["tree-machines-changed"]
 
 

@@ -172,7 +172,7 @@ async def test_whoever_may_not_look_at_the_cluster_hears_that_there_is_news_of_m
     daemon.form(3)
     daemon.hold_nothing()
     socket = await opened()
-    await socket.send_to(json.dumps({"node": "@machine/100"}))
+    await socket.send_to(json.dumps({"node": "@machines"}))
     assert "store-changed" in await hear(socket, "store-changed")
     runs = replace(daemon.cluster.nodes[1], machines=(MachineState(100, "running", 1.0),))
     daemon.publish("node", as_plain(runs))

@@ -1,7 +1,6 @@
-"""The tab History: who changed which setting of a machine, read from the store's past, with the way back for each.
+"""The Config History section of a guest's page: who changed which setting, read from the store's history.
 
-What a snapshot keeps and what Quire notes for itself is left out. A change that waited for a start counts when it was
-made.
+Snapshots and internal keys are left out. A pending change is listed at the time it was made.
 """
 
 from __future__ import annotations
@@ -26,12 +25,11 @@ from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 CHANGES_SHOWN = 40
 HIDDEN = frozenset({"cipassword", "digest", "lock", "meta", "parent", "snapstate", "vmgenid"})
 _SECTION = re.compile(rb"^\[([^\]\n]+)\][ \t]*\r?$", re.MULTILINE)
-_WHY = _("This needs the right to change such settings on the machine.")
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
     user, vmid = request.quire_user.username, int(request.resolver_match.kwargs["vmid"])
-    machine, _figures = await listed.machine(request, vmid)
+    machine, _guest = await listed.machine(request, vmid)
     path = f"nodes/{machine['node']}/{FOLDERS[machine['type']]}/{vmid}.conf"
     told = await gateway.call(StoreHistory(path, limit=CHANGES_SHOWN + 1, user=user))
     changes = [each for each in told["changes"] if each["held"]]
@@ -47,7 +45,7 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
             "node": made["node"],
         }  # fmt: skip
         if before is None:
-            rows.append({**about, "key": "", "setting": _("The machine was made"), "before": "", "after": "",
+            rows.append({**about, "key": "", "setting": _("Guest created"), "before": "", "after": "",
                          "may_return": False})  # fmt: skip
         else:
             rows += [{**about, **one} for one in differences(before, after, now or {})]
@@ -61,7 +59,7 @@ async def _at(path: str, revision: str, user: str) -> dict[str, str] | None:
 
 
 def settings_in(data: bytes) -> dict[str, str]:
-    """What the file says the machine is, or becomes at its next start."""
+    """The guest's settings, including pending changes."""
     main, *sections = _SECTION.split(data)
     read = read_key_values(main)
     values = {**read.values, **({"description": read.description.rstrip("\n")} if read.description else {})}
@@ -75,7 +73,7 @@ def settings_in(data: bytes) -> dict[str, str]:
 
 
 def differences(before: Mapping[str, str], after: Mapping[str, str], now: Mapping[str, str]) -> list[dict[str, Any]]:
-    """One row for each setting. A disk's image may be gone or another's by now: only what is said of it can return."""
+    """One row for each setting. Only a disk's options can be reverted: its former volume may be gone or in use."""
     changed = [key for key in sorted({*before, *after}) if before.get(key) != after.get(key)]
     return [
         {
@@ -93,7 +91,7 @@ def _may_return(key: str, before: str, now: str) -> bool:
     return bool(before and now) and devices.parts(before)[""] == devices.parts(now)[""]
 
 
-def _put_back(values: dict[str, Any]) -> dict[str, Any]:
+def _reverted(values: dict[str, Any]) -> dict[str, Any]:
     key = values.pop("key")
     return change(key)({key: values.pop("before")})
 
@@ -102,21 +100,32 @@ def _may(own: Own, row: Values) -> bool:
     return own.somewhere("VM.Config.Options", f"/vms/{row['vmid']}")
 
 
+REVERT = Act(
+    "return",
+    _("Revert"),
+    _("Revert setting"),
+    "PUT",
+    f"{ONE}/config",
+    (Field("before", "", "hidden"),),
+    ("key", "revision"),
+    submit=_("Revert"),
+    given=_reverted,
+    may=_may,
+    why=_("Requires VM.Config.Options on this guest."),
+    applies=lambda row: bool(row["may_return"]),
+)
 HISTORY = Sheet(
-    "history", _("History"), "clock",
+    "history",
+    _("Config History"),
+    "clock",
     (
-        Column("time_s", _("When"), "moment"), Column("who", _("Who"), "name"),
-        Column("setting", _("Setting"), "words"), Column("before", _("Before")), Column("after", _("After")),
+        Column("time_s", _("Time"), "moment"),
+        Column("who", _("User"), "name"),
+        Column("setting", _("Setting"), "words"),
+        Column("before", _("Old value")),
+        Column("after", _("New value")),
     ),
     _rows,
-    (_("No change is remembered here."), ""),
-    (),
-    (
-        Act(
-            "return", _("Put back"), _("Put a setting back"), "PUT", f"{ONE}/config",
-            (Field("before", "", "hidden"),), ("key", "revision"), given=_put_back, may=_may, why=_WHY,
-            applies=lambda row: bool(row["may_return"]),
-        ),
-    ),
-    lead=_("Every change of this machine's settings, from the store's time machine."),
-)  # fmt: skip
+    (_("No recorded changes"), ""),
+    of_row=(REVERT,),
+)

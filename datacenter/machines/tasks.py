@@ -1,4 +1,4 @@
-"""The tab Tasks: what was done with a machine, on whichever node, newest first."""
+"""The Tasks section of a guest's page: its tasks on all nodes, newest first."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from datacenter.tasks.listing import task_of
 TASKS_SHOWN = 100
 
 
-async def content(request: Any, machine: Values, _own: Own) -> dict[str, Any]:
-    """Its node remembers more than what nodes tell each other; when it does not answer, that is what there is."""
-    vmid = machine["vmid"]
+async def content(request: Any, guest: Values, _own: Own) -> dict[str, Any]:
+    """The guest's node has a longer history than the cluster's task list, but it may be offline."""
+    vmid = guest["vmid"]
     rows = [row for row in await internal_call.ask(request, "GET", "/cluster/tasks") if row["id"] == str(vmid)]
-    asked = {"node": machine["node"], "vmid": vmid, "limit": TASKS_SHOWN, "source": "all"}
+    params = {"node": guest["node"], "vmid": vmid, "limit": TASKS_SHOWN, "source": "all"}
     with contextlib.suppress(QuireError):
-        rows += await internal_call.ask(request, "GET", "/nodes/{node}/tasks", asked)
+        rows += await internal_call.ask(request, "GET", "/nodes/{node}/tasks", params)
     tasks = {row["upid"]: task_of(row) for row in rows}
     return {"tasks": sorted(tasks.values(), key=lambda task: -task.start_time_s)[:TASKS_SHOWN]}

@@ -1,0 +1,85 @@
+"""The dialogs that clone a guest, convert it to a template, unlock it and delete it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.utils.translation import gettext_noop as _
+
+from datacenter.machines import turns
+from datacenter.machines.migration import nodes, storage_choices
+from datacenter.machines.turns import action, may
+from datacenter.sheets.sheet import Field, Values
+
+ALLOCATE = _("Requires VM.Allocate on this guest.")
+
+
+async def _clone_defaults(request: Any, row: Values) -> Values:
+    others = sorted(each["node"] for each in await nodes(request) if each["node"] != row["node"])
+    modes = (("", _("Linked clone")),) if row["status"] == "template" and row["type"] == "qemu" else ()
+    return {
+        "name": f"{row['name'][:61]}-2".replace(" ", "-"),
+        "modes": (*modes, ("1", _("Full clone"))),
+        "storages": await storage_choices(request, row, row["node"]),
+        "targets": (("", row["node"]), *((name, name) for name in others)),
+    }
+
+
+CLONE = action(
+    "clone",
+    _("Clone"),
+    "POST /clone",
+    (
+        Field("name", _("Name"), optional=True, beside=True),
+        Field("newid", _("ID"), "number", placeholder=_("auto"), optional=True, beside=True),
+        Field("full", _("Mode"), "choice", choices="modes", optional=True),
+        Field("storage", _("Target storage"), "choice", choices="storages", optional=True, when=("full", "1")),
+        Field(
+            "target",
+            _("Target node"),
+            "choice",
+            choices="targets",
+            hint=_("Cloning to another node requires shared storage."),
+            optional=True,
+        ),
+    ),
+    icon="copy",
+    fill=_clone_defaults,
+    may=may("VM.Clone"),
+    why=_("Requires VM.Clone on this guest."),
+    applies=lambda row: row["status"] in ("running", "paused", "stopped", "template") and not row["adopted"],
+)
+TEMPLATE = action(
+    "template",
+    _("Convert to template"),
+    "POST /template",
+    icon="template",
+    lead=_("A template can be cloned but not started. This cannot be undone."),
+    dangerous=True,
+    may=may("VM.Allocate"),
+    why=ALLOCATE,
+    applies=lambda row: row["status"] == "stopped" and not row["adopted"],
+)
+UNLOCK = action(
+    "unlock",
+    _("Unlock"),
+    "PUT /config",
+    icon="lock",
+    submit=_("Unlock"),
+    lead=_("Removes a lock left by an interrupted task. The lock of a running task cannot be removed."),
+    fixed={"delete": "lock"},
+    may=may("VM.PowerMgmt"),
+    why=turns.WHY,
+    applies=lambda row: bool(row["abandoned"]),
+)
+DELETE = action(
+    "remove",
+    _("Delete"),
+    "DELETE",
+    icon="trash",
+    lead=_("A deleted guest stays in the trash with its disks for seven days, and is then deleted permanently."),
+    dangerous=True,
+    may=may("VM.Allocate"),
+    why=ALLOCATE,
+    applies=lambda row: row["status"] in ("stopped", "template") and not row["adopted"],
+)

@@ -1,0 +1,37 @@
+"""The live topics of guests: `guests` for lists and maps, `guest/ID` for one guest's page."""
+
+from __future__ import annotations
+
+import time
+
+from datacenter.live.topics import Update, topic
+from datacenter.machines import guest_page, inventory, table
+from datacenter.machines.feed import Feed
+
+RELOAD_S = 5.0  # IP addresses change without a change in the store
+
+
+@topic("guests", interval_s=0.5)
+async def guests(update: Update) -> list[str]:
+    """Starts, stops and usage come with the cluster's state: only a change in the store needs the daemon."""
+    state, picture, before = update.state, update.picture, update.before
+    if before is None:
+        state["feed"] = Feed(pushed=True)
+    is_current = before is not None and (before.source, before.cluster.store) == (picture.source, picture.cluster.store)
+    if not is_current or (update.metrics_only and time.monotonic() - state["loaded_s"] > RELOAD_S):
+        state["configured"] = await inventory.configured(update.request.quire_user.username)
+        state["loaded_s"] = time.monotonic()
+    return list(state["feed"].fragments(inventory.with_usage(state["configured"], picture.cluster)))
+
+
+@topic("guest-hosts", permission=table.HOSTS_PERMISSION, interval_s=5.0)
+async def hosts(update: Update) -> list[str]:
+    return [update.render("machines/_hosts.html")]
+
+
+@topic("guest")
+async def guest(update: Update) -> list[str]:
+    if not (update.argument.isascii() and update.argument.isdecimal() and len(update.argument) < 10):
+        return []
+    context = await guest_page.overview(update.request, int(update.argument), update.picture)
+    return [update.render(template, **context) for template in ("machines/_heading.html", "machines/_tiles.html")]

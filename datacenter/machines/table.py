@@ -1,0 +1,106 @@
+"""The table of guests on the Guests page and on a node's page. The browser draws its rows: static/guests/table.js."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
+
+from datacenter.api.permission import AUDIT
+from datacenter.live.picture import Picture
+from datacenter.machines import inventory
+from datacenter.machines.bulk import BULK_ACTIONS
+from datacenter.machines.feed import Feed
+from datacenter.machines.inventory import STATUS_LABELS
+from datacenter.machines.listed import TYPE_LABELS
+from datacenter.sheets.own import Own
+
+HOSTS_PERMISSION = AUDIT  # for the warnings about nodes that cannot run guests
+BULK_BUTTONS = 4  # the other bulk actions are in a menu
+
+
+@dataclass(frozen=True, slots=True)
+class Column:
+    """`width` is in rem. Default columns have a `priority`: the highest number is hidden first if space is short."""
+
+    key: str
+    label: str
+    width: float
+    priority: int = 0
+
+
+COLUMNS = (
+    Column("id", _("ID"), 3.5, 2),
+    Column("type", _("Type"), 5.5),
+    Column("status", _("Status"), 6, 1),
+    Column("node", _("Node"), 5.5, 3),
+    Column("cpu", _("CPU"), 6, 4),
+    Column("memory", _("Memory"), 6, 5),
+    Column("ip", _("IP address"), 7.5, 6),
+    Column("uptime", _("Uptime"), 4.5, 9),
+    Column("ha", _("HA"), 2.75, 8),
+    Column("backup", _("Last backup"), 7, 7),
+    Column("tags", _("Tags"), 6, 10),
+    Column("pool", _("Pool"), 6),
+    Column("cpus", _("vCPUs"), 4.5),
+    Column("maxmem", _("Memory size"), 7),
+    Column("maxdisk", _("Boot disk size"), 7.5),
+)
+# The choices of node, pool and tag come from the guests.
+FILTERS = (
+    ("status", _("Status"), (*STATUS_LABELS.items(), ("locked", _("Locked")))),
+    ("type", _("Type"), tuple(TYPE_LABELS.items())),
+    ("node", _("Node"), ()),
+    ("pool", _("Pool"), ()),
+    ("tag", _("Tag"), ()),
+    ("ha", _("HA"), (("yes", _("Enabled")), ("no", _("Disabled")))),
+    ("backup", _("Backup"), (("never", _("Never")), ("failed", _("Failed")), ("no-job", _("No backup job")))),
+)
+GROUPS = (("", _("None")), ("node", _("Node")), ("status", _("Status")), ("type", _("Type")), ("pool", _("Pool")))
+LABELS = {
+    "locked": _("Locked"),
+    "never": _("Never"),
+    "none": _("None"),
+    "ha": _("HA enabled"),
+    "ha-off": _("HA disabled"),
+    "ha-error": _("HA needs attention"),
+    "backup-proven": _("Verified"),
+    "backup-failed": _("Last backup failed"),
+    "backup-drill-failed": _("Restore test failed"),
+    "backup-excused": _("Excluded"),
+    "select": _("Select {name}"),
+    "actions": _("Actions for {name}"),
+    "count": _("{shown} of {total}"),
+    "selected": _("{count} selected"),
+    "remove-filter": _("Remove filter {name}"),
+    **STATUS_LABELS,
+    **TYPE_LABELS,
+}
+
+
+async def context(request: Any, picture: Picture, node: str = "") -> dict[str, Any]:
+    """`guest_table` for machines/_table.html; with `node` it shows only that node's guests."""
+    guests, own = await inventory.guests(request.quire_user.username, picture.cluster), await Own.of(request)
+    rows = [{"vmid": each.vmid} for each in guests] or [{"vmid": ""}]
+    bulk = [
+        {"act": each.act, "statuses": [name for name in STATUS_LABELS if each.act.applies(_sample(name))]}
+        for each in BULK_ACTIONS.values()
+        if any(each.act.may(own, row) for row in rows)
+    ]
+    return {
+        "node": node,
+        "feed": Feed(pushed=False).fragments(guests),
+        "columns": [each for each in COLUMNS if not (node and each.key == "node")],
+        "filters": [each for each in FILTERS if not (node and each[0] == "node")],
+        "groups": [each for each in GROUPS if not (node and each[0] == "node")],
+        "labels": {key: gettext(label) for key, label in LABELS.items()},
+        "bulk_buttons": bulk[:BULK_BUTTONS],
+        "bulk_menu": bulk[BULK_BUTTONS:],
+        "may_create": own.somewhere("VM.Allocate"),
+    }
+
+
+def _sample(status: str) -> dict[str, Any]:
+    return {"status": status, "adopted": False}
