@@ -24,7 +24,7 @@ def test_the_advice_is_followed_by_a_click(visitor: Visitor) -> None:
         page = at(visitor, visit, "alpha", "/datacenter/machines/maintenance")
         expect(page.locator("#shown")).to_contain_text("Memory is short: moving 101 to beta frees")
         dialog = opened(page, "Migrate")
-        expect(dialog).to_contain_text("Stands still for")
+        expect(dialog).to_contain_text("Expected downtime")
         send(dialog)
         expect(page.locator('#tree-machines-beta [data-vmid="101"]')).to_contain_text("Running")
         assert alpha.get("/nodes/alpha/placement")["advice"] is None

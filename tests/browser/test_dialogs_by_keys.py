@@ -37,8 +37,7 @@ RUBBISH, NEW_PASSWORD = "no such! thing", "battery staple"
 ELSEWHERE = {title for walk in ("cluster", "file") for title in DIALOGS[walk].values()}
 REFUSED_ONLY = {"/account/sessions/end-all", "/account/me/password"}  # they would end the walk
 # The list changes by itself a moment after these: they are opened and left.
-TURNS = {f"/datacenter/machines/machines/{name}" for name in ("start", "shutdown", "unlock")}
-TURNS |= {f"/datacenter/machines/removed/{name}" for name in ("restore", "purge")}
+TURNS = {f"/datacenter/machines/removed/{name}" for name in ("restore", "purge")}
 # These take other nodes: `test_real_machine.py` and `test_balance.py` send them.
 TURNS |= {"/datacenter/machines/maintenance/begin"}
 OF_A_NODE = {f"/datacenter/machines/{name}" for name in ("maintenance/end", "maintenance/migrate", "foreign/adopt")}
@@ -188,10 +187,10 @@ def answered(keyed: Keyed) -> None:
 def test_chosen_machines_get_a_tag(node: Services, visitor: Visitor) -> None:
     page = signed_in(visitor(), f"{node.url}/datacenter/machines")
     keyed = Keyed(page)
-    tick = page.get_by_label("web (100)")  # the walk above has restored another `web`
+    tick = page.get_by_label("Select web (100)")  # the walk above has restored another `web`
     tick.focus()
     page.keyboard.press("Space")
-    keyed.open(page.get_by_role("button", name="Add tags"), "tags")
+    keyed.open(page.get_by_role("button", name="Add tags", include_hidden=True), "tags")
     keyed.fill({"tags": "cellar"})
     assert keyed.send() < 400
     keyed.closed()

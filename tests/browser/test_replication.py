@@ -15,7 +15,7 @@ def test_a_copy_is_added_seen_with_its_age_and_removed(visitor: Visitor) -> None
         visit.form()
         alpha = visit.first
         assert alpha.task_end(alpha.post("/nodes/alpha/qemu", vmid=100, name="web", scsi0="local:0.01")) == "OK"
-        page = at(visitor, visit, "alpha", "/machines/100/backup")
+        page = at(visitor, visit, "alpha", "/machines/100/replication")
         dialog = opened(page, "Add a copy")
         dialog.get_by_label("Schedule").fill("often")
         dialog.locator("[type=submit]").click()

@@ -44,7 +44,7 @@ def config(node: Alone) -> str:
 async def run(node: Alone, root: Reader) -> None:
     """Have it running."""
     await root.post("/machines/100/life/start", node="alpha", vmid="100")
-    while "/life/stop?" not in await root.page("/machines/100"):
+    while "/life/stop" not in await root.page("/machines/100"):
         pass
 
 
