@@ -262,7 +262,7 @@ def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
     cards = (value for key, value in config.main.items() if (series_of(key) or ("",))[0] == "net")
     for bridge in sorted({parse_properties(card).get("bridge", "") for card in cards}):
         if bridge and target.bridges is not None and bridge not in target.bridges:
-            yield Hindrance(f"{target.name} has no bridge {bridge}.", "Add it at Virtual machines → Bridges.")
+            yield Hindrance(f"{target.name} has no bridge {bridge}.", "Create it under Datacenter → Networks.")
 
 
 def _of_volumes(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindrance]:

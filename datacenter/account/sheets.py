@@ -15,7 +15,7 @@ from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.account.qr import code_of
 from datacenter.api import internal_call
-from datacenter.permissions import ways_in
+from datacenter.permissions import auth_methods
 from datacenter.sheets.sheet import Act, Column, Field, Link, Sheet, Values
 
 HERE = "/account"
@@ -43,7 +43,7 @@ def _twice(given: dict[str, Any]) -> dict[str, Any]:
 
 
 ME = Sheet(
-    "me", _("My account"), "user",
+    "me", _("Profile"), "user",
     (
         Column("userid", _("User"), "name"), Column("name", _("Name")), Column("email", _("Email")),
         Column("groups", _("Groups"), "tags"), Column("expire", _("Expires"), "moment"),
@@ -72,7 +72,7 @@ ME = Sheet(
 
 async def _factors(request: Any) -> list[dict[str, Any]]:
     found = await internal_call.ask(request, "GET", _FACTORS, _own(request))
-    return [{**entry, **_own(request)} for entry in found]
+    return [{**auth_methods.factor_row(entry), **_own(request)} for entry in found]
 
 
 async def _new_authenticator(request: Any, _row: Values) -> Values:
@@ -89,7 +89,7 @@ FACTORS = Sheet(
     "factors",
     _("Two-factor authentication"),
     "check",
-    ways_in.FACTOR_COLUMNS,
+    auth_methods.FACTOR_COLUMNS,
     _factors,
     (_("Two-factor authentication is off"), _("Add TOTP or a security key to protect your account.")),
     (
@@ -108,6 +108,7 @@ FACTORS = Sheet(
             confirms="password",
             fill=_new_authenticator,
             template="account/_totp.html",
+            icon="plus",
         ),
         Act(
             "webauthn",
@@ -121,6 +122,7 @@ FACTORS = Sheet(
             template="account/_webauthn.html",
             into="#webauthn-ask",
             shows=lambda answer: "account/_webauthn_ask.html" if "challenge" in answer else "",
+            icon="plus",
         ),
         Act(
             "recovery",
@@ -135,7 +137,7 @@ FACTORS = Sheet(
             shows=lambda answer: "account/_recovery.html",
         ),
     ),
-    ways_in.FACTOR_ACTS,
+    auth_methods.FACTOR_ACTS,
 )
 
 # --- tokens -----------------------------------------------------------------------------------------------------------
@@ -148,15 +150,27 @@ async def _tokens(request: Any) -> list[dict[str, Any]]:
 
 
 TOKENS = Sheet(
-    "tokens", _("API tokens"), "file", ways_in.TOKEN_COLUMNS, _tokens, ways_in.NO_TOKENS,
+    "tokens",
+    _("API tokens"),
+    "file",
+    auth_methods.TOKEN_COLUMNS,
+    _tokens,
+    auth_methods.NO_TOKENS,
     (
         Act(
-            "add", _("Add token"), _("Add API token"), "POST", "/access/users/{userid}/token/{tokenid}",
-            (ways_in.NAME_OF_TOKEN, *ways_in.ABOUT_TOKEN), shows=ways_in.once, confirms=ways_in.CONFIRMATION,
+            "add",
+            _("Add token"),
+            _("Add API token"),
+            "POST",
+            "/access/users/{userid}/token/{tokenid}",
+            (auth_methods.NAME_OF_TOKEN, *auth_methods.ABOUT_TOKEN),
+            shows=auth_methods.once,
+            confirms=auth_methods.CONFIRMATION,
+            icon="plus",
         ),
     ),
-    ways_in.TOKEN_ACTS,
-)  # fmt: skip
+    auth_methods.TOKEN_ACTS,
+)
 
 # --- sessions ---------------------------------------------------------------------------------------------------------
 
@@ -191,7 +205,7 @@ SESSIONS = Sheet(
             (),
             dangerous=True,
             leaves="/",
-            confirms=ways_in.CONFIRMATION,
+            confirms=auth_methods.CONFIRMATION,
             lead=_("You will be signed out of all sessions, including this one."),
         ),
     ),

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import time
+from dataclasses import replace
 from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
+from datacenter.cells import status_cell
 from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
 SETTINGS, SETTING = "/cluster/alerts/settings", "/cluster/alerts/settings/{type}/{id}"
 WHY = _("Requires Sys.Modify on /.")
@@ -24,6 +26,15 @@ KINDS = (
     ("replication-failed", _("Replication failed"), ""), ("ha-failed", _("HA guest not running"), ""),
     ("ha-unprotected", _("HA failover not possible"), ""),
 )  # fmt: skip
+TYPES = {"smtp": _("SMTP"), "webhook": _("Webhook"), "ntfy": _("ntfy"), "gotify": _("Gotify")}
+LABELS = {name: label for name, label, _threshold in KINDS}
+# The unit of each threshold, and the label of its field.
+THRESHOLDS = {
+    "latency": ("ms", _("Latency threshold (ms)")),
+    "disk": ("%", _("Disk usage threshold (percent)")),
+    "certificate": ("d", _("Days before expiry")),
+    "clock": ("s", _("Clock skew threshold (s)")),
+}
 _ANY = (("", _("All alerts")), *((name, words) for name, words, _threshold in KINDS))
 _ID = Field("id", _("Name"), hint=_("Letters, digits, dots and hyphens."))
 _OFF = Field("disable", _("Disabled"), "check")
@@ -38,7 +49,14 @@ def _may(own: Own, _row: Values) -> bool:
 async def current(request: Any) -> list[dict[str, Any]]:
     rows = await internal_call.ask(request, "GET", "/cluster/alerts/current")
     words = {(0, 0): _("Pending"), (0, 1): _("Silenced"), (1, 0): _("Sent"), (1, 1): _("Sent, now silenced")}
-    return [{**row, "state": words[row["told"], row["silenced"]]} for row in rows]
+    return [
+        {
+            **row,
+            "state": words[row["told"], row["silenced"]],
+            "alert": status_cell("warning", LABELS.get(row["kind"], row["kind"])),
+        }
+        for row in rows
+    ]
 
 
 async def history(request: Any) -> list[dict[str, Any]]:
@@ -56,22 +74,43 @@ async def rules(request: Any) -> list[dict[str, Any]]:
     rows = []
     for name, words, usual in KINDS:
         given = kept.get(name, {})
-        rows.append({"type": "rule", "id": name, "label": words, "threshold": given.get("threshold", usual),
+        threshold = given.get("threshold", usual)
+        limit = f"{threshold} {THRESHOLDS[name][0]}" if name in THRESHOLDS else ""
+        rows.append({"type": "rule", "id": name, "label": words, "threshold": threshold, "limit": limit,
                      "disable": int("disable" in given), "on": int("disable" not in given)})  # fmt: skip
     return rows
 
 
 async def targets(request: Any) -> list[dict[str, Any]]:
     rows = await _of(request, "smtp", "webhook", "ntfy", "gotify")
-    return [{**row, "on": int("disable" not in row), "disable": int("disable" in row), "local": int("local" in row),
-             "mailfrom": row.get("from", ""), "mailto": row.get("to", ""), "secret": "",
-             "where": row.get("url") or f"{row.get('server', '')} → {row.get('to', '')}"} for row in rows]  # fmt: skip
+    return [
+        {
+            **row,
+            "on": int("disable" not in row),
+            "disable": int("disable" in row),
+            "local": int("local" in row),
+            "mailfrom": row.get("from", ""),
+            "mailto": row.get("to", ""),
+            "secret": "",
+            "type_name": TYPES[row["type"]],
+            "where": row.get("url") or f"{row.get('server', '')} → {row.get('to', '')}",
+        }
+        for row in rows
+    ]
 
 
 async def silences(request: Any) -> list[dict[str, Any]]:
     rows = await _of(request, "silence")
-    return [{**row, "about": row.get("about", ""), "node": row.get("node", ""), "until": int(row["until"]),
-             "state": _("Active") if int(row["until"]) > time.time() else _("Expired")} for row in rows]  # fmt: skip
+    return [
+        {
+            **row,
+            "alert": LABELS.get(row.get("about", ""), _("All alerts")),
+            "node": row.get("node", ""),
+            "until": int(row["until"]),
+            "state": _("Active") if int(row["until"]) > time.time() else _("Expired"),
+        }
+        for row in rows
+    ]
 
 
 def _fields(kind: str) -> tuple[Field, ...]:
@@ -80,11 +119,13 @@ def _fields(kind: str) -> tuple[Field, ...]:
     if kind == "smtp":
         modes = (("starttls", "STARTTLS"), ("tls", "TLS"), ("insecure", _("Unencrypted")))
         own: tuple[Field, ...] = (
-            Field("server", _("Server")), Field("port", _("Port"), "number", optional=True),
+            Field("server", _("Server"), beside=True),
+            Field("port", _("Port"), "number", optional=True, placeholder=_("default"), beside=True),
             Field("mode", _("Encryption"), "choice", choices=modes, value="starttls"),
-            Field("username", _("User name"), optional=True), Field("mailfrom", _("From address")),
+            Field("username", _("User name"), optional=True),
+            Field("mailfrom", _("From address")),
             Field("mailto", _("Recipients"), hint=_("Comma-separated.")),
-        )  # fmt: skip
+        )
     else:
         hint = {
             "ntfy": _("Include the topic. Example: https://ntfy.example/alerts"),
@@ -98,8 +139,19 @@ def _fields(kind: str) -> tuple[Field, ...]:
 
 
 def _add(kind: str, words: str) -> Act:
-    return Act(f"add-{kind}", words, words, "PUT", SETTING, (_ID, *_fields(kind)), icon="plus",
-               fixed={"type": kind}, may=_may, why=WHY)  # fmt: skip
+    return Act(
+        f"add-{kind}",
+        TYPES[kind],
+        words,
+        "PUT",
+        SETTING,
+        (_ID, *(replace(each, hint="") if each.name == "secret" else each for each in _fields(kind))),
+        fixed={"type": kind},
+        menu=_("Add target"),
+        submit=_("Add"),
+        may=_may,
+        why=WHY,
+    )
 
 
 def _edit(kind: str) -> Act:
@@ -108,27 +160,58 @@ def _edit(kind: str) -> Act:
                applies=lambda row: row["type"] == kind, may=_may, why=WHY)  # fmt: skip
 
 
-_REMOVE = Act("remove", _("Remove"), _("Remove"), "DELETE", SETTING, (), ("type", "id"), icon="trash", dangerous=True,
-              may=_may, why=WHY)  # fmt: skip
+_REMOVE = Act(
+    "remove",
+    _("Remove"),
+    _("Remove notification target"),
+    "DELETE",
+    SETTING,
+    (),
+    ("type", "id"),
+    icon="trash",
+    dangerous=True,
+    may=_may,
+    why=WHY,
+)
 _TEST = Act(
     "test", _("Test"), _("Test notification target"), "POST", SETTING, (), ("type", "id"),
     _("Sends a test notification to this target."),
     shows=lambda answer: "alerts/_tested.html", may=_may, why=WHY,
 )  # fmt: skip
-_RULE = Act("edit", _("Edit"), _("Edit alert rule"), "PUT", SETTING,
-            (Field("threshold", _("Threshold"), "number", _("Only where the rule has one."), optional=True),
-             Field("disable", _("Disabled"), "check")),
-            ("type", "id"), icon="edit", may=_may, why=WHY)  # fmt: skip
+
+
+def _edit_rule(kind: str) -> Act:
+    """`kind` is empty for all rules that have no threshold."""
+    threshold = (Field("threshold", THRESHOLDS[kind][1], "number", optional=True),) if kind else ()
+    return Act(
+        f"edit-{kind}" if kind else "edit",
+        _("Edit"),
+        _("Edit alert rule"),
+        "PUT",
+        SETTING,
+        fields=(*threshold, _OFF),
+        keys=("type", "id"),
+        applies=lambda row: kind == (row["id"] if row["id"] in THRESHOLDS else ""),
+        may=_may,
+        why=WHY,
+    )
+
+
+async def _nodes(request: Any) -> dict[str, Choices]:
+    names = sorted(each["node"] for each in await internal_call.ask(request, "GET", "/nodes"))
+    return {"nodes": (("", _("All nodes")), *zip(names, names, strict=True))}
+
+
 _SILENCE = Act("add", _("Add silence"), _("Add silence"), "PUT", SETTING,
                (_ID, Field("about", _("Alert"), "choice", choices=_ANY, optional=True),
-                Field("node", _("Node"), hint=_("Default: all nodes."), optional=True),
+                Field("node", _("Node"), "choice", choices="nodes", optional=True),
                 Field("until", _("Until"), "moment", _("In UTC.")), _COMMENT),
                icon="plus", fixed={"type": "silence"}, may=_may, why=WHY)  # fmt: skip
 
 CURRENT = Sheet(
     "current", _("Active alerts"), "warning",
-    (Column("kind", _("Alert"), "name"), Column("sentence", _("Message"), "said"), Column("node", _("Node")),
-     Column("since", _("Since"), "moment"), Column("state", _("Notification targets"), "words")),
+    (Column("alert", _("Alert"), "drawn"), Column("sentence", _("Message"), "said"), Column("node", _("Node")),
+     Column("since", _("Since"), "moment"), Column("state", _("Notification"), "words")),
     current, (_("No active alerts"), _("New alerts appear here and are sent to the notification targets.")),
 )  # fmt: skip
 HISTORY = Sheet(
@@ -138,24 +221,35 @@ HISTORY = Sheet(
 )  # fmt: skip
 RULES = Sheet(
     "rules", _("Rules"), "check",
-    (Column("label", _("Alert"), "words"), Column("threshold", _("Threshold")), Column("on", _("Enabled"), "flag")),
-    rules, (_("No rules"), ""), of_row=(_RULE,),
+    (Column("label", _("Alert"), "words"), Column("limit", _("Threshold")), Column("on", _("Enabled"), "flag")),
+    rules, (_("No rules"), ""), of_row=tuple(map(_edit_rule, ("", *THRESHOLDS))),
 )  # fmt: skip
 TARGETS = Sheet(
-    "targets", _("Notification targets"), "invite",
-    (Column("id", _("Name"), "name"), Column("type", _("Type")), Column("where", _("Destination")), Column("on",
-    _("Enabled"), "flag"),
-     Column("comment", _("Comment"))),
-    targets, (_("No notification targets"), _("Add an SMTP server, a webhook, ntfy or Gotify to receive alerts.")),
-    (_add("smtp", _("Add SMTP")), _add("webhook", _("Add webhook")), _add("ntfy", _("Add ntfy")),
-     _add("gotify", _("Add Gotify"))),
+    "targets",
+    _("Notification targets"),
+    "invite",
+    (
+        Column("id", _("Name"), "name"),
+        Column("type_name", _("Type")),
+        Column("where", _("Destination")),
+        Column("on", _("Enabled"), "flag"),
+        Column("comment", _("Comment")),
+    ),
+    targets,
+    (_("No notification targets"), _("Add an SMTP server, a webhook, ntfy or Gotify to receive alerts.")),
+    (
+        _add("smtp", _("Add SMTP target")),
+        _add("webhook", _("Add webhook target")),
+        _add("ntfy", _("Add ntfy target")),
+        _add("gotify", _("Add Gotify target")),
+    ),
     (_TEST, *(_edit(kind) for kind in ("smtp", "webhook", "ntfy", "gotify")), _REMOVE),
-)  # fmt: skip
+)
 SILENCES = Sheet(
     "silences", _("Silences"), "paused",
-    (Column("id", _("Name"), "name"), Column("about", _("Alert")), Column("node", _("Node")),
+    (Column("id", _("Name"), "name"), Column("alert", _("Alert"), "words"), Column("node", _("Node")),
      Column("until", _("Until"), "moment"), Column("state", _("Status"), "words"), Column("comment", _("Comment"))),
     silences, (_("No silences"), _("A silence suppresses notifications until it expires.")),
-    (_SILENCE,), (_REMOVE,),
+    (_SILENCE,), (replace(_REMOVE, title=_("Remove silence")),), _nodes,
 )  # fmt: skip
 SHEETS = {sheet.name: sheet for sheet in (CURRENT, HISTORY, RULES, TARGETS, SILENCES)}

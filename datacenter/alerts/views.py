@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from django.http import HttpResponse
+from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
 from datacenter.alerts.sheets import SHEETS
@@ -13,7 +14,7 @@ from datacenter.pages import needs
 from datacenter.session.page import page
 from datacenter.sheets.tab import Room
 
-ROOM = Room("alerts", "Alerts", "alerts-sheet", SHEETS, about="@events")
+ROOM = Room("alerts", _("Alerts"), "alerts-sheet", SHEETS, about="@events")
 
 
 @require_GET

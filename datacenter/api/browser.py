@@ -33,7 +33,7 @@ async def api_page(request: Any) -> HttpResponse:
     chosen = request.GET.get("path", START)
     operations = _described()["paths"].get(chosen)
     if operations is None:
-        raise NotFound("There is no such path in the API.")
+        raise NotFound("This API path does not exist.")
     shown = [_operation(method, chosen, operations[method]) for method in METHODS if method in operations]
     context = {"chosen": chosen, "branch": _branch(chosen), "operations": shown}
     return await show(request, "api/browser.html", await load_picture(), holds_no_secret=True, **context)
@@ -45,7 +45,7 @@ async def try_out(request: Any) -> HttpResponse:
     """To the API's own address, for a GET that it has and nothing else."""
     chosen = request.GET.get("path", "")
     if "get" not in _described()["paths"].get(chosen, {}):
-        raise NotFound("There is no such path in the API.")
+        raise NotFound("This API path does not exist.")
     given = {name: value for name, value in request.GET.items() if name != "path" and value}
     steps = [quote(given.pop(step[1:-1], "-"), safe="") if step.startswith("{") else step for step in chosen.split("/")]
     query = f"?{urlencode(given)}" if given else ""
@@ -101,7 +101,7 @@ def _parameter(name: str, schema: Any, required: bool, place: str) -> dict[str, 
 
 def _permission(described: Any) -> str:
     if "check" not in described:
-        words = {"world": "everybody", "all": "whoever is signed in"}
+        words = {"world": "None (public)", "all": "Any signed-in user"}
         who = words.get(described["user"], f"{described['user']} only")
         return f"{who}: {described['description']}" if "description" in described else who
     word, *rest = described["check"]

@@ -9,7 +9,8 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
 from datacenter.api.ha import PATH
-from datacenter.availability.told import change, notes, overview
+from datacenter.availability.common import change, notes, overview
+from datacenter.cells import guest_cell, status_cell
 from datacenter.firewall.places import guest_of
 from datacenter.sheets.sheet import Choices, Column, Field, Sheet, Values
 
@@ -34,11 +35,12 @@ SETTINGS = (
     Field(
         "after",
         _("Start after"),
+        placeholder=_("none"),
         hint=_("Guest IDs, each with an optional TCP port to wait for. Example: 101:5432, 102"),
     ),
     Field("comment", _("Comment")),
-    Field("max_restart", _("Max. restarts"), "number", value=1, advanced=True),
-    Field("max_relocate", _("Max. relocations"), "number", value=1, advanced=True),
+    Field("max_restart", _("Max. restarts"), "number", value=1, advanced=True, beside=True),
+    Field("max_relocate", _("Max. relocations"), "number", value=1, advanced=True, beside=True),
     Field("failback", _("Fail back to preferred node"), "check", value=1, advanced=True),
 )
 
@@ -50,9 +52,12 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
         vmid, (words, level) = int(told["sid"][3:]), STATES.get(told["state"], (_("Queued"), "running"))
         if only in (None, vmid) and told["sid"] in settings:
             drawn = {
-                "guest": {"template": "availability/_guest.html", "vmid": vmid, "name": told["name"]},
+                "guest": guest_cell(
+                    vmid, told["name"], "availability", "lxc" if told["sid"].startswith("ct:") else "qemu"
+                ),
                 "standing": {"template": "availability/_state.html", "words": words, "level": level, **told},
                 "fate": {"template": "availability/_fate.html", **(told["fate"] or {})},
+                "wanted": dict(WANTED).get(settings[told["sid"]]["state"], ""),
             }
             rows.append(settings[told["sid"]] | drawn | {"node": told["node"], "now": told["state"]})
     return sorted(rows, key=lambda row: row["guest"]["vmid"])
@@ -71,7 +76,7 @@ async def _lamps(request: Any) -> list[dict[str, Any]]:
     exposed = [each for each in fates if not each["target"]]
     if not fates and not disarm:
         return []
-    armed = {"template": "availability/_state.html", "words": ARMED[disarm], "level": "warning" if disarm else "good"}
+    armed = status_cell("warning" if disarm else "good", ARMED[disarm])
     lamp = {
         "template": "availability/_lamp.html",
         "count": len(exposed),
@@ -82,7 +87,7 @@ async def _lamps(request: Any) -> list[dict[str, Any]]:
 
 async def _own_row(request: Any) -> list[dict[str, Any]]:
     """One also for a guest that is not protected."""
-    alone = {"template": "availability/_state.html", "words": _("HA not enabled"), "level": "unknown"}
+    alone = status_cell("unknown", _("HA not enabled"))
     blank = {"sid": str(guest_of(request)["vmid"]), "standing": alone, "fate": {"template": "availability/_fate.html"}}
     return await _rows(request) or [blank]
 
@@ -97,7 +102,7 @@ async def _as_it_is(request: Any, _row: Values) -> Values:
 _LEAD = _("If the node fails or loses quorum, the guest is restarted on another node.")
 ADD = change(
     "add", _("Add guest"), _("Enable HA"), "POST /resources",
-    (Field("sid", _("Guest"), "choice", choices="guests"), *SETTINGS), lead=_LEAD,
+    (Field("sid", _("Guest"), "choice", choices="guests"), *SETTINGS), lead=_LEAD, submit=_("Enable HA"), icon="plus",
 )  # fmt: skip
 OF_ROW = (
     change(
@@ -112,7 +117,7 @@ OF_ROW = (
     change(
         "edit",
         _("Edit"),
-        _("Enable HA"),
+        _("Edit HA settings"),
         "PUT /resources/{sid}",
         SETTINGS,
         keys=("sid",),
@@ -120,7 +125,7 @@ OF_ROW = (
     ),
     change(
         "remove",
-        _("Remove"),
+        _("Disable HA"),
         _("Disable HA"),
         "DELETE /resources/{sid}",
         keys=("sid",),
@@ -138,23 +143,55 @@ GUESTS = Sheet(
     (ADD,), OF_ROW, _choices, notes=notes, noted=_("Some settings are ignored:"),
 )  # fmt: skip
 OF_GUEST = Sheet(
-    "availability", _("High Availability"), "shield", _COLUMNS, _own_row, ("", ""), (),
+    "availability",
+    _("High Availability"),
+    "shield",
+    (_COLUMNS[0], Column("wanted", _("Requested state"), "words"), _COLUMNS[1]),
+    _own_row,
+    ("", ""),
+    (),
     (
-        replace(ADD, label=_("Enable HA"), fields=SETTINGS, keys=("sid",), fill=_as_it_is,
-                applies=lambda row: "now" not in row),
+        replace(
+            ADD,
+            label=_("Enable HA"),
+            fields=SETTINGS,
+            keys=("sid",),
+            fill=_as_it_is,
+            applies=lambda row: "now" not in row,
+        ),
         *OF_ROW,
     ),
-    lead=_LEAD,
-)  # fmt: skip
+)
 LAMPS = Sheet(
-    "lamps", _("High Availability"), "shield",
-    (Column("armed", _("Status"), "drawn"), Column("lamp", "N+1", "drawn"), Column("master", _("HA master"), "name")),
-    _lamps, ("", ""), (),
+    "lamps",
+    _("Status"),
+    "shield",
     (
-        change("disarm", _("Disarm HA"), _("Disarm HA"), "POST /status/disarm-ha",
-               fixed={"resource-mode": "freeze"}, applies=lambda row: not row["disarm"], dangerous=True,
-               lead=_("Suspends fencing and failover, for example during network maintenance. Guests keep running.")),
-        change("arm", _("Arm HA"), _("Arm HA"), "POST /status/arm-ha",
-               applies=lambda row: bool(row["disarm"]), lead=_("Resumes fencing and failover.")),
+        Column("armed", _("Fencing"), "drawn"),
+        Column("lamp", _("Failover capacity"), "drawn"),
+        Column("master", _("HA master"), "name"),
     ),
-)  # fmt: skip
+    _lamps,
+    ("", ""),
+    (),
+    (
+        change(
+            "disarm",
+            _("Disarm HA"),
+            _("Disarm HA"),
+            "POST /status/disarm-ha",
+            fixed={"resource-mode": "freeze"},
+            applies=lambda row: not row["disarm"],
+            dangerous=True,
+            lead=_("Suspends fencing and failover, for example during network maintenance. Guests keep running."),
+        ),
+        change(
+            "arm",
+            _("Arm HA"),
+            _("Arm HA"),
+            "POST /status/arm-ha",
+            applies=lambda row: bool(row["disarm"]),
+            lead=_("Resumes fencing and failover."),
+        ),
+    ),
+)

@@ -9,15 +9,17 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
 from datacenter.api.ha import PATH
-from datacenter.availability.told import change, overview
-from datacenter.sheets.sheet import Choices, Column, Field, Sheet
+from datacenter.availability import fence_devices
+from datacenter.availability.common import change, overview
+from datacenter.cells import status_cell
+from datacenter.sheets.sheet import Column, Field, Sheet
 
 STATES = {
     "online": (_("Online"), "good"), "maintenance": (_("Maintenance mode"), "warning"), "fence": (_("Fencing"), "bad"),
     "unknown": (_("Offline"), "bad"), "gone": (_("Removed"), "unknown"),
 }  # fmt: skip
 SWITCH_S, START_S, WIDTH = 2, 2, 300  # what a fence device and a start usually take; of the time line's drawing
-AGENTS = ("fence_ipmilan", "fence_redfish", "fence_idrac", "fence_ilo5", "fence_apc_snmp", "fence_virsh")
+
 ROOTS: dict[str, Any] = {"may": lambda own, row: own.is_root, "why": _("Requires root@pam.")}
 
 
@@ -39,10 +41,11 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     for node in told["nodes"]:
         words, level = STATES.get(node["state"], STATES["unknown"])
         reason = told["problem"] if node["node"] == told["quorum"]["node"] and node["holds_lease"] else ""
-        state = {"template": "availability/_state.html", "words": words, "level": level, "reason": reason}
+        state, device = status_cell(level, words, reason), devices.get(node["node"], {})
         rows.append({
             "name": node["node"], "state": state, "line": _time_line(node, told["known_s"]),
-            "maintenance": node["maintenance"], "agent": "", **devices.get(node["node"], {}),
+            "maintenance": node["maintenance"], "agent": "", **device,
+            **fence_devices.field_values(device.get("options", "")),
         })  # fmt: skip
     return rows
 
@@ -63,16 +66,6 @@ async def _silent(request: Any) -> list[dict[str, Any]]:
     ]  # fmt: skip
 
 
-async def _choices(_request: Any) -> dict[str, Choices]:
-    return {"agents": tuple((each, each) for each in AGENTS)}
-
-
-_DEVICE = (
-    Field("agent", _("Fence agent"), suggests="agents", hint=_("From the Debian package fence-agents.")),
-    Field("options", _("Options"), "area", hint=_("One a line, like ip=192.0.2.21 and username=admin.")),
-    Field("password", _("Password"), "password", optional=True, autocomplete="new-password",
-          hint=_("Leave empty to keep the current value.")),
-)  # fmt: skip
 NODES = Sheet(
     "nodes",
     _("Nodes"),
@@ -112,8 +105,10 @@ NODES = Sheet(
             _("Fence device"),
             _("Fence device"),
             "PUT /fence-devices/{name}",
-            _DEVICE,
+            fence_devices.FIELDS,
             keys=("name",),
+            given=fence_devices.parameters,
+            prominent=True,
             lead=_(
                 "If this node fails, another node uses this device to power it off. It is not powered on again"
                 " automatically."
@@ -122,7 +117,7 @@ NODES = Sheet(
         ),
         change(
             "try",
-            _("Test"),
+            _("Test fence device"),
             _("Test fence device"),
             "POST /fence-devices/{name}/status",
             keys=("name",),
@@ -133,7 +128,7 @@ NODES = Sheet(
         ),
         change(
             "forget",
-            _("Remove"),
+            _("Remove fence device"),
             _("Remove fence device"),
             "DELETE /fence-devices/{name}",
             keys=("name",),
@@ -142,8 +137,6 @@ NODES = Sheet(
             **ROOTS,
         ),
     ),
-    _choices,
-    lead=_("A guest is taken over only when it is certain that it runs no more: by a watchdog, or by a fence device."),
 )
 SILENT = Sheet(
     "silent",
@@ -164,7 +157,7 @@ SILENT = Sheet(
             _("Confirm node is powered off"),
             _("Confirm node is powered off"),
             "POST /nodes/{name}/is-off",
-            (Field("confirm", _("Enter the node name to confirm")),),
+            (Field("confirm", _("Enter the node name to confirm"), required=True),),
             keys=("name",),
             dangerous=True,
             lead=_(

@@ -67,8 +67,8 @@ DECISIONS = Sheet(
     (
         Act(
             "replay",
-            _("Replay decision"),
-            _("Replay decision"),
+            _("Details"),
+            _("HA decision"),
             "GET",
             f"{PATH}/decisions/{{serial}}",
             keys=("serial",),
@@ -79,7 +79,7 @@ DECISIONS = Sheet(
 )
 ROOM = Room(
     "availability",
-    "High availability",
+    _("High Availability"),
     "availability-sheet",
     {each.name: each for each in (guests.GUESTS, rules.RULES, nodes.NODES, DECISIONS)},
     above={"guests": (guests.LAMPS, nodes.SILENT), "nodes": (nodes.SILENT,)},

@@ -18,7 +18,9 @@ from datacenter.api import internal_call
 from datacenter.api.internal_call import NODES_AT_ONCE
 from datacenter.backups import guests
 from datacenter.backups.fields import storage_choices, storages
+from datacenter.cells import guest_cell
 from datacenter.pages import load_picture
+from datacenter.sheets.forms import mark_of
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 from datacenter.sheets.views import offered
@@ -77,21 +79,31 @@ def _row(told: Values, guest: Values | None, own: Own) -> dict[str, Any]:
         "is_there": guest is not None, "is_here": guest is not None and guest["node"] == node,
         "place": told["storage"] if len(told["nodes"]) > 1 else f"{told['storage']} ({node})",
     }  # fmt: skip
-    acts = [offered(act, own, row) for act in ACTS if act.applies(row)]
+    restore, *menu = (_button(act, own, row) for act in ACTS if act.applies(row))
     return row | {
-        "guest": {
-            "template": "backups/_guest.html", "vmid": row["vmid"], "name": guest["name"] if guest else "",
-            "is_there": row["is_there"],
-        },
+        "guest": guest_cell(row["vmid"], guest["name"], "backup", row["type"])
+        if guest
+        else {"template": "backups/_deleted_guest.html", "vmid": row["vmid"]},
         "marks": {
-            "template": "backups/_marks.html", "notes": row["notes"], "protected": row["protected"],
+            "template": "backups/_marks.html",
+            "notes": row["notes"],
+            "protected": row["protected"],
             "proven": bool(proof and proof["volid"] == row["volume"]),
         },
         "acts": {
-            "template": "backups/_acts.html", "address": reverse("backup-sheet", args=["archives"]),
-            "offered": [one | {"act": {"name": one["act"].name, "label": one["act"].label}} for one in acts],
+            "template": "backups/_acts.html",
+            "address": reverse("backup-sheet", args=["archives"]),
+            "id": "backup-" + mark_of([node, told["volid"]]),
+            "name": row["label"],
+            "buttons": [restore],
+            "menu": menu,
         },
-    }  # fmt: skip
+    }
+
+
+def _button(act: Act, own: Own, row: Values) -> dict[str, Any]:
+    """Plain values only: rows are hashed to detect changes."""
+    return offered(act, own, row) | {"act": {"name": act.name, "label": act.label, "dangerous": act.dangerous}}
 
 
 async def rows(request: Any) -> list[dict[str, Any]]:
@@ -156,10 +168,13 @@ async def _disks(request: Any, row: Values) -> Values:
 
 _TARGET = Field("storage", _("Storage"), "choice", choices="targets", optional=True)
 _RESTORE = (
-    Field("where", _("Restore as"), "choice", choices="places"), _TARGET,
+    Field("where", _("Restore as"), "choice", choices="places"),
+    _TARGET,
     Field("start", _("Start after restore"), "check"),
-    Field("vmid", _("New guest ID"), "number", hint=_("Default: the next free ID."), optional=True, advanced=True),
-)  # fmt: skip
+    Field(
+        "vmid", _("New guest ID"), "number", placeholder=_("auto"), optional=True, advanced=True, when=("where", "new")
+    ),
+)
 _LIVE = Field("live-restore", _("Live restore"), "check", advanced=True)
 ACTS = (
     Act(
@@ -202,7 +217,7 @@ COLUMNS = (
     Column("marks", _("Notes"), "drawn"), Column("acts", _("Actions"), "drawn"),
 )  # fmt: skip
 ARCHIVES = Sheet(
-    "archives", _("Backups"), "restore", (Column("guest", _("Guest"), "drawn"), *COLUMNS), rows,
+    "archives", _("Backups"), "backup", (Column("guest", _("Guest"), "drawn"), *COLUMNS), rows,
     (_("No backups"), _("Backups on all storages appear here, including those of deleted guests.")),
     notes=notes, noted=_("This list is incomplete:"),
 )  # fmt: skip

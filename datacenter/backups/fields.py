@@ -21,7 +21,9 @@ KEEP = {
     "keep-monthly": _("Keep monthly"),
     "keep-yearly": _("Keep yearly"),
 }
-KEEP_FIELDS = tuple(Field(name, label, "number", beside=True) for name, label in KEEP.items())
+KEEP_FIELDS = tuple(
+    Field(name, label, "number", beside=True, parameter=f"prune-backups.{name}") for name, label in KEEP.items()
+)
 AS_THE_NODE = ("", _("Node default"))
 MODE = Field(
     "mode", _("Mode"), "choice", optional=True, advanced=True, value="snapshot",
@@ -38,8 +40,8 @@ COMPRESS = Field(
 
 def retention_fields(*, advanced: bool = False) -> tuple[Field, ...]:
     """The counts, and the checkbox that overrides them."""
-    counts = (replace(field, advanced=advanced) for field in KEEP_FIELDS)
-    return (*counts, Field("keep-all", _("Keep all backups"), "check", advanced=advanced))
+    counts = (replace(field, advanced=advanced, group=_("Backup retention")) for field in KEEP_FIELDS)
+    return (*counts, Field("keep-all", _("Keep all backups"), "check", advanced=advanced, group=_("Backup retention")))
 
 
 def retention_values(setting: str) -> dict[str, str]:

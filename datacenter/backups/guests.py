@@ -16,6 +16,7 @@ from cluster.errors import QuireError
 from datacenter.api import internal_call
 from datacenter.backups import jobs
 from datacenter.backups.fields import COMPRESS, KEEP_FIELDS, MODE, storage_choices, with_retention
+from datacenter.cells import guest_cell
 from datacenter.machines.turns import KEYS, may
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
@@ -76,7 +77,7 @@ async def rows(request: Any) -> list[dict[str, Any]]:
     found, own = await standings(request, request.resolver_match.kwargs.get("vmid")), await Own.of(request)
     return [
         each | {
-            "guest": {"template": "backups/_guest.html", "vmid": each["vmid"], "name": each["name"], "is_there": True},
+            "guest": guest_cell(each["vmid"], each["name"], "backup", each["type"]),
             "age": {"template": "backups/_age.html", "good": each.get("good")},
             "seen": {
                 "template": "backups/_seen.html", "drill": each.get("drill") if _may_see(own, each) else None,
@@ -117,7 +118,7 @@ BACK_UP = Act(
         Field("protected", _("Protect from deletion and pruning"), "check"), _VMID, MODE, COMPRESS,
         Field("remove", _("Prune older backups by the storage's retention"), "check", advanced=True),
     ),
-    fill=_with_storages, may=may("VM.Backup"), why=WHY,
+    fill=_with_storages, may=may("VM.Backup"), why=WHY, icon="backup",
 )  # fmt: skip
 DRILL_NOW = Act(
     "drill",
@@ -147,9 +148,10 @@ EXCUSE = Act(
     _("Exclude from backups"),
     "PUT",
     EXCUSE_PATH,
-    (Field("reason", _("Reason")),),
+    (Field("reason", _("Reason"), required=True),),
     ("vmid",),
     lead=_("Jobs skip this guest unless they select it by ID, and it raises no backup alerts."),
+    submit=_("Exclude"),
     may=jobs.may,
     why=jobs.WHY,
     applies=lambda row: "excuse" not in row,

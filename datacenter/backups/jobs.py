@@ -25,6 +25,14 @@ SCHEDULES = (
     ("mon..fri 21:00", _("Monday to Friday at 21:00")), ("sun 01:00", _("Sunday at 01:00")),
     ("sat *-1..7 15:00", _("First Saturday of the month at 15:00")), ("monthly", _("First day of the month")),
 )  # fmt: skip
+PERIODS = {
+    "keep-last": _("latest"),
+    "keep-hourly": _("hourly"),
+    "keep-daily": _("daily"),
+    "keep-weekly": _("weekly"),
+    "keep-monthly": _("monthly"),
+    "keep-yearly": _("yearly"),
+}
 WAYS = (
     ("all", _("All except excluded")), ("tag", _("By tag")), ("pool", _("By pool")),
     ("vmid", _("Selected guests")), ("none", _("No guests")),
@@ -35,26 +43,42 @@ _ENABLED = Field("enabled", _("Enabled"), "check")
 _FIELDS = (
     Field("storage", _("Storage"), "choice", choices="storages"),
     _SCHEDULE,
-    Field("which", _("Guests"), "choice", choices=WAYS),
-    Field("tag", _("Tags"), suggests="tags", hint=_("Comma-separated. Selects guests with any of these tags.")),
-    Field("pool", _("Pool"), "choice", choices="pools"),
-    Field("vmid", _("Guests"), "several", choices="guests"),
+    Field("which", _("Selection"), "choice", choices=WAYS),
     Field(
-        "cluster-store", _("Include cluster configuration"), "check",
+        "tag",
+        _("Tags"),
+        suggests="tags",
+        when=("which", "tag"),
+        hint=_("Comma-separated. Selects guests with any of these tags."),
+    ),
+    Field("pool", _("Pool"), "choice", choices="pools", when=("which", "pool")),
+    Field("vmid", _("Guests"), "several", choices="guests", when=("which", "vmid")),
+    Field(
+        "cluster-store",
+        _("Include cluster configuration"),
+        "check",
         hint=_("Users, settings and secrets, for disaster recovery. Readable only by root."),
     ),
     *KEEP_FIELDS,
     Field("keep-all", _("Keep all backups"), "check"),
     Field("node", _("Node"), "choice", choices="nodes", advanced=True),
-    Field("exclude", _("Excluded guests"), hint=_("IDs of guests, with commas between them."), advanced=True),
-    MODE, COMPRESS,
-    Field("bwlimit", _("Bandwidth limit (KiB/s)"), "number", advanced=True),
+    Field(
+        "exclude",
+        _("Excluded guests"),
+        "several",
+        choices="excludable",
+        advanced=True,
+        when=("which", "all", "tag", "pool"),
+    ),
+    MODE,
+    COMPRESS,
+    Field("bwlimit", _("Bandwidth limit (KiB/s)"), "number", advanced=True, placeholder=_("unlimited")),
     Field("notes-template", _("Notes template"), value="{{guestname}}", advanced=True),
     Field("repeat-missed", _("Repeat missed runs"), "check", advanced=True),
     Field("comment", _("Comment"), advanced=True),
     Field("enabled", _("Enabled"), "check", advanced=True),
-)  # fmt: skip
-_NAME = Field("id", _("Name"), hint=_("Leave empty to generate a name."))
+)
+_NAME = Field("id", _("Name"), placeholder=_("auto"))
 _SETTINGS = ("all", "prune-backups", *(one.name for one in _FIELDS if one.name not in ("which", "keep-all", *KEEP)))
 
 
@@ -97,7 +121,7 @@ async def _jobs(request: Any) -> list[dict[str, Any]]:
             },
             "keeps": {
                 "template": "backups/_keeps.html", "is_said": bool(_keeps(job)),
-                "counts": [(words, count) for name, words in KEEP.items() if (count := _keeps(job).get(name))],
+                "counts": [(words, count) for name, words in PERIODS.items() if (count := _keeps(job).get(name))],
             },
         }
         for job in await internal_call.ask(request, "GET", ALL)
@@ -124,6 +148,7 @@ async def _choices(request: Any, job: Values) -> dict[str, Choices]:
     nodes = sorted(each["node"] for each in resources if each["type"] == "node")
     return {
         "guests": with_own(((str(vmid), f"{vmid} {name}") for vmid, name in guests), "vmid"),
+        "excludable": with_own(((str(vmid), f"{vmid} {name}") for vmid, name in guests), "exclude"),
         "pools": with_own(((each["pool"],) * 2 for each in resources if each["type"] == "pool"), "pool"),
         "nodes": (("", _("All nodes")), *with_own(zip(nodes, nodes, strict=True), "node")),
         "storages": (*with_own(await storage_choices(request, "backup"), "storage"), AS_THE_NODE),
@@ -144,9 +169,9 @@ async def _filled(request: Any, job: Values) -> Values:
 def _made(typed: dict[str, Any]) -> dict[str, Any]:
     """Only what is said: the rest is left to the storage and the node."""
     which = typed.pop("which")
-    unused = {"tag", "pool", "vmid"} - {which} | ({"exclude"} if which in ("vmid", "none") else set())
+
     off = {(name, "0") for name in ("cluster-store", "repeat-missed")}
-    given = {name: value for name, value in typed.items() if value and name not in unused and (name, value) not in off}
+    given = {name: value for name, value in typed.items() if value and (name, value) not in off}
     if which in ("tag", "pool", "vmid") and which not in given:
         raise wrong_field(which, gettext("is required for this selection mode"))
     return with_retention(given) | {"schedule": typed["schedule"]} | ({"all": "1"} if which == "all" else {})
@@ -197,8 +222,10 @@ JOBS = Sheet(
             template=_FORM,
             given=_made,
             fill=_new,
+            submit=_("Add"),
             may=may,
             why=WHY,
+            icon="plus",
         ),
     ),
     (
@@ -260,7 +287,7 @@ DRILL = Sheet(
         Act(
             "edit",
             _("Edit"),
-            _("Restore test"),
+            _("Edit restore test schedule"),
             "PUT",
             DRILL_PATH,
             (
@@ -274,6 +301,7 @@ DRILL = Sheet(
                 _ENABLED,
             ),
             fill=_drill_filled,
+            submit=_("Save"),
             may=may,
             why=WHY,
             plan="backup-next-runs",

@@ -11,7 +11,7 @@ from datacenter.sheets.sheet import Sheet
 
 SHEETS: tuple[Sheet, ...] = (
     Sheet(
-        "standing", _("Backup"), "restore", guests.COLUMNS, guests.rows, ("", ""),
+        "standing", _("Status"), "restore", guests.COLUMNS, guests.rows, ("", ""),
         of_row=(guests.DRILL_NOW, guests.PRUNE, guests.EXCUSE, guests.INCLUDE),
     ),
     replace(

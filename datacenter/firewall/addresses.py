@@ -10,7 +10,7 @@ from datacenter.api.firewall import rows_of
 from datacenter.firewall.places import COMMENT, change, guest_of, problem, read
 from datacenter.sheets.sheet import Choices, Column, Field, Sheet
 
-NAME, ADDRESS = Field("name", _("Name")), Field("cidr", _("IP/CIDR"), hint="192.0.2.7, 192.0.2.0/24")
+NAME, ADDRESS = Field("name", _("Name")), Field("cidr", _("IP/CIDR"), placeholder="192.0.2.0/24")
 _COLUMNS = (Column("name", _("Name"), "name"), Column("address", _("IP/CIDR")), Column("remark", _("Comment")))
 
 
@@ -41,10 +41,10 @@ def aliases(path: str) -> Sheet:
     return Sheet(
         "aliases", _("Aliases"), "shield", _COLUMNS, _aliases,
         (_("No aliases"), _("An alias is a name for an IP address or network.")),
-        (change("add", _("Add alias"), _("Add alias"), f"POST {path}/aliases", (NAME, ADDRESS, COMMENT)),),
+        (change("add", _("Add alias"), _("Add alias"), f"POST {path}/aliases", (NAME, ADDRESS, COMMENT), icon="plus"),),
         (
-            change("edit", _("Edit"), _("Edit"), f"PUT {one}", (ADDRESS, COMMENT), ("name",)),
-            change("remove", _("Remove"), _("Remove"), f"DELETE {one}", (), ("name",)),
+            change("edit", _("Edit"), _("Edit alias"), f"PUT {one}", (ADDRESS, COMMENT), ("name",)),
+            change("remove", _("Remove"), _("Remove alias"), f"DELETE {one}", (), ("name",)),
         ),
     )  # fmt: skip
 
@@ -57,16 +57,38 @@ def sets(path: str, advice: str) -> Sheet:
         Field("nomatch", _("Exclude from the set (nomatch)"), "check"),
     )
     return Sheet(
-        "sets", _("IP sets"), "shield", _COLUMNS, _sets, (_("No IP sets"), advice),
+        "sets",
+        _("IP sets"),
+        "shield",
+        _COLUMNS,
+        _sets,
+        (_("No IP sets"), advice),
         (
-            change("create", _("Create IP set"), _("Create IP set"), f"POST {path}/ipset", (NAME, COMMENT)),
-            change("add", _("Add address"), _("Add address"), f"POST {one}", (*entry, COMMENT)),
+            change(
+                "create", _("Create IP set"), _("Create IP set"), f"POST {path}/ipset", (NAME, COMMENT), icon="plus"
+            ),
+            change("add", _("Add address"), _("Add address"), f"POST {one}", (*entry, COMMENT), icon="plus"),
         ),
         (
-            change("remove", _("Remove"), _("Remove"), f"DELETE {one}/{{cidr}}", (), ("name", "cidr"),
-                   applies=lambda row: "cidr" in row),
-            change("delete", _("Delete"), _("Delete"), f"DELETE {one}", (), ("name",), fixed={"force": "1"},
-                   applies=lambda row: "cidr" not in row),
+            change(
+                "remove",
+                _("Remove"),
+                _("Remove address"),
+                f"DELETE {one}/{{cidr}}",
+                (),
+                ("name", "cidr"),
+                applies=lambda row: "cidr" in row,
+            ),
+            change(
+                "delete",
+                _("Remove"),
+                _("Remove IP set"),
+                f"DELETE {one}",
+                (),
+                ("name",),
+                fixed={"force": "1"},
+                applies=lambda row: "cidr" not in row,
+            ),
         ),
         _choices,
-    )  # fmt: skip
+    )

@@ -19,37 +19,61 @@ LEVELS: Choices = (
     *((each, each) for each in ("debug", "info", "notice", "warning", "err", "crit", "alert", "emerg")),
 )
 ENABLED = Field("enable", _("Enabled"), "check", value="1")
-IFACE = Field("iface", _("Interface"), hint=_("Default: all. Example for a guest: net0"), advanced=True)
-_ADDRESSES = _("IP addresses, networks, an alias or a +ipset. Default: any.")
+IFACE = Field("iface", _("Interface"), hint=_("For a guest, a NIC such as net0."), placeholder=_("any"), advanced=True)
+PROTOCOLS = ("tcp", "udp", "icmp", "ipv6-icmp", "sctp", "gre", "esp", "ah", "vrrp")
+_ADDRESS: dict[str, Any] = {"suggests": "names", "placeholder": _("any"), "beside": True}
 _MATCH = (
     Field("action", _("Action"), "choice", choices=ACTIONS, beside=True),
-    Field("source", _("Source"), hint=_ADDRESSES, suggests="names"),
-    Field("macro", _("Service"), suggests="macros", beside=True),
-    Field("proto", _("Protocol"), hint="TCP, UDP, ICMP …", beside=True),
-    Field("dport", _("Destination port"), hint="80,443, 8000:8080", beside=True), COMMENT, ENABLED,
-    Field("dest", _("Destination"), hint=_ADDRESSES, suggests="names", advanced=True),
-    Field("sport", _("Source port"), advanced=True), Field("icmp-type", _("ICMP type"), advanced=True),
+    Field("source", _("Source"), hint=_("IP address, CIDR, alias or +ipset."), **_ADDRESS),
+    Field("dest", _("Destination"), **_ADDRESS),
+    Field("macro", _("Macro"), "choice", _("A predefined service, in place of protocol and port."), choices="macros"),
+    Field(
+        "proto",
+        _("Protocol"),
+        suggests=tuple(zip(PROTOCOLS, PROTOCOLS, strict=True)),
+        placeholder=_("any"),
+        beside=True,
+    ),
+    Field("dport", _("Destination port"), hint=_("Example: 80,443,8000:8080"), placeholder=_("any"), beside=True),
+    COMMENT,
+    ENABLED,
+    Field("sport", _("Source port"), placeholder=_("any"), advanced=True, beside=True),
+    Field("icmp-type", _("ICMP type"), placeholder=_("any"), advanced=True, beside=True),
     Field("log", _("Log level"), "choice", choices=LEVELS, advanced=True),
-)  # fmt: skip
+)
+_NO_RULE = {"template": "firewall/_match.html"}
 _SERVICE = ("macro", "proto", "dport", "icmp-type")
 _COLUMNS = (
-    Column("pos", _("Position")), Column("rule", _("Rule"), "rule"), Column("source", _("Source")),
-    Column("dest", _("Destination")), Column("comment", _("Comment")),
-)  # fmt: skip
+    Column("pos", _("Position")),
+    Column("way", _("Direction"), "words"),
+    Column("rule", _("Action"), "drawn"),
+    Column("match", _("Service"), "drawn"),
+    Column("source", _("Source")),
+    Column("dest", _("Destination")),
+    Column("comment", _("Comment")),
+)
 
 
 def _shown(rules: list[dict[str, Any]], about: Values) -> list[dict[str, Any]]:
-    return [
-        {
-            **row, **about, "is_rule": True, "to": row["pos"],
-            "rule": row | {
-                "way": dict(WAYS)[row["type"]], "verdict": dict(ACTIONS).get(row["action"], row["action"]),
-                "problem": problem(row),
-                "service": [row[key].replace(",", ", ") for key in _SERVICE if key in row],
-            },
-        }
-        for row in rules
-    ]  # fmt: skip
+    return [{**row, **about, **_cells(row), "is_rule": True, "to": row["pos"]} for row in rules]
+
+
+def _cells(rule: dict[str, Any]) -> dict[str, Any]:
+    verdict = dict(ACTIONS).get(rule["action"], rule["action"])
+    service = [rule[key].replace(",", ", ") for key in _SERVICE if key in rule]
+    return {
+        "way": dict(WAYS)[rule["type"]],
+        "rule": rule | {"template": "firewall/_rule.html", "verdict": verdict, "problem": problem(rule)},
+        "match": rule | {"template": "firewall/_match.html", "service": service},
+    }
+
+
+async def _with_macro(request: Any, rule: Values) -> Values:
+    """The rule's own spelling stays a choice, so that saving the dialog never drops its macro."""
+    known = await internal_call.ask(request, "GET", f"{CLUSTER}/macros")
+    macros = {"": _("None")} | {each["macro"]: f"{each['macro']}: {each['descr']}" for each in known}
+    macros.setdefault(rule.get("macro", ""), rule.get("macro", ""))
+    return {"macros": tuple(macros.items())}
 
 
 async def _own(request: Any) -> list[dict[str, Any]]:
@@ -64,7 +88,7 @@ async def _of_groups(request: Any) -> list[dict[str, Any]]:
     file, found = await read(request), []
     for group in rows_of(file, "groups"):
         found += [
-            group | {"is_rule": False},
+            group | {"is_rule": False, "rule": _NO_RULE, "match": _NO_RULE},
             *_shown(rows_of(file, "rules", group["group"]), {"group": group["group"]}),
         ]
     return found
@@ -72,10 +96,9 @@ async def _of_groups(request: Any) -> list[dict[str, Any]]:
 
 async def _choices(request: Any) -> dict[str, Choices]:
     file = await read(request)
-    macros, groups = [await internal_call.ask(request, "GET", f"{CLUSTER}/{name}") for name in ("macros", "groups")]
+    groups = await internal_call.ask(request, "GET", f"{CLUSTER}/groups")
     nodes = await internal_call.ask(request, "GET", "/cluster/resources", {"type": "node"})
     return {
-        "macros": tuple((each["macro"], each["descr"]) for each in macros),
         "groups": tuple((each["group"],) * 2 for each in groups),
         "nodes": tuple((each["node"],) * 2 for each in nodes),
         "names": (
@@ -102,7 +125,16 @@ def _fields(path: str) -> tuple[Field, ...]:
 def _adding(path: str, *first: Field) -> tuple[Act, Act]:
     group = (*first, Field("action", _("Security group"), "choice", choices="groups"), IFACE, COMMENT, ENABLED)
     return (
-        change("add", _("Add rule"), _("Add rule"), f"POST {path}", (*first, *_fields(path))),
+        change(
+            "add",
+            _("Add rule"),
+            _("Add rule"),
+            f"POST {path}",
+            (*first, *_fields(path)),
+            fill=_with_macro,
+            submit=_("Add"),
+            icon="plus",
+        ),
         change(
             "insert",
             _("Insert security group"),
@@ -117,7 +149,7 @@ def _adding(path: str, *first: Field) -> tuple[Act, Act]:
 def _of_rule(path: str, *keys: str) -> tuple[Act, ...]:
     one, keys = f"{path}/{{pos}}", (*keys, "pos")
     return (
-        change("edit", _("Edit"), _("Edit rule"), f"PUT {one}", _fields(path), keys,
+        change("edit", _("Edit"), _("Edit rule"), f"PUT {one}", _fields(path), keys, fill=_with_macro,
                applies=lambda row: row["is_rule"] and row["type"] != "group"),
         change("edit-group", _("Edit"), _("Edit rule"), f"PUT {one}", (COMMENT, ENABLED, IFACE), keys,
                applies=lambda row: row.get("type") == "group"),
@@ -132,17 +164,17 @@ def _sheet(path: str) -> Sheet:
     return Sheet(
         "rules", _("Rules"), "shield", _COLUMNS, _own, (_("No rules"), _("Only the input and output policies apply.")),
         _adding(f"{path}/rules"), _of_rule(f"{path}/rules"), _choices,
-        lead=_("The first rule that matches decides. A new one comes first."),
+
     )  # fmt: skip
 
 
-RULES = replace(_sheet(CLUSTER), lead=_("For all nodes; guests have their own. The first rule that matches decides."))
+RULES = replace(_sheet(CLUSTER), title=_("Datacenter rules"))
 GUEST_RULES = _sheet(GUEST)
 NODE_RULES = replace(
     RULES, name="nodes", title=_("Node rules"), columns=(Column("node", _("Node"), "name"), *_COLUMNS),
     rows=_of_nodes, acts=_adding(f"{NODE}/rules", Field("node", _("Node"), "choice", choices="nodes")),
-    of_row=_of_rule(f"{NODE}/rules", "node"), lead=_("Node rules are evaluated before datacenter rules."),
-    empty=(_("No rules"), _("Those of the data center hold.")),
+    of_row=_of_rule(f"{NODE}/rules", "node"),
+    empty=(_("No rules"), _("Node rules are evaluated before datacenter rules.")),
 )  # fmt: skip
 _GROUP = f"{CLUSTER}/groups/{{group}}"
 GROUPS = Sheet(
@@ -150,12 +182,12 @@ GROUPS = Sheet(
     (_("No security groups"), _("A security group is a set of rules that nodes and guests can share.")),
     (
         change("create", _("Create group"), _("Create security group"), f"POST {CLUSTER}/groups",
-               (Field("group", _("Name")), COMMENT)),
+               (Field("group", _("Name")), COMMENT), icon="plus"),
         _adding(_GROUP, Field("group", _("Security group"), "choice", choices="groups"))[0],
     ),
     (
         *_of_rule(_GROUP, "group"),
-        change("delete", _("Delete"), _("Delete"), f"DELETE {_GROUP}", (), ("group",),
+        change("delete", _("Remove"), _("Remove security group"), f"DELETE {_GROUP}", (), ("group",),
                applies=lambda row: not row["is_rule"]),
     ),
     _choices,

@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import QuireError
 from datacenter.api import internal_call
+from datacenter.cells import status_cell
 from datacenter.firewall.places import CLUSTER, GUEST, NODE, WHY, change, guest_of, may, place_of, read
 from datacenter.firewall.rules import ACTIONS, ENABLED, LEVELS, WAYS
 from datacenter.machines import listed
@@ -17,10 +18,10 @@ from datacenter.sheets.sheet import Act, Column, Field, Sheet
 
 LOG_ROWS = 100
 STATES = {
-    "on": _("Active"),
-    "off": _("Disabled"),
-    "failed": _("Not applied"),
-    "pretended": _("Simulated (no filtering)"),
+    "on": ("good", _("Active")),
+    "off": ("unknown", _("Disabled")),
+    "failed": ("bad", _("Not applied")),
+    "pretended": ("info", _("Simulated (no filtering)")),
 }
 _POLICIES = (
     Field("policy_in", _("Input policy"), "choice", choices=ACTIONS),
@@ -64,7 +65,7 @@ async def _nodes(request: Any) -> list[dict[str, Any]]:
         rows.append(
             told
             | _holding(file)
-            | {"state": STATES[told["state"]], "why": " ".join([told["problem"], *file["notes"]]).strip()}
+            | {"state": status_cell(*STATES[told["state"]]), "why": " ".join([told["problem"], *file["notes"]]).strip()}
         )
     return rows
 
@@ -106,10 +107,18 @@ def _options_sheet(path: str, more: tuple[Field, ...], lead: str) -> Sheet:
     )
     fields = (ENABLED, *_POLICIES, *more)
     return Sheet(
-        "policy", _("Firewall"), "shield", columns, _options, ("", ""), (),
-        (change("edit", _("Edit"), _("Firewall"), f"PUT {path}/options", fields, fill=_filled),), lead=lead,
-        notes=_notes, noted=_("Some settings are ignored:"),
-    )  # fmt: skip
+        "policy",
+        _("Options"),
+        "shield",
+        columns,
+        _options,
+        ("", ""),
+        (),
+        (change("edit", _("Edit"), _("Edit firewall options"), f"PUT {path}/options", fields, fill=_filled),),
+        lead=lead,
+        notes=_notes,
+        noted=_("Some settings are ignored:"),
+    )
 
 
 POLICY = _options_sheet(
@@ -121,12 +130,12 @@ GUEST_POLICY = _options_sheet(GUEST, (*_LOGGING, *_OF_GUEST), "")
 NODES = Sheet(
     "state", _("Nodes"), "node",
     (
-        Column("node", _("Node"), "name"), Column("state", _("Status"), "words"),
+        Column("node", _("Node"), "name"), Column("state", _("Status"), "drawn"),
         Column("enable", _("Host firewall"), "flag"), Column("local_network", _("Local network")),
         Column("why", _("Notes"), "said"),
     ),
     _nodes, ("", ""), (),
-    (change("edit", _("Edit"), _("Firewall"), f"PUT {NODE}/options", (ENABLED, *_LOGGING), ("node",)),),
+    (change("edit", _("Edit"), _("Edit firewall options"), f"PUT {NODE}/options", (ENABLED, *_LOGGING), ("node",)),),
 )  # fmt: skip
 TRIALS = Sheet(
     "trials", _("Pending confirmation"), "clock",

@@ -41,7 +41,7 @@ SETS = addresses.sets(
     CLUSTER, _("The IP set “management” can reach the web UI and SSH. The IP set “blacklist” is blocked.")
 )
 ROOM = Room(
-    "firewall", "Firewall", "firewall-sheet",
+    "firewall", _("Firewall"), "firewall-sheet",
     {each.name: each for each in (rules.RULES, rules.NODE_RULES, rules.GROUPS, SETS, state.LOG)},
     above={
         "rules": (state.TRIALS, replace(state.POLICY, acts=(REACH,))), "nodes": (state.TRIALS, state.NODES),

@@ -24,6 +24,7 @@ OF_ALERTS = (
     _("Its vote still counts."),
     _("Its vote is missing."),
     _("Node {name} is offline."),
+    _("{name} is gone."),
     _("The clocks of {name} and {other} differ by {n_seconds} s."),
     _("Link {n_link} between {name} and {other} is down."),
     _("High latency on link {n_link} from {name} to {other} (over {n_latency} ms)."),
@@ -35,5 +36,7 @@ OF_ALERTS = (
     _("{kind}: {text} ({text_told})"),
     _("sent to {n_told} of {n_targets} targets"),
     _("no notification targets"),
+    _("sent after a retry"),
+    _("retries exhausted"),
     _("And {n_more} more."),
 )

@@ -22,7 +22,7 @@ OF_MIGRATION = (
     _("Take it out of the machine."),
     _("Take it out of the machine and its snapshots."),
     _("{name} has no bridge {name_bridge}."),
-    _("Add it at Virtual machines → Bridges."),
+    _("Create it under Datacenter → Networks."),
     _("{name_volume} cannot be read on {name}."),
     _("{name_volume} is another file on {name}."),
     _("{name} does not have {name_volume}."),

@@ -20,8 +20,8 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     machine, _figures = await listed.machine(request, vmid)
     own = f"/vms/{vmid}"
     above = {"/", "/vms", f"/pool/{machine['pool']}"}
-    found = [{**row, "vmid": vmid, "is_own": row["path"] == own} for row in await lists(request)]
-    return [row for row in found if row["is_own"] or (row["path"] in above and row["propagate"])]
+    found = [{**row, "vmid": vmid, "inherited": row["path"] != own} for row in await lists(request)]
+    return [row for row in found if not row["inherited"] or (row["path"] in above and row["propagate"])]
 
 
 def _given(values: dict[str, Any]) -> dict[str, Any]:
@@ -34,10 +34,11 @@ PERMISSIONS = Sheet(
     _("Permissions"),
     "check",
     (
-        Column("ugid", _("User, group or API token"), "name"),
-        Column("type", _("Type")),
+        Column("ugid", _("Name"), "name"),
+        Column("kind", _("Type"), "words"),
         Column("roleid", _("Role"), "name"),
         Column("path", _("Path"), "name"),
+        Column("inherited", _("Inherited"), "flag"),
     ),
     _rows,
     (_("No permissions"), _("Only root@pam has access to this guest.")),
@@ -56,6 +57,7 @@ PERMISSIONS = Sheet(
             given=_given,
             may=_may,
             why=WHY,
+            icon="plus",
         ),
     ),
     (
@@ -72,9 +74,8 @@ PERMISSIONS = Sheet(
             given=_given,
             may=_may,
             why=WHY,
-            applies=lambda row: bool(row["is_own"]),
+            applies=lambda row: not row["inherited"],
         ),
     ),
     role_choices,
-    lead=_("What is given on its pool, on /vms or on / holds here as well."),
 )

@@ -69,6 +69,7 @@ CREATE = Act(
     given=_parameters,
     may=_may,
     why=WHY,
+    icon="plus",
 )
 CONFIRM = Act(
     "keep",
@@ -98,7 +99,7 @@ REMOVE = Act(
 BRIDGES = Sheet(
     "bridges",
     _("Networks"),
-    "cluster",
+    "network",
     columns=(
         Column("bridge", _("Name"), "name"),
         Column("node", _("Node"), "name"),
@@ -111,4 +112,5 @@ BRIDGES = Sheet(
     acts=(CREATE,),
     of_row=(CONFIRM, REMOVE),
     choices=_choices,
+    sortable=True,
 )

@@ -5,21 +5,22 @@ from __future__ import annotations
 from typing import Any
 
 from django.http import HttpResponse
+from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
 from datacenter.api.permission import AUDIT
-from datacenter.options.sheet import SHEET
+from datacenter.options.tables import COMPATIBILITY, GENERAL
 from datacenter.pages import needs
 from datacenter.session.page import page
 from datacenter.sheets.tab import Room
 
-ROOM = Room("options", "Options", "options-sheet", {SHEET.name: SHEET})
+ROOM = Room("options", _("Options"), "options-sheet", {each.name: each for each in (GENERAL, COMPATIBILITY)})
 
 
 @require_GET
 @page
 @needs(AUDIT)
-async def options_page(request: Any, name: str = SHEET.name) -> HttpResponse:
+async def options_page(request: Any, name: str = GENERAL.name) -> HttpResponse:
     return await ROOM.page(request, name)
 
 

@@ -60,8 +60,8 @@ def _may_remove(own: Own, row: Values) -> bool:
 
 
 _ABOUT = (
-    Field("firstname", _("First name")),
-    Field("lastname", _("Last name")),
+    Field("firstname", _("First name"), beside=True),
+    Field("lastname", _("Last name"), beside=True),
     Field("email", _("Email")),
     Field("groups", _("Groups"), "several", choices="groups"),
     Field("expire", _("Expires"), "moment", _("In UTC. Default: never.")),
@@ -93,9 +93,7 @@ USERS = Sheet(
             "/access/users",
             (
                 Field("userid", _("User name"), hint=_("No spaces, @ or slashes.")),
-                Field(
-                    "realm", _("Realm"), "choice", _("Where the password is checked."), choices="realms", value="pve"
-                ),
+                Field("realm", _("Realm"), "choice", choices="realms", value="pve"),
                 Field(
                     "password",
                     _("Password"),
@@ -109,13 +107,14 @@ USERS = Sheet(
             given=_full_name,
             why=_ADD,
             may=lambda own, row: own.somewhere("Realm.AllocateUser", REALM) and own.somewhere("User.Modify", GROUPS),
+            icon="plus",
         ),
     ),
     (
         Act("edit", _("Edit"), _("Edit user"), "PUT", _ROW, _ABOUT, ("userid",), may=_may_over, why=_OVER),
         Act(
             "password",
-            _("Password"),
+            _("Change password"),
             _("Change password"),
             "PUT",
             "/access/password",
@@ -184,7 +183,7 @@ GROUPS_SHEET = Sheet(
     (
         Act(
             "add", _("Add group"), _("Add group"), "POST", "/access/groups", (Field("groupid", _("Name")), *_COMMENT),
-            may=_may_groups, why=_ALLOCATE,
+            may=_may_groups, why=_ALLOCATE, icon="plus",
         ),
     ),
     (

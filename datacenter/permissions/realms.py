@@ -40,8 +40,8 @@ _DEMAND = (
 _HAD_DEMAND = "had-tfa"
 _DEMANDED = {"oath": _("TOTP required")}
 _SERVER = (
-    Field("server1", _("Server")),
-    Field("server2", _("Fallback server"), optional=True),
+    Field("server1", _("Server"), beside=True),
+    Field("server2", _("Fallback server"), optional=True, beside=True),
     Field("port", _("Port"), "number", _("Default: 389, or 636 with TLS."), optional=True),
     Field("mode", _("Encryption"), "choice", choices=_MODES, value="ldaps"),
     Field("verify", _("Verify certificate"), "check", value=True),
@@ -150,17 +150,17 @@ def _may(own: Own, _row: Values) -> bool:
 
 
 _ADD = {
-    "ldap": (_("Add LDAP"), _("Add LDAP realm")),
-    "ad": (_("Add Active Directory"), _("Add Active Directory realm")),
-    "openid": (_("Add OpenID Connect"), _("Add OpenID Connect realm")),
+    "ldap": _("Add LDAP realm"),
+    "ad": _("Add Active Directory realm"),
+    "openid": _("Add OpenID Connect realm"),
 }
 
 
 def _add(kind: str) -> Act:
     return Act(
-        f"add-{kind}", *_ADD[kind], "POST", "/access/domains",
+        f"add-{kind}", _WORDS[kind], _ADD[kind], "POST", "/access/domains",
         (Field("realm", _("Name"), hint=_("Users sign in as user@name.")), *_FIELDS[kind], *_COMMON),
-        fixed={"type": kind}, given=_added, may=_may, why=WHY,
+        fixed={"type": kind}, menu=_("Add realm"), submit=_("Add"), given=_added, may=_may, why=WHY,
     )  # fmt: skip
 
 

@@ -16,6 +16,7 @@ from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
 PATHS = ("/", "/access", "/access/groups", "/access/realm", "/nodes", "/pool", "/storage", "/vms", "/sdn", "/mapping")
+SUBJECTS = {"user": _("User"), "group": _("Group"), "token": _("API token")}
 FILE = "user.cfg"
 NOTES_MAX = 20
 _SYS = _("Requires Sys.Modify on /access.")
@@ -48,7 +49,7 @@ ROLES = Sheet(
     (
         Act(
             "add", _("Add role"), _("Add role"), "POST", "/access/roles", (Field("roleid", _("Name")), _PRIVILEGES),
-            may=_may_roles, why=_SYS,
+            may=_may_roles, why=_SYS, icon="plus",
         ),
     ),
     (
@@ -68,7 +69,7 @@ ROLES = Sheet(
 
 async def lists(request: Any) -> list[dict[str, Any]]:
     found = await internal_call.ask(request, "GET", "/access/acl")
-    return [{**row, "who": f"{row['type']}:{row['ugid']}"} for row in found]
+    return [{**row, "who": f"{row['type']}:{row['ugid']}", "kind": SUBJECTS[row["type"]]} for row in found]
 
 
 async def role_choices(request: Any) -> dict[str, Choices]:
@@ -116,8 +117,8 @@ LISTS = Sheet(
     "check",
     (
         Column("path", _("Path"), "name"),
-        Column("type", _("Type")),
-        Column("ugid", _("User, group or API token"), "name"),
+        Column("kind", _("Type"), "words"),
+        Column("ugid", _("Name"), "name"),
         Column("roleid", _("Role"), "name"),
         Column("propagate", _("Propagate"), "flag"),
     ),
@@ -148,6 +149,7 @@ LISTS = Sheet(
             given=role_given,
             why=_GIVE,
             may=lambda own, row: own.somewhere("Permissions.Modify"),
+            icon="plus",
         ),
     ),
     (
@@ -179,7 +181,6 @@ async def reasons(request: Any, user: str) -> list[dict[str, Any]]:
     return [
         {
             **row,
-            "depth": len([part for part in row["path"].split("/") if part]),
             "privileges": sorted(row["privs"]),
             "here_only": sorted(name for name, below in row["privs"].items() if not below),
         }

@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 from django.http import HttpResponse
+from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
 from datacenter.pages import load_picture, show
-from datacenter.permissions import people, pools, realms, rights, ways_in
+from datacenter.permissions import auth_methods, people, pools, realms, rights
 from datacenter.session.page import page
 from datacenter.sheets.forms import mark_of
 from datacenter.sheets.tab import Room
@@ -16,11 +17,11 @@ from datacenter.sheets.tab import Room
 SHEETS = {
     sheet.name: sheet
     for sheet in (
-        people.USERS, people.GROUPS_SHEET, pools.POOLS, rights.ROLES, rights.LISTS, ways_in.TOKENS, realms.REALMS,
-        ways_in.FACTORS,
+        people.USERS, people.GROUPS_SHEET, pools.POOLS, rights.ROLES, rights.LISTS, auth_methods.TOKENS, realms.REALMS,
+        auth_methods.FACTORS,
     )
 }  # fmt: skip
-ROOM = Room("permissions", "Permissions", "permissions-sheet", SHEETS)
+ROOM = Room("permissions", _("Permissions"), "permissions-sheet", SHEETS)
 
 
 @require_GET

@@ -98,7 +98,7 @@ _SCHEDULE = Field(
     "schedule", _("Schedule"), value=USUAL, suggests="schedules",
     hint=_("*/15 means every 15 minutes. A failover loses the changes since the last sync."),
 )  # fmt: skip
-_RATE = Field("rate", _("Rate limit (MB/s)"), hint=_("Default: unlimited."), advanced=True)
+_RATE = Field("rate", _("Rate limit (MB/s)"), placeholder=_("unlimited"), advanced=True)
 _COMMENT = Field("comment", _("Comment"), advanced=True)
 _NEW = (
     Field("target", _("Target node"), "choice", choices="nodes"),
@@ -107,10 +107,20 @@ _NEW = (
     _COMMENT,
 )
 ADD = Act(
-    "add", _("Add job"), _("Add replication job"), "POST", JOBS,
-    (Field("id", _("Guest"), "choice", choices="guests"), *_NEW), fixed={"type": "local"}, fill=_to_add, may=_may,
-    why=WHY, lead=_("Replicates the guest's local disks incrementally. Snapshots are not replicated."),
-)  # fmt: skip
+    "add",
+    _("Add job"),
+    _("Add replication job"),
+    "POST",
+    JOBS,
+    (Field("id", _("Guest"), "choice", choices="guests"), *_NEW),
+    fixed={"type": "local"},
+    submit=_("Add"),
+    fill=_to_add,
+    may=_may,
+    why=WHY,
+    lead=_("Replicates the guest's local disks incrementally. Snapshots are not replicated."),
+    icon="plus",
+)
 LOG = Act(
     "log", _("Log"), _("Replication log"), "GET", f"{JOB_AT_NODE}/log", keys=("id",), fill=_log,
     template="replication/_log.html", applies=lambda row: row["is_online"],
@@ -146,6 +156,6 @@ OF_CLUSTER = Sheet(
     _rows, (_("No replication jobs"), _EMPTY), (ADD,), _OF_ROW, _choices,
 )  # fmt: skip
 OF_GUEST = replace(
-    OF_CLUSTER, title=_("Replication"), columns=_COLUMNS, empty=(_("No replication jobs"), _EMPTY),
+    OF_CLUSTER, columns=_COLUMNS,
     acts=(replace(ADD, fields=(*_NEW, Field("id", "", "hidden"))),),
 )  # fmt: skip

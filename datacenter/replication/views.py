@@ -5,13 +5,14 @@ from __future__ import annotations
 from typing import Any
 
 from django.http import HttpResponse
+from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
 from datacenter.replication.sheets import OF_CLUSTER
 from datacenter.session.page import page
 from datacenter.sheets.tab import Room
 
-ROOM = Room("replication", "Replication", "replication-sheet", {OF_CLUSTER.name: OF_CLUSTER})
+ROOM = Room("replication", _("Replication"), "replication-sheet", {OF_CLUSTER.name: OF_CLUSTER})
 
 
 @require_GET

@@ -20,7 +20,7 @@ from datacenter.sheets.forms import mark_of
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Column, Sheet
 from datacenter.storage import library
-from datacenter.storage.sheets import CONTENT, KINDS
+from datacenter.storage.sheets import KINDS
 from datacenter.storage.usage import usage
 
 ROWS_MAX = 500
@@ -99,6 +99,7 @@ VOLUMES = Sheet(
     empty=(_("No volumes"), _("Disks, images and backups on this storage appear here.")),
     of_row=(library.DELETE,),
     notes=_notes,
+    sortable=True,
     noted=_("This list is incomplete:"),
 )
 
@@ -116,10 +117,9 @@ async def content_page(request: Any, node: str, storage: str) -> HttpResponse:
         request,
         "storage/content.html",
         await load_picture(),
-        tab="storage",
+        section_url=reverse("storage"),
         storage=status,
         kind=KINDS.get(status["plugintype"], status["plugintype"]),
-        content=[label for name, label in CONTENT if name in status["content"].split(",")],
         usage=usage([status], shared=False),
         volumes=volumes,
         mark=mark,

@@ -118,6 +118,7 @@ DOWNLOAD = Act(
     given=_wanted,
     may=_may_fetch,
     why=WHY,
+    icon="download",
 )
 PULL = Act(
     "pull",
@@ -140,6 +141,7 @@ UPLOAD = Act(
     template="storage/_upload.html",
     may=_may_fetch,
     why=WHY,
+    icon="upload",
 )
 DELETE = Act(
     "remove",
@@ -158,7 +160,7 @@ DELETE = Act(
 LIBRARY = Sheet(
     "library",
     _("Images"),
-    "storage",
+    "disc",
     columns=(
         Column("file", _("Name"), "name"),
         Column("kind", _("Type"), "words"),
@@ -171,4 +173,5 @@ LIBRARY = Sheet(
     acts=(DOWNLOAD, UPLOAD, PULL),
     of_row=(DELETE,),
     choices=_choices,
+    sortable=True,
 )

@@ -28,7 +28,7 @@ CONTENT: Choices = (
     ("snippets", _("Snippets")),
 )
 
-_NAME = Field("storage", _("Name"), hint=_("Letters, digits, dots and hyphens."))
+_NAME = Field("storage", _("Name"), hint=_("Letters, digits, dots and hyphens."), required=True)
 _CONTENT = Field("content", _("Content"), "several", choices=CONTENT, value="images,rootdir")
 _NODES = Field("nodes", _("Nodes"), "several", _("Select none to use the storage on all nodes."), choices="nodes")
 _DISABLE = Field("disable", _("Disabled"), "check")
@@ -101,16 +101,18 @@ def _changed(kind: str, values: dict[str, Any]) -> dict[str, Any]:
     return {**kept, "delete": ",".join(name for name in names if name not in kept)}
 
 
-def _add(kind: str, label: str, title: str, lead: str = "") -> Act:
+def _add(kind: str, title: str, lead: str = "") -> Act:
     return Act(
         f"add-{kind}",
-        label,
+        KINDS[kind],
         title,
         "POST",
         "/storage",
         fields=(_NAME, *_FIXED[kind], *_FIELDS[kind]),
         lead=lead,
         fixed={"type": kind},
+        menu=_("Add storage"),
+        submit=_("Add"),
         given=_given,
         may=_may,
         why=WHY,
@@ -161,10 +163,9 @@ STORAGES = Sheet(
     rows=storages,
     empty=(_("No storage"), _("Add a directory or an NFS share.")),
     acts=(
-        _add("dir", _("Add directory"), _("Add directory storage")),
+        _add("dir", _("Add directory storage")),
         _add(
             "nfs",
-            _("Add NFS"),
             _("Add NFS storage"),
             _("Mount the share at /mnt/pve/NAME on every node, with an entry in /etc/fstab."),
         ),

@@ -66,7 +66,7 @@ def test_opponents_are_not_put_together() -> None:
 
 def test_without_a_watchdog_only_a_fence_device_or_a_word_proves_it() -> None:
     now = running({"vm:100": Guest("alpha")}, watchdog_s=0)
-    assert "confirm that it is off" in told(now)[0][2] and told(now, {"alpha"})[0][1] == "beta"
+    assert "requires manual confirmation" in told(now)[0][2] and told(now, {"alpha"})[0][1] == "beta"
     then = replace(silent(now), lapsed=("alpha",))
     assert decide(then).moves == []
     serial = then.status.fences["alpha"].serial

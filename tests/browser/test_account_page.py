@@ -43,7 +43,7 @@ def sign_in(page: Page, url: str) -> None:
 
 def arrive(page: Page) -> None:
     """The page is there, and its scripts listen."""
-    expect(pages.heading(page, "Second factors")).to_be_visible()
+    expect(pages.heading(page, "Two-factor authentication")).to_be_visible()
     pages.await_live(page)
 
 
@@ -74,32 +74,32 @@ def test_a_key_and_an_authenticator_are_added_and_asked_for(browser: Browser) ->
         secret = add_authenticator(page)
         sign_out(page)
         sign_in(page, url)
-        page.get_by_label("Code of your authenticator").fill(
+        page.get_by_label("TOTP code").fill(
             pyotp.TOTP(secret).at(int(time.time()) + 30)
         )  # the next one: good for longer
         page.keyboard.press("Enter")
-        expect(pages.heading(page, "Where I am signed in")).to_be_visible()
+        expect(pages.heading(page, "Sessions")).to_be_visible()
         context.close()
 
 
 def add_key(page: Page) -> None:
-    dialog = pages.open_dialog(page, "Security key")
+    dialog = pages.open_dialog(page, "Add security key")
     dialog.get_by_label("Description").fill("blue key")
     dialog.get_by_label("Your current password").fill(PASSWORD)
-    dialog.get_by_role("button", name="Go on").click()
-    expect(page.get_by_role("row", name="webauthn")).to_contain_text("blue key")
+    dialog.get_by_role("button", name="Continue").click()
+    expect(page.get_by_role("row", name="Security key")).to_contain_text("blue key")
     expect(pages.dialog(page)).to_have_count(0)
 
 
 def add_authenticator(page: Page) -> str:
     """→ its secret. A wrong code is told beside the field."""
-    dialog = pages.open_dialog(page, "Authenticator")
+    dialog = pages.open_dialog(page, "Add TOTP")
     secret = dialog.get_by_label("Secret", exact=True).input_value()
     dialog.get_by_label("Your current password").fill(PASSWORD)
-    dialog.get_by_label("Code it shows now").fill("000000")
+    dialog.get_by_label("Verification code").fill("000000")
     page.keyboard.press("Enter")
     expect(dialog.get_by_text("Is not the code it shows now.")).to_be_visible()
-    dialog.get_by_label("Code it shows now").fill(pyotp.TOTP(secret).now())
+    dialog.get_by_label("Verification code").fill(pyotp.TOTP(secret).now())
     page.keyboard.press("Enter")
     expect(page.get_by_role("row", name="totp")).to_be_visible()
     return secret

@@ -68,35 +68,35 @@ def submit(page: Page) -> None:
 def test_a_target_is_added_tried_and_removed(node: Services, page: Page, hook: tuple[str, list[Any]]) -> None:
     address, sent = hook
     go(page, f"{node.url}/datacenter/alerts/targets")
-    page.get_by_role("button", name="Add webhook").click()
+    action(page, "Webhook").click()
     form = page.locator("dialog[open]")
     form.get_by_label("Name").fill("here")
-    form.get_by_label("Address").fill("ftp://nowhere")
+    form.get_by_label("URL").fill("ftp://nowhere")
     form.locator("[type=submit]").click()
     expect(form.locator("[data-error-for=url]")).to_contain_text("http://")  # what is wrong stands at its field
-    form.get_by_label("Address").fill(address)
-    form.get_by_label("On this host or its own link").check()
+    form.get_by_label("URL").fill(address)
+    form.get_by_label("Allow loopback").check()
     submit(page)
     expect(row(page, "here")).to_contain_text(address)
     row(page, "here").get_by_role("button", name="Test").click()
     page.locator("dialog[open] [type=submit]").click()
     told = page.locator("dialog[open]")
-    expect(told).to_contain_text("The test arrived")
-    assert sent and "Test of an alert target" in json.dumps(sent)
+    expect(told).to_contain_text("Test notification sent")
+    assert sent and "Test notification" in json.dumps(sent)
     told.get_by_role("button", name="Close").click()
     action(row(page, "here"), "Remove").click()
     submit(page)
-    expect(page.locator("#content")).to_contain_text("Nobody is told")
+    expect(page.locator("#content")).to_contain_text("No notification targets")
 
 
 def test_a_rule_is_given_another_threshold_and_switched_off(node: Services, page: Page) -> None:
     go(page, f"{node.url}/datacenter/alerts/rules")
-    row(page, "Latency above").get_by_role("button", name="Edit").click()
+    row(page, "High link latency").get_by_role("button", name="Edit").click()
     page.locator("dialog[open]").get_by_label("Threshold").fill("25")
     page.locator("dialog[open]").get_by_label("Disabled").check()
     submit(page)
-    expect(row(page, "Latency above")).to_contain_text("25")
-    expect(row(page, "Latency above")).to_contain_text("No")
+    expect(row(page, "High link latency")).to_contain_text("25")
+    expect(row(page, "High link latency")).to_contain_text("No")
 
 
 def test_a_silence_is_in_force_until_it_is_removed(node: Services, page: Page) -> None:
@@ -107,7 +107,7 @@ def test_a_silence_is_in_force_until_it_is_removed(node: Services, page: Page) -
     form.get_by_label("Alert", exact=True).select_option("link-down")
     form.get_by_label("Until").fill("2099-01-01T00:00")
     submit(page)
-    expect(row(page, "moving")).to_contain_text("in force")
+    expect(row(page, "moving")).to_contain_text("Active")
     row(page, "moving").get_by_role("button", name="Remove").click()
     submit(page)
-    expect(page.locator("#content")).to_contain_text("There are no silences")
+    expect(page.locator("#content")).to_contain_text("No silences")

@@ -31,7 +31,7 @@ def edit(page: Page, text: str) -> None:
     page.get_by_role("button", name="Edit").click()
     pages.dialog(page).get_by_label("Content").fill(text)
     pages.dialog(page).get_by_role("button", name="Review changes").click()
-    expect(pages.dialog(page).get_by_text("This is what changes.")).to_be_visible()
+    expect(pages.dialog(page).get_by_text("Review the changes, then save.")).to_be_visible()
     pages.dialog(page).get_by_role("button", name="Save").click()
     expect(pages.dialog(page)).to_have_count(0)
 
@@ -71,6 +71,6 @@ def make_first_version(page: Page, here: Visit) -> None:
     pages.dialog(page).get_by_label("Path").fill("datacenter.cfg")
     pages.dialog(page).get_by_label("Content").fill(FIRST)
     pages.dialog(page).get_by_role("button", name="Review changes").click()
-    expect(pages.dialog(page).get_by_text("This is what changes.")).to_be_visible()
+    expect(pages.dialog(page).get_by_text("Review the changes, then save.")).to_be_visible()
     pages.dialog(page).get_by_role("button", name="Save").click()
     expect(page.get_by_label("Content of datacenter.cfg")).to_have_text(FIRST)

@@ -108,7 +108,7 @@ def own_dialogs(node: Services, browser: Browser, walked: Keyed, seen: dict[str,
     context.clear_cookies()
     page.goto(node.url)
     sign_in_by_keys(page, NEW_PASSWORD)
-    expect(page.get_by_label("Code of your authenticator")).to_be_focused()
+    expect(page.get_by_label("TOTP code")).to_be_focused()
     context.close()
 
 
@@ -207,7 +207,7 @@ def test_a_file_is_written_changed_and_compared(node: Services, visitor: Visitor
         typed = keyed.fill({"path": "datacenter.cfg", "text": text})
         assert typed["text"] == text
         assert keyed.send() == 200
-        expect(page.get_by_text("This is what changes.")).to_be_visible()
+        expect(page.get_by_text("Review the changes, then save.")).to_be_visible()
         page.keyboard.press("Tab")
         expect(page.get_by_role("button", name="Save")).to_be_focused()
         page.keyboard.press("Enter")
@@ -242,7 +242,7 @@ def test_a_change_that_was_not_kept_is_made_again(node: Services, visitor: Visit
     keyed.open(opener)
     keyed.fill({})
     keyed.send()
-    expect(keyed.dialog).to_contain_text("The change was made again")
+    expect(keyed.dialog).to_contain_text("The change was reapplied")
     keyed.escape(opener)
     assert keyed.problems == [] and keyed.walked == set(DIALOGS["conflict"].values())
 
@@ -258,7 +258,7 @@ def test_a_session_that_ended_is_begun_anew_over_the_page_with_a_second_factor(
     page.goto(node.url)
     keyed = Keyed(enter(page))
     go(page, f"{node.url}/account")
-    opener = page.get_by_role("button", name="Authenticator")
+    opener = page.get_by_role("button", name="Add TOTP")
     keyed.open(opener, "authenticator")
     secret = page.get_by_label("Secret", exact=True).input_value()
     typed = keyed.fill({"value": "000000", "description": "my phone", "password": PASSWORD})
@@ -281,7 +281,7 @@ def test_a_session_that_ended_is_begun_anew_over_the_page_with_a_second_factor(
     expect(again).to_be_visible()
     keyed.fill({"password": PASSWORD})
     keyed.send()
-    second = page.get_by_role("dialog", name="Second factor")
+    second = page.get_by_role("dialog", name="Two-factor authentication")
     expect(second).to_be_visible()
     keyed.what = "second factor"
     later = pyotp.TOTP(secret).at(int(time.time()) + 30)

@@ -52,13 +52,13 @@ def test_users_groups_and_rights_are_made_and_seen_elsewhere_at_once(visitor: Vi
         assert beta.evaluate("() => window.sameDocument"), "the page was reloaded"
 
         go_to(alpha, "Permissions")
-        dialog = pages.open_dialog(alpha, "Give a role")
+        dialog = pages.open_dialog(alpha, "Add permission")
         dialog.get_by_label("Path", exact=True).fill("/nodes")
-        dialog.get_by_label("Who").select_option("group:ops")
-        submit(alpha, "Give a role")
+        dialog.get_by_label("User, group or API token").select_option("group:ops")
+        submit(alpha, "Add permission")
         go_to(alpha, "Users")
-        alpha.get_by_role("row", name="alice@pve").get_by_role("link", name="Rights").click()
-        expect(alpha.get_by_text("Role PVEAuditor, given to the group ops on /nodes")).to_be_visible()
+        alpha.get_by_role("row", name="alice@pve").get_by_role("link", name="Effective permissions").click()
+        expect(alpha.get_by_text("Role PVEAuditor of ops on /nodes")).to_be_visible()
 
         token_value_is_shown_once(alpha, here.password)
         remove_alice(alpha)

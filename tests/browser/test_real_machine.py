@@ -243,22 +243,22 @@ def test_a_firewall_that_cuts_the_browser_off_is_named_before_and_goes_by_itself
         return page.evaluate("fetch('/api2/json/version').then(() => false, () => true)")
 
     def add_rule(action: str) -> None:
-        dialog = opened(page, "Add a rule")
+        dialog = opened(page, "Add rule")
         dialog.get_by_label("Action").select_option(action)
-        dialog.get_by_label("Or a protocol").fill("TCP")
-        dialog.get_by_label("Port", exact=True).fill("8006")
+        dialog.get_by_label("Protocol", exact=True).fill("TCP")
+        dialog.get_by_label("Destination port").fill("8006")
         send(dialog)
         send(opened(page, "Confirm"))
-        expect(page.get_by_role("button", name="Keep")).to_have_count(0)
+        expect(page.get_by_role("button", name="Confirm")).to_have_count(0)
 
     page = at(visitor, hosts, "alpha", "/datacenter/firewall")
     add_rule("REJECT")
-    dialog = opened(page, "Change")
+    dialog = opened(page, "Edit")
     dialog.get_by_label("Enabled").check()
     dialog.locator("[type=submit]").click()
     expect(dialog).to_contain_text("could no longer reach alpha. Matches rule 0 of the datacenter.")
-    dialog.get_by_label("Even if it shuts me out").check()
-    dialog.get_by_label("Seconds on trial").fill("12")
+    dialog.get_by_label("Apply even if it blocks my connection").check()
+    dialog.get_by_label("Confirmation timeout").fill("12")
     dialog.locator("[type=submit]").click()
     eventually("the browser is cut off", is_cut_off, SOON_S)
     eventually("it is let in again", lambda: not is_cut_off(), SOON_S)
@@ -267,16 +267,16 @@ def test_a_firewall_that_cuts_the_browser_off_is_named_before_and_goes_by_itself
 
     go(page, page.url)
     add_rule("ACCEPT")
-    dialog = opened(page, "Change")
+    dialog = opened(page, "Edit")
     dialog.get_by_label("Enabled").check()
     send(dialog)
     for name in hosts.nodes:
         status = f"/nodes/{name}/firewall/status"
         eventually("it is in force", lambda status=status: hosts.first.get(status)["state"] == "on", SOON_S)
     send(opened(page, "Confirm"))
-    dialog = opened(page, "Try a connection")
-    for label, text in {"From": "alpha", "To": "beta", "Port": "25"}.items():
+    dialog = opened(page, "Test connection")
+    for label, text in {"Source": "alpha", "Destination": "beta", "Destination port": "25"}.items():
         dialog.get_by_label(label, exact=True).fill(text)
     dialog.locator("[type=submit]").click()
-    expect(dialog).to_contain_text(re.compile("The rules stop it.*the policy decides.*nothing answered", re.DOTALL))
+    expect(dialog).to_contain_text(re.compile("Blocked by.*the policy applies.*timed out", re.DOTALL))
     hosts.first.put("/cluster/firewall/options", enable=0)

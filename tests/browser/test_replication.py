@@ -16,7 +16,7 @@ def test_a_copy_is_added_seen_with_its_age_and_removed(visitor: Visitor) -> None
         alpha = visit.first
         assert alpha.task_end(alpha.post("/nodes/alpha/qemu", vmid=100, name="web", scsi0="local:0.01")) == "OK"
         page = at(visitor, visit, "alpha", "/machines/100/replication")
-        dialog = opened(page, "Add a copy")
+        dialog = opened(page, "Add job")
         dialog.get_by_label("Schedule").fill("often")
         dialog.locator("[type=submit]").click()
         expect(dialog.get_by_label("Schedule")).to_have_attribute("aria-invalid", "true")
@@ -28,12 +28,12 @@ def test_a_copy_is_added_seen_with_its_age_and_removed(visitor: Visitor) -> None
         dialog = opened(page, "Log")
         expect(dialog).to_contain_text("start replication job")
         page.keyboard.press("Escape")
-        send(opened(page, "Copy now"))
+        send(opened(page, "Sync now"))
         dialog = opened(page, "Edit")
-        dialog.get_by_label("Rate limit in MB/s").fill("2.5")
+        dialog.get_by_label("Rate limit (MB/s)").fill("2.5")
         send(dialog)
         assert alpha.get("/cluster/replication/100-0")["schedule"] == "*/5"
         assert visit["beta"].get("/cluster/replication/100-0")["rate"] == 2.5
         send(opened(page, "Remove"))
-        expect(page.locator("#shown")).to_contain_text("No guest is copied")
+        expect(page.locator("#shown")).to_contain_text("No replication jobs")
         page.close()  # before its node ends

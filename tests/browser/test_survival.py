@@ -25,7 +25,7 @@ def test_a_guest_survives_on_its_copy_and_every_dialog_about_it_is_walked(visito
         gamma.post("/cluster/ha/resources", sid="vm:100")
         eventually("it is started", lambda: service(alpha, 100).get("running"), SOON_S)
         assert not runs_on(alpha, 100), "it would be stopped for a lease, though nobody could take it over"
-        assert "no other node that is there has a copy" in alpha.get("/cluster/ha/what-if", off="gamma")[0]["reason"]
+        assert "no other online node has a replica" in alpha.get("/cluster/ha/what-if", off="gamma")[0]["reason"]
         gamma.post("/cluster/replication", id="100-0", type="local", target="beta")
         eventually(
             "it has a copy", lambda: alpha.get("/cluster/ha/what-if", off="gamma")[0]["target"] == "beta", SOON_S

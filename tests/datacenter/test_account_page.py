@@ -101,7 +101,7 @@ async def test_an_authenticator_is_proved_by_its_code_and_asked_for_at_sign_in(n
     first = await sign_in()
     assert first.status_code == 200 and cookie_of(node) not in first.cookies
     page = text(first)
-    assert "Code of your authenticator" in page and 'name="next" value="/account"' in page
+    assert "TOTP code" in page and 'name="next" value="/account"' in page
     half = {"username": ALICE, "ticket": field(first, "ticket"), "next": "/account"}
     wrong = await form("/session/second-step", **half, code="000000")
     assert wrong.status_code == 401 and "The code is not right" in text(wrong) and field(wrong, "ticket")
@@ -227,7 +227,7 @@ async def test_sessions_are_listed_and_ended_one_by_one_and_all(node: Alone, ali
 
 async def test_a_user_of_the_host_is_told_where_the_password_is_kept(node: Alone) -> None:
     page = await Reader(node, ROOT).page(PLACE)
-    assert 'disabled title="The password of this user is kept by its realm, not here."' in page
+    assert "disabled title=\"This user's password is managed by the realm." in page
 
 
 def test_a_qr_code_is_square_and_has_a_border() -> None:

@@ -18,9 +18,9 @@ VOLUME = "nas:backup/vzdump-qemu-100-2026_03_03-01_00_00.disks"
 @pytest.mark.parametrize(
     ("seconds", "days", "words"),
     [
-        (400, 2, "Restorable in 7 minutes, proven on Tuesday."),
-        (12, 0, "Restorable in 12 seconds, proven today."),
-        (60, 7, "Restorable in 1 minute, proven on 2026-03-03."),
+        (400, 2, "Restore time: 7 minutes, tested on Tuesday."),
+        (12, 0, "Restore time: 12 seconds, tested today."),
+        (60, 7, "Restore time: 1 minute, tested on 2026-03-03."),
     ],
 )
 def test_a_proof_names_its_weekday_only_while_that_is_clear(seconds: int, days: int, words: str) -> None:

@@ -15,9 +15,9 @@ HERE, CREATE = "https://testserver", "/datacenter/cluster/create"
 @pytest.mark.parametrize(
     ("page", "says"),
     [
-        ("https://pve.example", "at https://pve.example, and its request arrived as one for https://testserver."),
-        ("https://testserver:8443", "pass on the header Host as it came, with the port"),
-        ("http://testserver", "over https alone, and so must a proxy"),
+        ("https://pve.example", "at https://pve.example, but the request arrived for https://testserver."),
+        ("https://testserver:8443", "forward the original Host header, including the port"),
+        ("http://testserver", "requires HTTPS"),
     ],
 )
 async def test_a_refused_change_names_the_header(page: str, says: str, visitor: Visitor) -> None:
@@ -34,7 +34,7 @@ async def test_what_another_site_sends_is_text(visitor: Visitor) -> None:
 
 async def test_a_page_that_is_too_old_is_told_so(visitor: Visitor) -> None:
     visitor.headers["CSRFPreventionToken"] = "00000000:nobody"
-    assert "the page is too old" in text(await visitor.post(CREATE, {}, Origin=HERE))
+    assert "The page has expired" in text(await visitor.post(CREATE, {}, Origin=HERE))
 
 
 async def test_a_page_whose_socket_never_opens_learns_why(visitor: Visitor, daemon: FakeDaemon) -> None:
@@ -42,5 +42,5 @@ async def test_a_page_whose_socket_never_opens_learns_why(visitor: Visitor, daem
         return await visitor.client.get("/live", {"page": page}, secure=True)
 
     answer = await why("https://pve.example")
-    assert answer.status_code == 426 and "the header Host" in text(answer)
+    assert answer.status_code == 426 and "Host header" in text(answer)
     assert "Upgrade and Connection" in text(await why(HERE))

@@ -74,7 +74,13 @@ async def test_folders_and_files_are_browsed(node: Alone, root: Reader) -> None:
 
 
 @pytest.mark.parametrize(
-    ("data", "said"), [(b"\xff\xfe", "not text"), (b"a\0b", "not text"), (b"", "is empty"), (b"a\r\nb\r\n", "Edit")]
+    ("data", "said"),
+    [
+        (b"\xff\xfe", "binary or too large"),
+        (b"a\0b", "binary or too large"),
+        (b"", "is empty"),
+        (b"a\r\nb\r\n", "Edit"),
+    ],
 )
 async def test_what_cannot_be_edited_is_shown_and_not_offered(
     node: Alone, root: Reader, data: bytes, said: str
@@ -90,7 +96,7 @@ async def test_a_removed_file_still_has_its_history_and_comes_back(node: Alone, 
     revision = await node.write("a.cfg", "one\n")
     await node.change(Remove("a.cfg"))
     page = text(await root.get(PLACE, path="a.cfg"))
-    assert "not there any more" in page and revision in page
+    assert "has been deleted" in page and revision in page
     answer = await root.post(f"{PLACE}/restore", path="a.cfg", revision=revision, digest="")
     assert answer.status_code == 200 and "one\n" in text(answer)
 
@@ -146,7 +152,7 @@ async def test_an_edit_is_checked_compared_and_saved(node: Alone, root: Reader) 
     dialog = text(await root.get(f"{PLACE}/edit", path="datacenter.cfg"))
     sent = {"path": "datacenter.cfg", "digest": field(dialog, "digest"), "text": "keyboard: fr\r\n"}
     review = text(await root.post(f"{PLACE}/review", **sent))
-    assert "keyboard: de" in review and "keyboard: fr" in review and "nothing wrong" in review
+    assert "keyboard: de" in review and "keyboard: fr" in review and "Syntax check passed" in review
     saved = await root.post(f"{PLACE}/save", **sent, reviewed=field(review, "reviewed"))
     assert saved["HX-Retarget"] == "#config-shown" and "keyboard: fr" in text(saved)
     assert await now(node, "datacenter.cfg") == b"keyboard: fr\n"
@@ -177,13 +183,13 @@ async def test_what_does_not_follow_its_grammar_is_not_saved(node: Alone, root: 
     review = text(await root.post(f"{PLACE}/review", **sent))
     assert "Line 1:" in review and 'name="reviewed"' not in review
     forced = text(await root.post(f"{PLACE}/save", **sent, reviewed=digest_of(b"keyboard\n")))
-    assert "What you typed is still here" in forced
+    assert "Your edits have been kept" in forced
     assert (await root.get(PLACE, path="datacenter.cfg")).status_code == 404
 
 
 async def test_what_was_not_reviewed_is_reviewed_first(node: Alone, root: Reader) -> None:
     sent = {"path": "a.cfg", "digest": "", "text": "two\n", "reviewed": digest_of(b"one\n")}
-    assert "This is what changes" in text(await root.post(f"{PLACE}/save", **sent))
+    assert "Review the changes" in text(await root.post(f"{PLACE}/save", **sent))
     assert (await root.get(PLACE, path="a.cfg")).status_code == 404
 
 
@@ -192,7 +198,7 @@ async def test_a_conflict_shows_both_and_saving_again_is_a_choice(node: Alone, r
     mine = {"path": "a.cfg", "digest": digest_of(b"one\n"), "text": "mine\n", "reviewed": digest_of(b"mine\n")}
     await node.change(Write("a.cfg", b"theirs\n"), user="uid 33")
     conflict = text(await root.post(f"{PLACE}/save", **mine))
-    assert "changed meanwhile by uid 33 on alpha" in conflict
+    assert "changed while you were editing by uid 33 on alpha" in conflict
     assert "theirs" in conflict and "mine" in conflict and await now(node, "a.cfg") == b"theirs\n"
     over = field(conflict, "over")
     await node.write("a.cfg", "again\n")
@@ -206,7 +212,7 @@ async def test_a_file_removed_meanwhile_is_a_conflict_too(node: Alone, root: Rea
     mine = {"path": "a.cfg", "digest": digest_of(b"one\n"), "text": "mine\n", "reviewed": digest_of(b"mine\n")}
     await node.change(Remove("a.cfg"))
     conflict = text(await root.post(f"{PLACE}/save", **mine))
-    assert "was removed meanwhile" in conflict and field(conflict, "over") == ""
+    assert "was deleted while you were editing" in conflict and field(conflict, "over") == ""
     await root.post(f"{PLACE}/save", **mine, over="")
     assert await now(node, "a.cfg") == b"mine\n"
 
@@ -241,14 +247,14 @@ def drop(node: Alone, monkeypatch: pytest.MonkeyPatch) -> str:
 async def test_what_the_cluster_did_not_keep_stands_beside_it_and_is_made_again(
     node: Alone, root: Reader, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert "Not kept by the cluster" not in text(await root.get(PLACE))
+    assert "Discarded changes" not in text(await root.get(PLACE))
     name = drop(node, monkeypatch)
     page = text(await root.get(PLACE))
-    assert "Not kept by the cluster" in page and "write lost.cfg" in page and "uid 33" in page
+    assert "Discarded changes" in page and "write lost.cfg" in page and "uid 33" in page
     shown = await root.get(f"{PLACE}/conflicts/{name}")
     assert "&lt;not&gt; kept" in shown.content.decode()
     made = text(await root.post(f"{PLACE}/conflicts/{name}/again", request_id=f"again-{name}"))
-    assert "The change was made again, in revision" in made
+    assert "The change was reapplied in revision" in made
     assert await now(node, "lost.cfg") == b"<not> kept\n"
 
 
@@ -256,7 +262,7 @@ async def test_what_was_not_kept_is_for_root_alone(
     node: Alone, mallory: Reader, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     name = drop(node, monkeypatch)
-    assert "Not kept by the cluster" not in text(await mallory.get(PLACE))
+    assert "Discarded changes" not in text(await mallory.get(PLACE))
     assert (await mallory.get(f"{PLACE}/conflicts/{name}")).status_code == 403
     assert (await mallory.post(f"{PLACE}/conflicts/{name}/again")).status_code in (403, 404)
     with pytest.raises(NotFound):

@@ -227,7 +227,7 @@ async def test_a_realm_that_asks_for_no_userinfo_does_not(node: Alone, provider:
 async def test_another_browser_is_not_let_in_with_this_ones_answer(node: Alone, provider: Provider) -> None:
     address = await Browser().leave()
     stolen = await Browser().back(state_of(address), provider.sign_in(address))
-    assert stolen.status_code == 401 and "did not begin to sign in here" in text(stolen)
+    assert stolen.status_code == 401 and "started in another browser" in text(stolen)
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from cluster.errors import Forbidden
 from datacenter import gateway
 from datacenter.access import tickets
 from datacenter.api.option_keys import OPTIONS
-from datacenter.options.sheet import SHEET
+from datacenter.options.labels import APPLIED, STORED_ONLY, Structured
 from datacenter.tasks.listing import chosen, task_of
 from tests.cast import ALICE, BOB
 from tests.datacenter.reader import Reader, text
@@ -38,7 +38,7 @@ def root(node: Alone) -> Reader:
 
 
 def edit(name: str) -> str:
-    return f"{PLACE}/options/edit-{name}"
+    return f"{PLACE}/{'options' if name in APPLIED else 'compatibility'}/edit-{name}"
 
 
 async def kept(node: Alone) -> str:
@@ -47,32 +47,36 @@ async def kept(node: Alone) -> str:
 
 
 def test_every_option_of_the_api_has_its_dialog() -> None:
-    assert {act.name for act in SHEET.of_row} == {f"edit-{name}" for name in (*OPTIONS, "description")}
+    labelled = {
+        name: set(labels.inputs) if isinstance(labels, Structured) else set()
+        for name, labels in (APPLIED | STORED_ONLY).items()
+    }
+    assert labelled == {name: set(option.parts or ()) for name, option in OPTIONS.items()} | {"description": set()}
 
 
 async def test_an_option_is_chosen_from_its_words_and_set_back(node: Alone, root: Reader) -> None:
-    assert '<option value="de-ch" >' in await root.page(edit("keyboard"), name="keyboard")
-    assert "de-ch" in text(await root.post(edit("keyboard"), name="keyboard", keyboard="de-ch"))
+    assert '<option value="de-ch" >' in await root.page(edit("keyboard"), option="keyboard")
+    assert "de-ch" in text(await root.post(edit("keyboard"), option="keyboard", keyboard="de-ch"))
     assert await kept(node) == "keyboard: de-ch\n"
-    assert '<option value="de-ch" selected>' in await root.page(edit("keyboard"), name="keyboard")
-    await root.post(edit("keyboard"), name="keyboard", keyboard="")
+    assert '<option value="de-ch" selected>' in await root.page(edit("keyboard"), option="keyboard")
+    await root.post(edit("keyboard"), option="keyboard", keyboard="")
     assert await kept(node) == ""
 
 
 async def test_the_parts_of_an_option_are_fields_and_one_text_in_the_file(node: Alone, root: Reader) -> None:
-    parts = {"migration/type": "secure", "migration/network": "10.0.0.0/24"}
-    answer = await root.post(edit("migration"), name="migration", **parts)
-    assert "type: secure, network: 10.0.0.0/24" in text(answer)
+    parts = {"migration_type": "secure", "migration_network": "10.0.0.0/24"}
+    answer = await root.post(edit("migration"), option="migration", **parts)
+    assert "Encrypted" in text(answer) and "10.0.0.0/24" in text(answer)
     assert await kept(node) == "migration: type=secure,network=10.0.0.0/24\n"
-    assert 'value="10.0.0.0/24"' in await root.page(edit("migration"), name="migration")
-    await root.post(edit("bwlimit"), name="bwlimit", **{"bwlimit/clone": "1234"})  # clients read it as one text
-    assert 'value="1234"' in await root.page(edit("bwlimit"), name="bwlimit")
-    wrong = await root.post(edit("migration"), name="migration", **{**parts, "migration/network": "x"})
-    assert wrong.status_code == 422 and "Must be secure or insecure, and a network." in text(wrong)
+    assert 'value="10.0.0.0/24"' in await root.page(edit("migration"), option="migration")
+    await root.post(edit("bwlimit"), option="bwlimit", bwlimit_clone="1234")  # clients read it as one text
+    assert 'value="1234"' in await root.page(edit("bwlimit"), option="bwlimit")
+    wrong = await root.post(edit("migration"), option="migration", **{**parts, "migration_network": "x"})
+    assert wrong.status_code == 422 and 'data-field="migration_network">Enter a network' in text(wrong)
 
 
 async def test_a_wrong_value_is_told_beside_its_field(root: Reader) -> None:
-    wrong = await root.post(edit("http_proxy"), name="http_proxy", http_proxy="proxy")
+    wrong = await root.post(edit("http_proxy"), option="http_proxy", http_proxy="proxy")
     assert wrong.status_code == 422 and 'data-field="http_proxy"' in text(wrong)
 
 
@@ -115,8 +119,8 @@ async def test_the_options_are_for_who_may_change_the_system_and_other_files_sta
         await node.ask(ask.UserAdd(ROOT, user))
         await node.ask(ask.AclChange(ROOT, "/", [role], users=[user]))
     alice, bob = Reader(node, ALICE), Reader(node, BOB)
-    assert "de-ch" in text(await alice.post(edit("keyboard"), name="keyboard", keyboard="de-ch"))
-    refused = await bob.post(edit("keyboard"), name="keyboard", keyboard="de")
+    assert "de-ch" in text(await alice.post(edit("keyboard"), option="keyboard", keyboard="de-ch"))
+    refused = await bob.post(edit("keyboard"), option="keyboard", keyboard="de")
     assert refused.status_code == 422 and "Sys.Modify" in text(refused)
     for path in ("storage.cfg", "corosync.conf", "user.cfg", "datacenter.cfg.new", "nodes/alpha/config"):
         with pytest.raises(Forbidden):

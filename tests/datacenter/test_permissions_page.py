@@ -111,7 +111,7 @@ async def test_a_role_of_ones_own_is_made_given_and_explains_what_alice_may(node
     assert given.status_code == 200 and "Looker" in text(given)
     page = await root.page(f"{PLACE}/rights", userid=ALICE)
     plain = re.sub(r"<[^>]+>", "", page)
-    assert "Role Looker, given to the group ops on /nodes" in plain and "Sys.Syslog" in page
+    assert "Role Looker of ops on /nodes" in plain and "Sys.Syslog" in page
     refused = await root.post(f"{PLACE}/roles/remove", roleid="Looker")
     assert refused.status_code == 422 and "in use on /nodes" in text(refused)
     await root.post(f"{PLACE}/acl/remove", path="/nodes", who="group:ops", roleid="Looker")
@@ -207,7 +207,7 @@ async def test_without_rights_one_sees_oneself_and_why_nothing_can_be_done(node:
     await node.ask(ask.UserAdd(ROOT, BOB))
     page = await alice.page(PLACE)
     assert ALICE in page and BOB not in page
-    assert 'disabled title="This needs Realm.AllocateUser on a realm and User.Modify on a group."' in page
+    assert 'disabled title="Requires Realm.AllocateUser on a realm and User.Modify on a group."' in page
     assert "Summary</a>" not in page and "alpha" not in page.split('<nav class="tree"')[1].split("</nav>")[0]
     refused = await alice.post(f"{PLACE}/users/add", userid="eve", realm="pve")
     assert refused.status_code == 422 and "Permission check failed" in text(refused)

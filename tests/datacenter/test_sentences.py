@@ -265,7 +265,7 @@ def test_each_pattern_is_found_by_a_sentence_of_its_form(pattern: str) -> None:
 
 
 def test_an_alert_of_another_node_is_one_too() -> None:
-    alert = AlertState("disk/beta", "disk", "beta", "The disk of beta is full to 97 %.", 1.0)
+    alert = AlertState("disk/beta", "disk", "beta", "The disk of beta is 97 % full.", 1.0)
     told = health(state(node(1), node(2), node(3), alerts=(alert,)), NOW_S)
     with translation.override("de"):
-        assert said(told.sentence).startswith("Die Festplatte von beta ist zu 97 % voll.")
+        assert said(told.sentence).startswith("Die Disk von beta ist zu 97 % belegt.")

@@ -89,7 +89,7 @@ def test_local_disks_are_copied_but_no_discs_shared_disks_or_those_excused() -> 
     )
     copied = {disk.key: disk.is_written for disk in volumes.copied_disks(config, 100, {"nas"})}
     assert copied == {"scsi0": True, "ide2": False, "efidisk0": False}
-    with pytest.raises(Conflict, match="no disk to copy"):
+    with pytest.raises(Conflict, match="no disk to replicate"):
         volumes.copied_disks(config, 100, {"nas", "local"})
 
 

@@ -119,26 +119,26 @@ def test_in_the_browser_it_is_protected_cut_off_counted_down_restarted_and_expla
     hosts.first.delete("/cluster/ha/resources/vm:100")
     eventually("it is left to itself", lambda: not service(hosts.first, 100), SOON_S)
     own = at(visitor, hosts, victim, "/machines/100/availability")
-    send(opened(own, "Keep running"))
+    send(opened(own, "Enable HA"))
     assert where(hosts) == victim
     other = at(visitor, hosts, "gamma", f"/datacenter/what-if?off={victim}")
-    foretold = other.locator("#foreseen strong").inner_text().removeprefix("Starts on ")
+    foretold = other.locator("#foreseen .status").inner_text().removeprefix("Restarts on ")
     go(other, f"{hosts['gamma'].url}/datacenter/availability")
-    expect(other.locator("#sheet-lamps")).to_contain_text("Any one node may die")
+    expect(other.locator("#sheet-lamps")).to_contain_text("Tolerates one node failure")
     count, _ = Machine(hosts[victim], 100).check()
     writer = libvirt_writer(power, victim)
     with faults.isolated(power.lab, victim):
         bar = own.locator("#availability-bar")
         expect(bar).to_contain_text("This node stops its protected guests in", timeout=SOON_MS)
-        expect(other.locator("#sheet-silent")).to_contain_text("its guests start elsewhere in", timeout=SOON_MS)
+        expect(other.locator("#sheet-silent")).to_contain_text("Failover in", timeout=SOON_MS)
         expect(bar).to_contain_text("This node has stopped its protected guests", timeout=SOON_MS)
         assert taken_over(hosts, victim, writer) == foretold
         expect(other.locator("#sheet-guests tbody tr")).to_contain_text(
             re.compile(rf"{foretold}\s*Running"), timeout=SOON_MS
         )
     go(other, f"{hosts['gamma'].url}/datacenter/availability/decisions")
-    expect(other.locator("#sheet-decisions tbody tr").first).to_contain_text(f"The lease of {victim} ran out")
-    expect(opened(other, "Replay")).to_contain_text("Decided again, it is the same")
+    expect(other.locator("#sheet-decisions tbody tr").first).to_contain_text(f"The HA lease of {victim} expired")
+    expect(opened(other, "Details")).to_contain_text("The replay gives the same result")
     expect(bar).to_be_hidden(timeout=SOON_MS)
     after, lost = Machine(hosts[foretold], 100).check()
     assert after > count and lost == 0 and not power.resets

@@ -145,7 +145,7 @@ def test_a_fault_in_the_middle_leaves_the_last_copy_and_the_machine_whole(
         folder = f"{LOCAL}/images/copies/{web.vmid}/vm-{web.vmid}-disk-1.raw"
         lab.output(name, ["mount", "-t", "tmpfs", "-o", "size=1m", "full", folder])
         try:
-            assert "too little room" in ended(web)["error"]
+            assert "not enough free space" in ended(web)["error"]
         finally:
             lab.output(name, ["umount", folder])
     domain_job = ["virsh", "domjobinfo", f"quire-{web.vmid}"]

@@ -122,7 +122,7 @@ def metrics(at: str, asked: str) -> bytes:
 
 
 @pytest.mark.parametrize(
-    ("without", "says"), [("header Host", "the header Host as it came"), ("header Upgrade", "Upgrade and")]
+    ("without", "says"), [("header Host", "the original Host header"), ("header Upgrade", "Upgrade and")]
 )
 def test_a_page_names_the_header_that_a_proxy_keeps_back(
     without: str, says: str, node: Visited, tmp_path: Path, visitor: Visitor

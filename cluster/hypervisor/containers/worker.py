@@ -189,7 +189,7 @@ def _devices(values: Values, ranges: list[IdRange], folder: Path) -> dict[str, s
 def _check_bridges(values: Values) -> None:
     for card in series(values, "net").values():
         if (bridge := card.get("bridge")) and not os.path.exists(f"/sys/class/net/{bridge}"):
-            raise TaskFailed(f"This node has no bridge {bridge}. Add it at Virtual machines → Bridges.")
+            raise TaskFailed(f"This node has no bridge {bridge}. Create it under Datacenter → Networks.")
 
 
 def _allow(ranges: list[IdRange]) -> None:

@@ -75,7 +75,7 @@ def _smtp(target: Section, secret: str, values: Mapping[str, str], resolve: Reso
         if given.get("username"):
             line.login(given["username"], secret)
         refused = line.send_message(mail, to_addrs=to)
-    took = f"{given['server']} took the mail for {', '.join(one for one in to if one not in refused)}"
+    took = f"{given['server']} accepted the mail for {', '.join(one for one in to if one not in refused)}"
     return Told(True, f"{took}, and refused {_refusals(refused)}" if refused else f"{took}.", tuple(refused))
 
 

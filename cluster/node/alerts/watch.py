@@ -213,9 +213,9 @@ class Alerting:
         """To those whom the others were told without."""
         told, left = await self._tell(retry.message, retry.targets)
         if not left:
-            self._record(retry.message, f"alert-{retry.message.word}", "told the others late", retry.targets, told)
+            self._record(retry.message, f"alert-{retry.message.word}", "sent after a retry", retry.targets, told)
         elif not self._retries.add(replace(retry, targets=left), time.time()):
-            self._record(retry.message, "alert-failed", "given up", retry.targets, told)
+            self._record(retry.message, "alert-failed", "retries exhausted", retry.targets, told)
 
     async def _tell(self, message: Message, targets: tuple[Section, ...]) -> tuple[list[Told], tuple[Section, ...]]:
         """What each said, and whom of them there is still to tell."""
@@ -265,8 +265,8 @@ class Alerting:
         target = self.settings.find(kind, name) if kind in settings.TARGETS else None
         if target is None:
             raise NotFound("There is no such target.")
-        text = f"This is a test of the target {name}, sent by {self._options.name}. Nothing is wrong."
-        values = dict.fromkeys(settings.VALUES, "") | {"title": "Test of an alert target", "text": text, "word": "test"}
+        text = f"This is a test notification for the target {name}, sent by {self._options.name}."
+        values = dict.fromkeys(settings.VALUES, "") | {"title": "Test notification", "text": text, "word": "test"}
         return await self.deliver(target, values)
 
     async def change(self, section: Section | None, kind: str, name: str, secret: str | None, user: str) -> None:

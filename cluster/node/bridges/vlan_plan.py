@@ -27,7 +27,7 @@ Links = Mapping[str, Link]
 def check(key: str, vlan: Vlan, links: Links) -> None:
     """Raises TaskFailed if the VLAN cannot be provided on this node."""
     if vlan.parent not in links:
-        raise TaskFailed(f"{key}: This node has no bridge {vlan.parent}. Add it at Virtual machines → Bridges.")
+        raise TaskFailed(f"{key}: This node has no bridge {vlan.parent}. Create it under Datacenter → Networks.")
     if kind_of(links[vlan.parent]) != "bridge":
         raise TaskFailed(f"{key}: {vlan.parent} is not a Linux bridge, so VLANs cannot be applied. Use another bridge.")
     if vlan.trunks and not filters(links[vlan.parent]):

@@ -61,7 +61,7 @@ def _refusal(addresses: list[str], host: str) -> OSError:
     if here is None:
         named = addresses[0] if addresses else host
         return Barred(named, f"nothing can be sent to {named}")
-    return Barred(here, f"{here} is an address of this host or link, and the target is not said to be local")
+    return Barred(here, f"{here} is an address of this host or link, and local addresses are not allowed")
 
 
 def _first_that_answers(places: list[tuple[int, Any]]) -> socket.socket:

@@ -53,7 +53,7 @@ def told_of(target: Target, node: str, word: str) -> list[str]:
     bodies = [json.loads(body) for _, _, body in target.asked]
     kinds = ("node-gone", "quorum-lost")
     return [one["text"] for one in bodies if one["node"] == node and one["kind"] in kinds
-            and one["title"].split("] ")[1].startswith("Over") == (word == "over")]  # fmt: skip
+            and one["title"].split("] ")[1].startswith("Resolved") == (word == "over")]  # fmt: skip
 
 
 def unsent(node: object) -> list[str]:

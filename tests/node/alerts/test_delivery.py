@@ -95,7 +95,7 @@ def names(**known: list[str]) -> Any:
 
 def test_this_host_and_its_link_are_refused_unless_the_target_is_local(target: Target) -> None:
     told = deliver(Section("webhook", "ops", {"url": target.url}), "", VALUES)
-    assert not told.arrived and "not said to be local" in told.answer and target.asked == []
+    assert not told.arrived and "local addresses are not allowed" in told.answer and target.asked == []
     assert may_be_reached("127.0.0.1", local=True) and may_be_reached("::1", local=True)
 
 
@@ -223,7 +223,7 @@ def test_who_was_refused_is_named_and_left_to_be_tried_again(mailbox: Mailbox) -
     where = mail_to(mailbox, "a@b.example, c@d.example")
     told = deliver(where, "", VALUES)
     assert told.arrived
-    assert told.answer == "127.0.0.1 took the mail for a@b.example, and refused c@d.example: 451 try again later"
+    assert told.answer == "127.0.0.1 accepted the mail for a@b.example, and refused c@d.example: 451 try again later"
     left = told.left(where)
     assert left is not None and left.properties == {**where.properties, "to": "c@d.example"}
     mailbox.unknown["a@b.example"] = "550 no such user"

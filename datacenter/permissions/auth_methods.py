@@ -45,7 +45,13 @@ def may_over(own: Own, row: Values) -> bool:
 
 
 ABOUT_TOKEN = (
-    Field("privsep", _("Privilege separation"), "check", value=True),
+    Field(
+        "privsep",
+        _("Privilege separation"),
+        "check",
+        _("The token gets only the permissions that are granted to the token itself."),
+        value=True,
+    ),
     Field("expire", _("Expires"), "moment", _("In UTC. Default: never.")),
     Field("comment", _("Comment")),
 )
@@ -82,7 +88,7 @@ TOKENS = Sheet(
         Act(
             "add", _("Add token"), _("Add API token"), "POST", _TOKEN,
             (Field("userid", _("User"), "choice", choices="users"), NAME_OF_TOKEN, *ABOUT_TOKEN), shows=once,
-            confirms=CONFIRMATION,
+            confirms=CONFIRMATION, icon="plus",
         ),
     ),
     TOKEN_ACTS, _choices,
@@ -90,12 +96,19 @@ TOKENS = Sheet(
 )  # fmt: skip
 
 
+FACTOR_TYPES = {"totp": "TOTP", "webauthn": _("Security key"), "recovery": _("Recovery codes")}
+
+
+def factor_row(entry: Values) -> dict[str, Any]:
+    return {**entry, "kind": FACTOR_TYPES.get(entry["type"], entry["type"])}
+
+
 async def factors(request: Any) -> list[dict[str, Any]]:
     found = await internal_call.ask(request, "GET", "/access/tfa")
     kept = {one["userid"]: one["groups"] for one in await people.users(request)}
     return [
         {
-            **entry, "userid": row["userid"], "groups": kept.get(row["userid"], ""),
+            **factor_row(entry), "userid": row["userid"], "groups": kept.get(row["userid"], ""),
             "locked": bool(row.get("totp-locked") or row.get("tfa-locked-until")),
         }
         for row in found
@@ -105,7 +118,7 @@ async def factors(request: Any) -> list[dict[str, Any]]:
 
 _FACTOR, _FACTOR_OF = "/access/tfa/{userid}/{id}", ("userid", "id")
 FACTOR_COLUMNS = (
-    Column("type", _("Type")), Column("description", _("Description")), Column("enable", _("Enabled"), "flag"),
+    Column("kind", _("Type"), "words"), Column("description", _("Description")), Column("enable", _("Enabled"), "flag"),
     Column("created", _("Created"), "moment"),
 )  # fmt: skip
 FACTOR_ACTS = (
