@@ -22,6 +22,7 @@ def sign_in(page: Page, url: str, user: str, password: str) -> None:
     page.get_by_label("Realm").select_option(realm)
     page.get_by_label("Password").fill(password)
     page.get_by_role("button", name="Sign in", exact=True).click()
+    page.locator("#sections").get_by_role("link", name="Cluster", exact=True).click()
     expect(heading(page, "Cluster Information")).to_be_visible()
     await_live(page)
 

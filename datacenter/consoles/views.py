@@ -21,8 +21,8 @@ from datacenter.api.call import Call
 from datacenter.api.permission import perm, permitted
 from datacenter.headers import CONTENT_SECURITY_POLICY
 from datacenter.machines import listed
-from datacenter.membership.views import cluster_page
 from datacenter.session.page import page
+from datacenter.summary.views import landing_page
 
 POLICY = CONTENT_SECURITY_POLICY.replace("style-src 'self'", "style-src 'self' 'unsafe-inline'")
 EMBEDDED_POLICY = POLICY.replace("frame-ancestors 'none'", "frame-ancestors 'self'")
@@ -70,11 +70,11 @@ async def console(request: Any, vmid: int, kind: str = "") -> HttpResponse:
 
 
 async def home(request: Any) -> HttpResponse:
-    """The cluster's page, and the way to a console for who comes by the address that Proxmox VE gives it:
+    """The landing page, and the way to a console for who comes by the address that Proxmox VE gives it:
     `/?console=kvm&novnc=1&vmid=100&node=alpha`, or `xtermjs=1`."""
     asked = request.GET
     if asked.get("console") not in ("kvm", "lxc") or not VMID.fullmatch(asked.get("vmid", "")):
-        return await cluster_page(request)
+        return await landing_page(request)
     kind = "text" if asked.get("xtermjs") == "1" or asked["console"] == "lxc" else "screen"
     return HttpResponseRedirect(reverse("console-kind", args=[int(asked["vmid"]), kind]))
 

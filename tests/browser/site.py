@@ -11,7 +11,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
-from urllib.parse import urljoin
+from urllib.parse import urljoin, urlsplit
 
 from playwright.sync_api import Page, expect
 
@@ -99,7 +99,8 @@ def signed_in(page: Page, url: str, password: str = PASSWORD) -> Page:
 
 
 def go(page: Page, url: str) -> Page:
-    page.goto(url)
+    """A URL without a path opens the Cluster page, where most tests start."""
+    page.goto(url if urlsplit(url).path else f"{url}/datacenter/cluster")
     return await_live(page)
 
 

@@ -34,7 +34,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
 def test_every_page_and_dialog_is_accessible_and_fits(node: Services, browser: Browser) -> None:
     context = visitor_context(browser, locale="en-GB")
     page = context.new_page()
-    page.goto(node.url)
+    page.goto(f"{node.url}/datacenter/cluster")
     page.evaluate(looked.AXE)
     walk = Walk(page)
     walk.look("sign-in", 0, "html")

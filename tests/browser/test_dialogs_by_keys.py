@@ -70,7 +70,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
 def test_the_dialogs_of_every_list(node: Services, browser: Browser) -> None:
     context = visitor_context(browser, locale="en-GB")
     page = context.new_page()
-    page.goto(node.url)
+    page.goto(f"{node.url}/datacenter/cluster")
     keyed = Keyed(enter(page))
     seen: dict[str, str] = {}
     for path in PAGES:
@@ -95,7 +95,7 @@ def own_dialogs(node: Services, browser: Browser, walked: Keyed, seen: dict[str,
     """Of an account whose password is kept here: of its authenticator, and of the password, which ends the session."""
     context = visitor_context(browser, locale="en-GB")
     page = context.new_page()
-    page.goto(node.url)
+    page.goto(f"{node.url}/datacenter/cluster")
     keyed = Keyed(page, walked.problems, walked.walked)
     sign_in_by_keys(page, PASSWORD)
     await_live(page)
@@ -106,7 +106,7 @@ def own_dialogs(node: Services, browser: Browser, walked: Keyed, seen: dict[str,
     assert keyed.send() == 204
     keyed.closed()
     context.clear_cookies()
-    page.goto(node.url)
+    page.goto(f"{node.url}/datacenter/cluster")
     sign_in_by_keys(page, NEW_PASSWORD)
     expect(page.get_by_label("TOTP code")).to_be_focused()
     context.close()
@@ -255,7 +255,7 @@ def test_a_session_that_ended_is_begun_anew_over_the_page_with_a_second_factor(
 ) -> None:
     context = visitor_context(browser, locale="en-GB")
     page = context.new_page()
-    page.goto(node.url)
+    page.goto(f"{node.url}/datacenter/cluster")
     keyed = Keyed(enter(page))
     go(page, f"{node.url}/account")
     opener = page.get_by_role("button", name="Add TOTP")

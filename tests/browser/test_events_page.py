@@ -18,39 +18,35 @@ def events_page(site: Site, visitor: Visitor, **options: object) -> Page:
     return signed_in(visitor(**options), f"{site.url}/datacenter/events")
 
 
-def test_events_appear_are_walked_by_keys_chosen_and_taken_along(site: Site, visitor: Visitor) -> None:
+def test_events_appear_live_and_can_be_filtered_and_exported(site: Site, visitor: Visitor) -> None:
     page = events_page(site, visitor)
-    expect(page.get_by_text("Nothing has happened yet")).to_be_visible()
+    expect(page.get_by_text("No events", exact=True)).to_be_visible()
     site.do("form")
     site.do("tell_of_a_split")
-    parts = page.get_by_role("region", name="When the cluster was in parts")
-    expect(parts).to_contain_text("alpha, beta saw only each other; with quorum")
-    expect(page.locator(".events-away")).to_contain_text("gamma: what it saw is unknown since")
+    parts = page.get_by_role("region", name="Network partitions")
+    expect(parts).to_contain_text("alpha, beta Quorate")
+    expect(page.locator(".events-away")).to_contain_text("No events from gamma since")
     rows = page.locator(".table-events tbody tr")
     gone = rows.filter(has_text="gamma went offline.")
     expect(gone).to_contain_text("because its links 0 and 1 to alpha were down since")
-    expect(gone.locator("td").nth(2)).to_contain_text("+0.12 s")
-
-    rows.first.focus()
-    page.keyboard.press("ArrowDown")
-    expect(rows.nth(1)).to_be_focused()
-    page.keyboard.press("End")
-    expect(rows.last).to_be_focused()
-    held = rows.last.get_attribute("id")
+    gone.locator("summary").focus()
+    page.keyboard.press("Enter")
     site.do("record", node="alpha", code="quorum-gained", kind="quorum", sentence="There is quorum again.")
     expect(rows.first).to_contain_text("There is quorum again.")
-    expect(page.locator(f"#{held}")).to_be_focused()  # what is new does not take the attention away
+    expect(gone.locator("summary")).to_be_focused()
+    expect(gone.get_by_text("+0.12 s")).to_be_visible()
 
-    page.get_by_label("Kind").select_option("link")
+    page.get_by_label("Type").select_option("link")
     expect(rows).to_have_count(2)
     assert page.url.endswith("/datacenter/events?kind=link")
+    page.get_by_role("button", name="Export").click()
     with page.expect_download() as download:
-        page.get_by_role("link", name="Export JSON").click()
+        page.get_by_role("link", name="JSON").click()
     whole = json.loads(Path(download.value.path()).read_text())
     assert {row["code"] for row in whole["events"]} == {"link-down"}
-    page.get_by_label("Kind").select_option("store")
+    page.get_by_label("Type").select_option("store")
     page.locator("#events-filter [name=node]").select_option("beta")
-    expect(page.get_by_text("Nothing of this kind was recorded")).to_be_visible()
+    expect(page.get_by_text("No matching events")).to_be_visible()
 
 
 def test_a_phone_shows_cards_and_long_names_fit(site: Site, visitor: Visitor) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 import pytest
@@ -84,7 +83,7 @@ def test_nothing_stands_over_charts_that_are_being_drawn_and_they_move_nothing(
     page.set_viewport_size({"width": 360, "height": 3200})  # all of them are in it: a shift out of sight counts nothing
     page.add_init_script(f"({NOTE})(); ({SHIFT})()")
     page.goto(f"{node.url}/nodes/alpha")
-    page.wait_for_function("() => document.querySelectorAll('[data-chart] .u-legend').length === 7")
+    page.wait_for_function("() => document.querySelectorAll('[data-chart] canvas').length === 7")
     assert page.evaluate("() => window.noteHidden")
     page.evaluate("() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
     assert page.evaluate("() => window.shifted") < STILL
@@ -120,31 +119,10 @@ def middle_of(page: Page, link: str, line: int, place: int) -> tuple[float, floa
 # --- Datacenter → Summary ---------------------------------------------------------------------------------------------
 
 
-def test_the_summary_shows_every_node_and_stays_live(page: Page, node: Services) -> None:
+def test_the_summary_shows_every_node_and_stays_live(page: Page) -> None:
     page.get_by_role("navigation", name="Datacenter", exact=True).get_by_role("link", name="Summary").click()
-    expect(page.locator("#summary-nodes .tile")).to_have_count(NODES)
-    expect(page.locator("#cluster-health strong")).not_to_be_empty()
+    expect(page.locator(".map-rows > li")).to_have_count(NODES)
     expect(page.locator("#summary-events li").first).to_be_visible()
-    page.evaluate("() => { window.sameDocument = true; }")
-    figures = page.locator("#summary-nodes .tile").nth(3)
-    before = figures.inner_text()
-    page.wait_for_function(
-        "([text]) => document.querySelectorAll('#summary-nodes .tile')[3].innerText !== text", arg=[before]
-    )
-    assert page.evaluate("() => window.sameDocument")
-
-
-def test_what_the_summary_names_leads_there(node: Services, visitor: Visitor) -> None:
-    page = signed_in(visitor(), f"{node.url}/datacenter/summary")
-    for panel, title in (
-        ("#summary-alerts", "Alerts|Current"),
-        ("#summary-events", "Events"),
-        ("#summary-votes", "What if"),
-    ):
-        expect(page.locator("#summary-events li").first).to_be_visible()  # the summary has loaded
-        page.locator(f"{panel} .panel-head a").click()
-        expect(page).to_have_title(re.compile(title))
-        page.go_back()
-    expect(page.locator("#summary-events li").first).to_be_visible()
-    page.locator("#summary-nodes .tile-name", has_text=re.compile("^beta$")).click()
-    expect(page.get_by_role("heading", level=1)).to_contain_text("beta")
+    expect(page.locator("[data-chart] canvas")).to_have_count(3)
+    traffic = page.locator("[data-field=netin]")
+    expect(traffic).not_to_have_text(traffic.text_content())

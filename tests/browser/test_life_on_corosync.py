@@ -54,7 +54,14 @@ EXPIRES_MS = 120_000  # a minute, and time to notice
 MOVED = 100  # added to the last part of an address
 OWN_GUEST, ITS_GUEST = "nodes/gamma/qemu-server/100.conf", "nodes/gamma/qemu-server/101.conf"
 LISTED = ("corosync-quorumtool", "-l")
-EVERY_PAGE = ("/datacenter/summary", "/datacenter/config", "/datacenter/events", "/account", "/nodes/alpha", "/")
+EVERY_PAGE = (
+    "/datacenter/summary",
+    "/datacenter/config",
+    "/datacenter/events",
+    "/account",
+    "/nodes/alpha",
+    "/datacenter/cluster",
+)
 
 
 def content(node: str) -> dict[str, str]:

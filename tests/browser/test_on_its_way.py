@@ -28,7 +28,7 @@ def test_a_page_that_was_on_its_way_when_a_node_went(site: Site, page: Page) -> 
     site.do("set_online", name="gamma", online=False)
     expect(page.locator("#tree-state-gamma")).to_have_text("offline")
     cluster.let_go()
-    expect(page.locator("#summary-nodes #node-state-gamma")).to_have_attribute("data-state", "offline")
+    expect(page.locator("#map-node-gamma")).to_have_attribute("data-state", "offline")
 
 
 def test_a_window_that_was_on_its_way_when_its_task_ended(site: Site, page: Page) -> None:

@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 CHANGES = 6
 SIZES = [(360, 740), (768, 1024), (1280, 800), (1920, 1080)]
-PAGES = ["/datacenter/summary", "/nodes/alpha", "/"]
+PAGES = ["/datacenter/summary", "/nodes/alpha", "/datacenter/cluster"]
 
 
 @pytest.fixture
@@ -134,7 +134,7 @@ def own_site(tmp_path: Path) -> Iterator[Site]:
 
 
 def test_a_lost_connection_is_shown_and_heals_with_what_happened_meanwhile(own_site: Site, visitor: Visitor) -> None:
-    site, page = own_site, sign_in(visitor(own_site.url))
+    site, page = own_site, sign_in(visitor(f"{own_site.url}/datacenter/cluster"))
     site.do("form", count=3)
     expect(node_state(page, "gamma")).to_have_attribute("data-state", "online")
     site.stop()
@@ -154,7 +154,7 @@ def test_a_question_that_got_lost_is_asked_once_more(site: Site, browser: Browse
     lost: list[str] = []
     context = visitor_context(browser)  # htmx says on the console that a request failed; here it may
     page = context.new_page()
-    page.goto(site.url)
+    page.goto(f"{site.url}/datacenter/cluster")
     sign_in(page)
 
     def lose_the_first(route: Route) -> None:

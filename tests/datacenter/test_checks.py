@@ -51,7 +51,7 @@ async def test_leftovers_are_moved_by_the_button(visitor: Visitor, daemon: FakeD
 
 async def test_all_nodes_are_compared_in_a_dialog(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form()
-    assert "Compare Nodes" in text(await visitor.htmx("/"))
+    assert "Compare Nodes" in text(await visitor.htmx("/datacenter/cluster"))
     assert "Compare All Nodes" in text(await visitor.htmx("/datacenter/cluster/compare"))
 
 

@@ -63,11 +63,11 @@ def test_scripts_say_what_they_say_by_the_catalogue() -> None:
 
 
 async def test_a_page_is_in_the_language_the_browser_asks_for(visitor: Visitor) -> None:
-    german = await visitor.get("/", Accept_Language="de-AT,de;q=0.9,en;q=0.8")
+    german = await visitor.get("/datacenter/cluster", Accept_Language="de-AT,de;q=0.9,en;q=0.8")
     assert '<html lang="de"' in text(german) and "Cluster erstellen" in text(german)
     assert german.headers["Content-Language"] == "de" and "Accept-Language" in german.headers["Vary"]
     for asked in ("fr", "en", "*"):
-        assert "Create Cluster" in text(await visitor.get("/", Accept_Language=asked))
+        assert "Create Cluster" in text(await visitor.get("/datacenter/cluster", Accept_Language=asked))
 
 
 async def test_what_was_chosen_in_the_menu_comes_first(visitor: Visitor) -> None:

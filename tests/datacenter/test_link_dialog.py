@@ -52,9 +52,9 @@ async def test_a_refusal_is_at_its_link_and_nothing_typed_asks_nothing(visitor: 
 
 async def test_what_is_on_trial_is_shown_and_kept_or_taken_back(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(3)
-    assert "Keep it" not in text(await visitor.get("/"))
+    assert "Keep it" not in text(await visitor.get("/datacenter/cluster"))
     daemon.cluster = replace(daemon.cluster, link_trial=LinkTrialState("alice@pam", 1e9))
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     assert "Keep it" in page and "alice@pam" in page
     assert (await visitor.post(CONFIRM, {})).status_code == 204
     assert daemon.last(ConfirmLinks).user == "root@pam"
@@ -77,7 +77,7 @@ async def test_how_long_a_change_waits_is_typed_and_no_other_than_a_number(
 async def test_what_went_back_is_told_and_another_change_may_begin(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(3)
     daemon.cluster = replace(daemon.cluster, link_trial=LinkTrialState("alice@pam", 1e9, back_s=1e9))
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     assert "The former links are in use again." in page and "Keep it" not in page
     assert "A change of the links is on trial" not in page, "Change Links is to be pressed"
 

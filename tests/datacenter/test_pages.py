@@ -36,7 +36,7 @@ def button(page: str, name: str) -> str:
 
 
 async def test_a_standalone_node_may_create_or_join_and_says_what_it_is(visitor: Visitor) -> None:
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     assert "Standalone node - no cluster defined" in page and "Cluster" in page
     assert "disabled" not in button(page, "Create Cluster")
     assert "disabled" not in button(page, "Join Cluster")
@@ -45,7 +45,7 @@ async def test_a_standalone_node_may_create_or_join_and_says_what_it_is(visitor:
 
 async def test_a_member_may_only_invite(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(3)
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     assert "no cluster defined" not in page
     assert "disabled" in button(page, "Create Cluster")
     assert "disabled" in button(page, "Join Cluster")
@@ -64,7 +64,7 @@ async def test_the_cluster_page_shows_name_version_nodes_links_and_quorum(visito
 async def test_a_lost_node_is_offline_and_its_old_figures_are_not_shown(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(3)
     daemon.set_online("gamma", False)
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     assert re.search(r'id="node-state-gamma" data-node="gamma" data-state="offline"', page)
     cell = re.search(r'id="node-cpu-gamma".*?</span></span>', page, re.DOTALL)
     assert cell and "–" in cell[0] and "%" not in cell[0]
@@ -76,7 +76,7 @@ async def test_without_quorum_the_page_says_what_is_missing_and_what_does_not_wo
     daemon.form(3)
     for name in ("beta", "gamma"):
         daemon.set_online(name, False)
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     assert "Not quorate" in page and "beta and gamma" in page
     assert "The configuration is read-only here." in page
 
@@ -111,16 +111,16 @@ async def test_t67_a_page_that_breaks_tells_a_number_and_nothing_from_inside(
 ) -> None:
     visitor.client.raise_request_exception = False
     monkeypatch.setattr("datacenter.pages.quorum_standing", lambda cluster: 1 / 0)
-    response = await visitor.get("/")
+    response = await visitor.get("/datacenter/cluster")
     assert response.status_code == 500 and "under the number" in text(response)
     assert "ZeroDivision" not in text(response) and "Traceback" not in text(response)
 
 
 async def test_a_silent_daemon_is_one_sentence(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.refusals[ask.Status] = Unavailable("The daemon of this node does not answer.")
-    response = await visitor.get("/")
+    response = await visitor.get("/datacenter/cluster")
     assert response.status_code == 503 and "The daemon of this node does not answer." in text(response)
-    fragment = await visitor.htmx("/")
+    fragment = await visitor.htmx("/datacenter/cluster")
     assert fragment.status_code == 503 and "<html" not in text(fragment)
 
 
@@ -135,12 +135,12 @@ async def test_htmx_gets_the_content_without_the_frame(visitor: Visitor, path: s
 
 
 async def test_going_back_in_history_gets_the_whole_page(visitor: Visitor) -> None:
-    response = await visitor.get("/", HX_Request="true", HX_History_Restore_Request="true")
+    response = await visitor.get("/datacenter/cluster", HX_Request="true", HX_History_Restore_Request="true")
     assert "<html" in text(response)
 
 
 async def test_the_two_forms_of_a_page_are_kept_apart(visitor: Visitor) -> None:
-    response = await visitor.get("/")
+    response = await visitor.get("/datacenter/cluster")
     assert "HX-Request" in response["Vary"] and response["Cache-Control"] == "no-store"
 
 
@@ -204,7 +204,7 @@ async def test_t40_what_a_task_says_is_text_and_never_markup(visitor: Visitor, d
     nasty = "<img src=x onerror=alert(1)> {{ 7*7 }} <script>alert(1)</script>"
     upid = daemon.begin("clustercreate", (nasty,), lambda: None, problem=nasty)
     window = text(await visitor.htmx(f"/tasks/{upid}"))
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     for html in (window, page):
         assert "<img" not in html and "<script>alert" not in html and "{{ 7*7 }}" in html
 
@@ -230,5 +230,5 @@ async def test_stopping_a_task_is_asked_of_the_daemon(visitor: Visitor, daemon: 
 async def test_two_node_flags_are_shown_and_quorate_is_not_said_twice(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(2)
     daemon.cluster = replace(daemon.cluster, quorum=Quorum(True, 2, 2, 1, 2, ("2Node", "Quorate", "WaitForAll")))
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     assert "2Node, WaitForAll" in page

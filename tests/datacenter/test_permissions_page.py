@@ -213,13 +213,14 @@ async def test_without_rights_one_sees_oneself_and_why_nothing_can_be_done(node:
     assert refused.status_code == 422 and "Permission check failed" in text(refused)
 
 
-@pytest.mark.parametrize("path", ["/", "/datacenter/summary", "/datacenter/options", "/nodes/alpha"])
+@pytest.mark.parametrize("path", ["/datacenter/summary", "/datacenter/options", "/nodes/alpha"])
 async def test_a_page_one_may_not_look_at_says_what_it_takes(alice: Reader, path: str) -> None:
     answer = await alice.get(path)
     assert answer.status_code == 403 and "Sys.Audit" in text(answer) and 'href="/account"' in text(answer)
 
 
 async def test_a_role_given_opens_the_page(node: Alone, alice: Reader) -> None:
+    assert (await alice.get("/"))["Location"] == "/datacenter/machines"
     await node.ask(ask.AclChange(ROOT, "/", ["PVEAuditor"], users=[ALICE]))
     assert "Summary</a>" in await alice.page("/")
     assert "disabled" in await alice.page("/datacenter/options")

@@ -124,7 +124,7 @@ async def test_a_page_loaded_anew_after_a_join_is_signed_in_again_by_itself(
     daemon._joined()
     response = await visitor.get("/datacenter/summary")
     assert (response.status_code, response["Location"]) == (302, "/datacenter/summary")
-    assert "Health" in text(await visitor.get("/datacenter/summary"))
+    assert "Needs attention" in text(await visitor.get("/datacenter/summary"))
 
 
 async def test_renewing_is_refused_without_a_join_and_to_other_sites(visitor: Visitor, daemon: FakeDaemon) -> None:

@@ -51,7 +51,7 @@ def test_how_it_stands(daemon: FakeDaemon, state: WitnessState, level: str, says
 async def test_how_each_node_is_connected_is_said_in_the_page_s_language(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(2)
     daemon.cluster = replace(daemon.cluster, witness=witness(HERE, GONE))
-    page = text(await visitor.get("/", Accept_Language="de"))
+    page = text(await visitor.get("/datacenter/cluster", Accept_Language="de"))
     assert "Verbunden" in page and "Verbindet" in page and "Connect" not in page
 
 
@@ -60,14 +60,14 @@ async def test_the_page_shows_it_with_every_node_and_without_one_how_to_get_it(
 ) -> None:
     daemon.form(2)
     daemon.cluster = replace(daemon.cluster, witness=WitnessState(advice="Two is an even number."))
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     assert "Set Up Witness" in page and "Two is an even number." in page
     daemon.cluster = replace(daemon.cluster, witness=witness(HERE, GONE))
-    page = text(await visitor.get("/"))
+    page = text(await visitor.get("/datacenter/cluster"))
     assert "Remove Witness" in page and "Partly connected" in page and "1 of 1" in page and "Connecting" in page
     assert re.search(r"TLS active</dt><dd>Yes<", page)
     daemon.cluster = replace(daemon.cluster, witness=witness(HERE, PLAIN))
-    assert re.search(r"TLS active</dt><dd>No<", text(await visitor.get("/")))
+    assert re.search(r"TLS active</dt><dd>No<", text(await visitor.get("/datacenter/cluster")))
 
 
 async def test_what_is_pasted_is_what_the_daemon_is_asked(visitor: Visitor, daemon: FakeDaemon) -> None:
