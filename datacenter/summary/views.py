@@ -28,6 +28,7 @@ EVENTS_REQUESTED, EVENTS_SHOWN = 200, 5  # thirty nodes' records of one event ar
 HISTORY_FIELDS = {name: METRICS[name] for name in ("cpu", "maxcpu", *SUMMED)}
 
 
+@page
 async def landing_page(request: Any) -> HttpResponse:
     """Where a user lands after signing in: the Summary, or the guest list for users who may not see it."""
     if await permitted(Call.of(request), AUDIT):
