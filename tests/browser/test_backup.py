@@ -27,7 +27,7 @@ def test_a_job_is_made_and_run_its_drill_is_seen_and_a_single_file_is_restored(v
         notes = Container(alpha, 101).make(hostname="notes")
         notes.sh("echo 'buy milk' > '/etc/my notes'")
         page = at(visitor, hosts, "alpha", "/datacenter/summary")
-        expect(page.locator("#summary-backups li", has_text="No backup job")).to_have_count(2)
+        expect(page.locator("#summary-attention")).to_contain_text("web (100), notes (101) are not in any backup job.")
 
         dialog = opened(go(page, f"{alpha.url}/datacenter/backup"), "Add job")
         dialog.get_by_label("Name").fill("nightly")

@@ -64,7 +64,7 @@ def test_the_witness_keeps_one_of_two_quorate_and_does_not_let_it_write():
     assert sides(configured, off="beta") == [(("alpha",), 2, True, False)]
     words = told(configured, off="beta")[1]
     assert words.sentence == "alpha would stay quorate, but the configuration would be read-only."
-    assert any("only votes with a disk" in one for one in words.sides[0])
+    assert any("the nodes that store changes" in one for one in words.sides[0])
     assert sides(configured, off="beta", witness=False) == [(("alpha",), 1, False, False)]
 
 
