@@ -20,6 +20,7 @@ from cluster.control.requests import Status
 from cluster.core.advice import advice
 from cluster.core.health import health, quorum_standing
 from cluster.errors import Forbidden
+from cluster.model import TaskState
 from datacenter import gateway
 from datacenter.access import cookie, masking
 from datacenter.api.call import Call
@@ -30,6 +31,7 @@ from datacenter.membership.read_only import read_only
 from datacenter.sections import datacenter_menu
 from datacenter.session import renewal
 from datacenter.session.page import View
+from datacenter.shell import tree
 from datacenter.storage.filling import fullest
 from datacenter.web.bodies import HOLDS_NO_SECRET
 
@@ -60,6 +62,10 @@ def shown(picture: Picture) -> dict[str, Any]:
     }
 
 
+def own_tasks(picture: Picture, user: str) -> list[TaskState]:
+    return [task for task in picture.tasks if task.user == user][:TASKS_SHOWN]
+
+
 def needs(permission: Permission) -> Callable[[View], View]:
     """A page for whoever has `permission`; everybody else is told what it takes. Names in its path are the view's."""
 
@@ -71,7 +77,7 @@ def needs(permission: Permission) -> Callable[[View], View]:
                 return await view(request, *args, **kwargs)
             words = in_words(needed)
             if request.method != "GET" or request.headers.get("HX-Target") == "dialog-slot":
-                raise Forbidden(gettext("You may not do this. It takes {words}.").format(words=words))
+                raise Forbidden(gettext("Permission denied. This requires {words}.").format(words=words))
             return await show(request, "access/no_rights.html", await load_picture(), status=403, needed=words)
 
         return guarded
@@ -92,12 +98,13 @@ async def show(
     own |= {"section_menu": menu, "current_section": menu.current(context.pop("section_url", request.path))}
     context = {**shown(picture), **own, **context}
     if not may_look:
-        context["tasks"] = [task for task in picture.tasks if task.user == request.quire_user.username][:TASKS_SHOWN]
+        context["tasks"] = own_tasks(picture, request.quire_user.username)
     if _only_content(request):
         response = render(request, template, {**context, "frame": "content_only.html"}, status=status)
         return _as_it_travels(response, holds_no_secret)
     fresh = await renewal.from_ticket(request.quire_user)
     whole = {**context, "frame": "shell.html", "csrf": masking.covered(fresh.csrf)}
+    whole["branches"] = tree.branches(tree.node_items(picture.cluster)) if may_look else []
     response = render(request, template, whole, status=status)
     await cookie.put(response, fresh.ticket)
     return _as_it_travels(response, holds_no_secret)

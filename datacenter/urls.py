@@ -15,7 +15,6 @@ from datacenter.firewall import views as firewall
 from datacenter.language.views import choose as choose_language
 from datacenter.live.views import why_not
 from datacenter.log import views as log
-from datacenter.machines import machine_views as machine
 from datacenter.machines import maintenance
 from datacenter.membership import checks, expected, join_tokens, link_dialog, link_history, removal, renaming, witness
 from datacenter.membership import views as membership
@@ -25,9 +24,7 @@ from datacenter.options import views as options
 from datacenter.permissions import views as permissions
 from datacenter.session import openid
 from datacenter.session import views as session
-from datacenter.shell.views import palette
 from datacenter.tasks import views as tasks
-from datacenter.tasks.cluster_log import cluster_log
 from datacenter.what_if import views as ahead
 
 urlpatterns = [
@@ -84,7 +81,6 @@ urlpatterns = [
     path("", include("datacenter.replication.urls")),
     path("", include("datacenter.availability.urls")),
     path("machines/maintenance-plan", maintenance.plan, name="maintenance-plan"),
-    path("machines/tree", machine.tree, name="machines-tree"),
     path("datacenter/firewall", firewall.firewall_page, name="firewall"),
     path("datacenter/firewall/reach", firewall.reach, name="firewall-reach"),
     path("datacenter/firewall/<str:name>", firewall.firewall_page, name="firewall-sheet"),
@@ -104,8 +100,8 @@ urlpatterns = [
     path("nodes/<str:name>", nodes.node_page, name="node"),
     path("nodes/<str:name>/checks", nodes.host_checks, name="node-checks"),
     path("nodes/<str:name>/<str:tab>", nodes.node_tab, name="node-tab"),
-    path("datacenter/palette", palette, name="palette"),
-    path("datacenter/log/newest", cluster_log, name="cluster-log"),
+    path("", include("datacenter.shell.urls")),
+    path("datacenter/log/newest", log.recent, name="cluster-log"),
     path("tasks/<str:upid>", tasks.task, name="task"),
     path("tasks/<str:upid>/follow", tasks.follow, name="follow-task"),
     path("tasks/<str:upid>/stop", tasks.stop, name="stop-task"),

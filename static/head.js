@@ -2,16 +2,16 @@
 // modules come at all. A classic script in the head; the controls are in js/shell.js, the modules' word in js/app.js.
 (function () {
   var page = document.documentElement;
-  var narrow = matchMedia("(max-width: 700px)").matches; // there they would cover the page
-  page.dataset.drawer = narrow ? "closed" : "open";
+  page.dataset.drawer = "closed";
   try {
     var theme = localStorage.getItem("quire.theme");
     if (theme === "light" || theme === "dark") page.dataset.theme = theme;
-    ["density", "times", "view"].forEach(function (name) {
+    ["density", "times", "view", "drawer"].forEach(function (name) {
       var kept = localStorage.getItem("quire." + name);
       if (kept) page.dataset[name] = kept;
     });
-    page.dataset.drawer = localStorage.getItem(narrow ? "quire.drawer.narrow" : "quire.drawer") || page.dataset.drawer;
+    var width = Number(localStorage.getItem("quire.tree-width"));
+    if (width) page.style.setProperty("--tree", width + "px");
   } catch (error) {
     // A browser that keeps nothing shows what it shows at first.
   }

@@ -56,7 +56,7 @@ class Feed:
 
     def __init__(self) -> None:
         self.picture: Picture | None = None
-        self.flow = Flow(False, time.time(), _("Connecting to this node's service."))
+        self.flow = Flow(False, time.time(), _("Connecting to this node's daemon."))
         self._told = 0  # the last change that pages heard of
         self._gathered = Batch()
         self._rendered: dict[str, tuple[Picture, Flow, tuple[str, ...]]] = {}
@@ -107,7 +107,7 @@ class Feed:
                 self._paused(error.message)
             except Exception as error:  # a channel layer raises what its transport raises
                 logger.warning("live updates are paused: %s: %s", type(error).__name__, error)
-                self._paused(_("The channel to this node's service is down."))
+                self._paused(_("The connection to this node's daemon is down."))
                 await self._snapshot_if_any()
             if time.monotonic() - began_s > RETRY_S_MAX:
                 pause_s = RETRY_S_FIRST
@@ -165,7 +165,7 @@ class Feed:
             await asyncio.sleep(GRACE_S)
             if not arrived.empty():
                 return
-            self._paused(_("Changes do not arrive here; what is shown is asked for every few seconds."))
+            self._paused(_("Push updates are unavailable, so the page refreshes every few seconds."))
         self._show(now)
 
     def _advance(self, picture: Picture, change: Change) -> None:

@@ -36,10 +36,6 @@ class Picture:
     def task(self, upid: str) -> TaskState | None:
         return next((task for task in self.tasks if task.upid == upid), None)
 
-    @property
-    def running_tasks(self) -> int:
-        return sum(task.end_time_s is None for task in self.tasks)
-
 
 def picture_of(status: Any) -> Picture:
     """The result of the Status request. Raises `OutOfStep` when it is not one."""

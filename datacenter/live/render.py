@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 # What depends on which nodes there are, the quorum and the configuration: replaced whole when one of these changes.
 ABOUT_THE_CLUSTER = (
-    "shell/_tree.html",
+    "shell/_simulated.html",
     "shell/_read_only.html",
     "shell/_lowered.html",
     "shell/_availability.html",
@@ -56,7 +56,7 @@ def everything(picture: Picture, flow: Flow) -> tuple[str, ...]:
     parts = Parts(picture)
     parts.add("live/_flow.html", flow=flow)
     _whole(parts, picture)
-    parts.add("tasks/_list.html", "tasks/_running.html", "machines/_tree_changed.html")
+    parts.add("tasks/_list.html", "tasks/_running.html")
     followed = [task for task in picture.tasks if _is_followed(task, picture)]
     for task in followed[:TASKS_FOLLOWED]:
         parts.add("tasks/_status.html", "tasks/_stop.html", task=task)
@@ -96,11 +96,8 @@ def _subject(change: Change) -> str:
 
 
 def news(picture: Picture, changed: frozenset[str], page: str) -> tuple[str, ...]:
-    """For a page that is about `page`, and for its tree. Of machines a page asks itself: each user sees their own."""
-    parts = Parts(picture)
-    if MACHINES in changed:
-        parts.add("machines/_tree_changed.html")
-    return parts.unmarked() + (node_page(picture, page) if page in changed else ())
+    """For a page that is about `page`."""
+    return node_page(picture, page) if page in changed else ()
 
 
 def node_page(picture: Picture, name: str) -> tuple[str, ...]:
@@ -213,7 +210,7 @@ def _node(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) ->
     if new is None:
         return
     if old is None or _bare(old) != _bare(new):
-        parts.add("membership/_node_state.html", "shell/_tree_state.html", node=new)
+        parts.add("membership/_node_state.html", node=new)
         parts.add("membership/_quorum.html", "nodes/_local_fingerprint.html")
         parts.add("shell/_read_only.html")
     if old is None or old.sample != new.sample:
@@ -239,6 +236,7 @@ def _task(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) ->
         parts.add("tasks/_status.html", "tasks/_stop.html", task=task)
     if known is not None and (known.end_time_s is None) == (task.end_time_s is None):
         parts.add("tasks/_row.html", task=task)
+        parts.add("tasks/_running.html")
     else:
         parts.add("tasks/_list.html", "tasks/_running.html")
 

@@ -1,18 +1,40 @@
-"""The command palette and the list of keys, fetched once the page stands: no first view waits for them."""
+"""Parts of the shell that load on demand: the command palette and its index, the Create menu and a node's menu."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from django.http import HttpResponse
+from django.http import HttpResponse, JsonResponse
 from django.views.decorators.http import require_GET
 
+from datacenter.guest_forms.create import may_create
 from datacenter.pages import fragment
 from datacenter.sections import datacenter_menu
 from datacenter.session.page import page
+from datacenter.sheets.own import Own
+from datacenter.shell import search
 
 
 @require_GET
 @page
 async def palette(request: Any) -> HttpResponse:
     return fragment(request, "shell/_palette.html", menu=await datacenter_menu(request))
+
+
+@require_GET
+@page
+async def palette_index(request: Any) -> HttpResponse:
+    return JsonResponse(await search.index(request), json_dumps_params={"separators": (",", ":")})
+
+
+@require_GET
+@page
+async def create_menu(request: Any) -> HttpResponse:
+    return fragment(request, "shell/_create_menu.html", may_create=may_create(await Own.of(request)))
+
+
+@require_GET
+@page
+async def node_menu(request: Any, name: str) -> HttpResponse:
+    own = await Own.of(request)
+    return fragment(request, "shell/_node_menu.html", name=name, preset={"node": name}, may_create=may_create(own))

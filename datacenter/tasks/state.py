@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 import msgspec
@@ -17,35 +18,35 @@ DESCRIPTIONS = {
     "clusterleave": _("Leave Cluster"),
     "clusterundojoin": _("Undo Join"),
     "clusterremove": _("Remove Node"),
-    "clusterlinks": _("Change Links"),
-    "clusterwitness": _("Set Up Witness"),
-    "witnessremove": _("Remove Witness"),
+    "clusterlinks": _("Edit Links"),
+    "clusterwitness": _("Set Up QDevice"),
+    "witnessremove": _("Remove QDevice"),
     "clusterrename": _("Rename"),
     "imgcopy": _("Upload File"),
-    "imgdel": _("Remove Volume"),
-    "qmcreate": _("Create Virtual Machine"),
-    "qmstart": _("Start Virtual Machine"),
-    "qmshutdown": _("Shut Down Virtual Machine"),
-    "qmstop": _("Stop Virtual Machine"),
-    "qmreboot": _("Reboot Virtual Machine"),
-    "qmreset": _("Reset Virtual Machine"),
-    "qmpause": _("Pause Virtual Machine"),
-    "qmresume": _("Resume Virtual Machine"),
-    "qmconfig": _("Configure Virtual Machine"),
-    "qmclone": _("Clone Virtual Machine"),
-    "qmsuspend": _("Hibernate Virtual Machine"),
-    "bridge": _("Make Bridge"),
-    "migrateall": _("Migrate Virtual Machines"),
-    "maintenance": _("Begin Maintenance"),
-    "maintenanceend": _("End Maintenance"),
-    "qmgiveback": _("Give Back to libvirt"),
-    "qmigrate": _("Migrate Virtual Machine"),
-    "qmtemplate": _("Make Template"),
-    "qmdestroy": _("Remove Virtual Machine"),
+    "imgdel": _("Delete Volume"),
+    "qmcreate": _("Create VM"),
+    "qmstart": _("Start VM"),
+    "qmshutdown": _("Shut Down VM"),
+    "qmstop": _("Stop VM"),
+    "qmreboot": _("Reboot VM"),
+    "qmreset": _("Reset VM"),
+    "qmpause": _("Pause VM"),
+    "qmresume": _("Resume VM"),
+    "qmconfig": _("Configure VM"),
+    "qmclone": _("Clone VM"),
+    "qmsuspend": _("Hibernate VM"),
+    "bridge": _("Create Bridge"),
+    "migrateall": _("Bulk Migrate"),
+    "maintenance": _("Enter Maintenance Mode"),
+    "maintenanceend": _("Exit Maintenance Mode"),
+    "qmgiveback": _("Release to libvirt"),
+    "qmigrate": _("Migrate VM"),
+    "qmtemplate": _("Convert to Template"),
+    "qmdestroy": _("Delete VM"),
     "resize": _("Resize Disk"),
     "qmsnapshot": _("Take Snapshot"),
-    "qmdelsnapshot": _("Remove Snapshot"),
-    "qmrollback": _("Roll Back to Snapshot"),
+    "qmdelsnapshot": _("Delete Snapshot"),
+    "qmrollback": _("Roll Back Snapshot"),
     "qmmove": _("Move Disk"),
     "vzcreate": _("Create Container"),
     "vzstart": _("Start Container"),
@@ -56,26 +57,26 @@ DESCRIPTIONS = {
     "vzresume": _("Resume Container"),
     "vzclone": _("Clone Container"),
     "vzmigrate": _("Migrate Container"),
-    "vzdestroy": _("Remove Container"),
-    "vzgiveback": _("Give Back to LXC"),
+    "vzdestroy": _("Delete Container"),
+    "vzgiveback": _("Release to LXC"),
     "vzsnapshot": _("Take Snapshot"),
-    "vzdelsnapshot": _("Remove Snapshot"),
-    "vzrollback": _("Roll Back to Snapshot"),
-    "move_volume": _("Move Disk"),
-    "ociregistrypull": _("Fetch File"),
-    "startall": _("Start All Virtual Machines"),
-    "stopall": _("Shut Down All Virtual Machines"),
-    "vzdump": _("Back Up"),
-    "vzdrill": _("Drill"),
-    "storedump": _("Back Up Cluster's Store"),
-    "qmrestore": _("Restore Virtual Machine"),
+    "vzdelsnapshot": _("Delete Snapshot"),
+    "vzrollback": _("Roll Back Snapshot"),
+    "move_volume": _("Move Volume"),
+    "ociregistrypull": _("Pull OCI Image"),
+    "startall": _("Bulk Start"),
+    "stopall": _("Bulk Shutdown"),
+    "vzdump": _("Backup"),
+    "vzdrill": _("Restore Test"),
+    "storedump": _("Back Up Cluster Configuration"),
+    "qmrestore": _("Restore VM"),
     "vzrestore": _("Restore Container"),
-    "prunebackups": _("Remove Old Backups"),
-    "hastart": _("Start by High Availability"),
-    "hastop": _("Stop by High Availability"),
-    "hamigrate": _("Migrate by High Availability"),
+    "prunebackups": _("Prune Backups"),
+    "hastart": _("HA Start"),
+    "hastop": _("HA Stop"),
+    "hamigrate": _("HA Migrate"),
     "vncproxy": _("Console"),
-    "download": _("Fetch File"),
+    "download": _("Download File"),
 }
 
 
@@ -84,7 +85,7 @@ def read_task(data: Any) -> TaskState:
     try:
         return msgspec.convert(data, TaskState)
     except ValueError as error:
-        raise Unavailable(f"this node's service answered with nonsense: {error}") from error
+        raise Unavailable(f"this node's daemon returned an invalid task: {error}") from error
 
 
 def description(task: TaskState) -> str:
@@ -93,8 +94,9 @@ def description(task: TaskState) -> str:
 
 
 def subject(task: TaskState) -> str:
-    """Which machine it is about, after the description; empty for others."""
-    return f" {task.id}" if task.type.startswith(("qm", "vz", "resize", "move_volume")) else ""
+    """The guest that a task is about, to follow its description; empty for other tasks."""
+    is_about_guest = task.type.startswith(("qm", "vz", "ha", "resize", "move_volume", "vncproxy"))
+    return f" {task.id}" if task.id and is_about_guest and task.type in DESCRIPTIONS else ""
 
 
 def level(task: TaskState) -> str:
@@ -108,3 +110,13 @@ def level(task: TaskState) -> str:
 
 def word(task: TaskState) -> str:
     return {"running": _("Running"), "good": "OK", "warning": _("Warnings"), "bad": _("Failed")}[level(task)]
+
+
+def running(tasks: Iterable[TaskState]) -> list[TaskState]:
+    """Tasks that report progress come first, open consoles last."""
+    unfinished = [task for task in tasks if task.end_time_s is None]
+    return sorted(unfinished, key=lambda task: (task.type == "vncproxy", not task.progress))
+
+
+def last_finished(tasks: Iterable[TaskState]) -> TaskState:
+    return max(tasks, key=lambda task: task.end_time_s or 0)

@@ -45,7 +45,6 @@ async def tasks_page(request: Any) -> HttpResponse:
         "statuses": STATUSES,
     }
     context: dict[str, Any] = {
-        "tab": "tasks",
         "found": found,
         "chosen": wanted,
         "any": bool(every),
@@ -108,7 +107,7 @@ async def _elsewhere(request: Any, upid: str) -> dict[str, Any]:
     node = _node_of(upid)
     picture = await load_picture()
     if picture.cluster.node(node) is None or node == picture.cluster.local_node:
-        raise NotFound(gettext("There is no such task."))
+        raise NotFound(gettext("This task does not exist."))
     asked = {"node": node, "upid": upid}
     row = await internal_call.ask(request, "GET", f"{ONE}/status", asked)
     task = task_of(row)

@@ -10,9 +10,13 @@ from django.template.loader import render_to_string
 from django.utils.html import format_html
 from django.utils.translation import gettext
 
+from datacenter.tasks import state as task_state
 from datacenter.templatetags.widgets import bar, icon, level_icon
 
 register = template.Library()
+
+register.filter("running_tasks", task_state.running)
+register.filter("last_finished", task_state.last_finished)
 
 TYPE_ICONS = {"qemu": "vm", "lxc": "container", "pool": "folder"}
 # Each state has its own shape, so that colour is never the only signal. A stopped guest is grey and has no mark.
@@ -22,6 +26,7 @@ STATE_MARKS = {
     "stopped": "",
     "template": "",
     "paused": "paused",
+    "suspended": "paused",
     "hibernated": "paused",
     "busy": "busy",
     "maintenance": "warning",
@@ -32,11 +37,16 @@ STATE_MARKS = {
 }
 
 
+def icon_parts(type_: str, state: str | None) -> tuple[str, str]:
+    """The names of a resource's icon and of the mark for its state."""
+    name = "template" if state == "template" else TYPE_ICONS.get(type_, type_)
+    return name, "" if state is None else STATE_MARKS.get(state or "busy", "unknown")
+
+
 @register.simple_tag
 def resource_icon(type_: str, state: str | None = None, label: str = "") -> str:
     """The icon of a VM, container, template, node, storage or pool. Pass `label` if no text nearby names the state."""
-    name = "template" if state == "template" else TYPE_ICONS.get(type_, type_)
-    mark = "" if state is None else STATE_MARKS.get(state or "busy", "unknown")
+    name, mark = icon_parts(type_, state)
     return format_html(
         '<svg class="icon resource-icon is-{}" viewBox="0 0 16 16" {}><use href="#i-{}"/>{}</svg>',
         mark or "plain",

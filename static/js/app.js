@@ -7,11 +7,13 @@ import "./live.js";
 import "./menu.js";
 import { firstModules } from "./modules.js";
 import "./morph.js";
+import "./preferences.js";
 import "./session.js";
 import "./shell.js";
 import "./suppose.js";
 import "./table.js";
 import "./times.js";
+import "./tree.js";
 import "./words.js";
 
 // What is first used after a click comes once the page stands.

@@ -1,24 +1,25 @@
 // The focus outlives what it was in: when a change puts a part of the page anew, it goes to the same control there.
 // What is the same control is told by its id, or by what it does within the nearest part that is still there.
-const DOES = ["hx-get", "hx-post", "hx-delete", "href", "name", "value", "for", "aria-label"];
+const DOES = ["hx-get", "hx-post", "hx-delete", "href", "name", "value", "for", "aria-label", "popovertarget"];
 
 export function placeOf(control) {
   const around = [];
   for (let part = control.parentElement?.closest("[id]"); part; part = part.parentElement?.closest("[id]")) around.push(part.id);
-  return { control, around };
+  return { control, around, did: does(control) };
 }
 
-// The control itself while it is there, else the same one put anew, else null.
-export function foundAgain({ control, around }) {
-  if (control.isConnected) return control;
+// The control itself, or its equivalent if it was replaced, or null. Morphing may also reuse a control without an id
+// for a neighbour, and Enter must not then act on another object.
+export function foundAgain({ control, around, did }) {
+  if (control.isConnected && (control.id || does(control) === did)) return control;
   if (control.id) return document.getElementById(control.id);
   const part = around.map((id) => document.getElementById(id)).find(Boolean) ?? document;
-  return [...part.querySelectorAll(control.localName)].find((other) => does(other) === does(control)) ?? null;
+  return [...part.querySelectorAll(control.localName)].find((other) => does(other) === did) ?? (control.isConnected ? control : null);
 }
 
 function does(control) {
   const told = DOES.map((name) => control.getAttribute(name));
-  return told.some(Boolean) ? told.join("\n") : control.textContent.trim();
+  return told.some(Boolean) ? told.join("\n") : control.textContent.trim().slice(0, 200);
 }
 
 let place = null;
@@ -30,8 +31,9 @@ for (const name of ["htmx:wsBeforeMessage", "htmx:beforeSwap"]) {
 }
 for (const name of ["htmx:wsAfterMessage", "htmx:afterSwap"]) {
   document.addEventListener(name, () => {
-    if (place && !place.control.isConnected && document.activeElement === document.body) {
-      foundAgain(place)?.focus({ preventScroll: true });
+    if (place && [document.body, place.control].includes(document.activeElement)) {
+      const control = foundAgain(place);
+      if (control !== document.activeElement) control?.focus({ preventScroll: true });
     }
     place = null;
   });

@@ -2,7 +2,7 @@
 import { toggleDrawer } from "./shell.js";
 
 const SECOND_WITHIN_MS = 1500;
-const PLACES = { s: "/datacenter/summary", c: "/datacenter/cluster", f: "/datacenter/config", a: "/datacenter/api" };
+const PLACES = { s: "/datacenter/summary", g: "/datacenter/machines", c: "/datacenter/cluster", f: "/datacenter/config", a: "/datacenter/api" };
 const palette = async () => (await import("./palette.js")).openPalette();
 const showKeys = async () => (await import("./palette.js")).openKeys();
 let firstAt = 0;
@@ -13,8 +13,7 @@ document.addEventListener("keydown", (event) => {
     palette();
     return;
   }
-  if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
-  if (inTree(event)) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open], :popover-open")) return;
   if (event.target.closest("input, textarea, select, [contenteditable]")) return;
   if (handled(event.key)) event.preventDefault();
 });
@@ -36,7 +35,7 @@ function goTo(key) {
   const link =
     key === "n"
       ? document.querySelector("#tree-list a[data-nav^='/nodes/']")
-      : document.querySelector(`#sections a[href="${PLACES[key] ?? "-"}"], #palette-pages a[href="${PLACES[key] ?? "-"}"]`);
+      : document.querySelector(`#palette-pages a[href="${PLACES[key] ?? "-"}"]`);
   link?.click();
   return Boolean(link);
 }
@@ -46,17 +45,6 @@ function nextTab(step) {
   const here = tabs.findIndex((tab) => tab.hasAttribute("aria-current"));
   tabs[(here + step + tabs.length) % tabs.length]?.click();
   return tabs.length > 0;
-}
-
-// The tree is walked with the arrow keys.
-function inTree(event) {
-  const item = event.target.closest("#tree a");
-  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-  if (!item || !step) return false;
-  const items = [...document.querySelectorAll("#tree a")].filter((each) => each.offsetParent);
-  items[(items.indexOf(item) + step + items.length) % items.length]?.focus();
-  event.preventDefault();
-  return true;
 }
 
 document.addEventListener("click", (event) => {

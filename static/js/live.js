@@ -124,6 +124,7 @@ function askWhenOlder() {
 
 // A task's log and a node's own figures are sent to the pages that show them: say which, whenever that changes.
 document.addEventListener("htmx:afterSwap", watch);
+document.addEventListener("htmx:historyRestore", () => subscribe(true));
 document.addEventListener("close", () => setTimeout(watch, 0, "closed"), true);
 
 let told = {};
@@ -141,12 +142,12 @@ function watch(event) {
 
 // Live topics (datacenter/live/topics.py). A new page restarts its topics: it may be older than their last update.
 let subscribed = "";
-function subscribe(restart) {
+export function subscribe(restart = false) {
   const namesIn = (root) => [...root.querySelectorAll("[data-live]")].flatMap(({ dataset }) => dataset.live.split(" "));
   const topics = [...new Set(namesIn(document))];
   const restarted = restart ? namesIn(document.getElementById("content")) : [];
-  if (String(topics) !== subscribed || restarted.length) tell({ topics, restart: restarted });
-  subscribed = String(topics);
+  if (topics.join(" ") !== subscribed || restarted.length) tell({ topics, restart: restarted });
+  subscribed = topics.join(" ");
 }
 
 // A log that was read to its end stays there when lines are added.

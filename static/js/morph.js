@@ -13,7 +13,8 @@ export function morph(element, update) {
     callbacks: {
       beforeNodeMorphed(old, fresh) {
         if (old.nodeType !== Node.ELEMENT_NODE) return true;
-        if (old.hasAttribute("data-morph-skip") || old.hasAttribute("hx-preserve")) return false;
+        if (old !== element && old.hasAttribute("data-morph-skip")) return false;
+        if (old.localName === "time" && old.dateTime === fresh.dateTime) return false; // times.js maintains its text
         // htmx fires a load trigger only once for each element.
         if (LOADS_ITSELF.test(fresh.getAttribute("hx-trigger") ?? "")) return !reloaded.set(old, fresh);
         if (old.isEqualNode(fresh)) return false;
@@ -39,6 +40,7 @@ export function morph(element, update) {
 
 function isBrowserState(name, node) {
   if (BROWSER_STATE.has(name) || node.dataset?.morphKeep?.split(" ").includes(name)) return true;
+  if (name === "aria-current") return node.hasAttribute("data-nav");
   if (name === "aria-expanded") return node.hasAttribute("data-menu-url");
   if (name === "checked" || name === "selected") return true;
   return name === "value" && node.matches("textarea, input:not([type=hidden], [type=checkbox], [type=radio], [readonly])");

@@ -1,10 +1,12 @@
-// The command palette (Ctrl-K or /): every page, every node and every action of this page, found by a few letters.
+// The command palette (Ctrl+K or /): pages, guests, nodes, storages and their actions, found by a few letters.
 import { chooseDensity, chooseTheme, chooseTimes, toggleDrawer } from "./shell.js";
 import { t } from "./words.js";
 
-const NODE_TABS = [["network", t("Network")], ["time", t("Time")], ["services", t("Services")], ["journal", t("Journal")], ["certificates", t("Certificates")], ["updates", t("Updates")], ["tasks", t("Tasks")]];
 const SHOWN_MAX = 40;
 let dialog, field, list;
+let local = []; // commands of the current page
+let indexed = []; // from the server: datacenter/shell/search.py
+let loading = null;
 let found = [];
 let chosen = 0;
 let before = null;
@@ -31,6 +33,13 @@ export async function openPalette() {
   if (!dialog || document.querySelector("dialog[open]")) return;
   before = document.activeElement;
   field.value = "";
+  local = pageCommands();
+  loading ??= loadIndex().finally(() => {
+    loading = null;
+    const selected = chosen && found[chosen]?.name;
+    search();
+    choose(Math.max(0, found.findIndex(({ name }) => name === selected)));
+  });
   dialog.showModal();
   search();
 }
@@ -40,75 +49,103 @@ export async function openKeys() {
   document.getElementById("keys")?.showModal();
 }
 
-function onKey(event) {
+async function onKey(event) {
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (step) {
     event.preventDefault();
     choose((chosen + step + found.length) % Math.max(found.length, 1));
   } else if (event.key === "Enter") {
     event.preventDefault();
-    if (found[chosen]) run(found[chosen]);
+    await loading;
+    if (dialog.open && found[chosen]) run(found[chosen]);
   }
 }
 
-function commands() {
-  const links = [...document.querySelectorAll("#tree-list a[data-nav], #palette-pages a")].map((link) => ({
-    name: (link.dataset.name ?? link.querySelector(".tree-name")?.textContent ?? link.textContent).trim().replace(/\s+/g, " "),
-    kind: link.dataset.kind ?? t("Page"),
-    go: () => link.click(),
-  }));
-  const tabs = [...document.querySelectorAll("#tree-list a[data-nav^='/nodes/']")].flatMap((link) =>
-    NODE_TABS.map(([tab, label]) => ({
-      name: `${link.title}: ${label}`,
-      kind: t("Node"),
-      go: () => visit(`${link.getAttribute("href")}/${tab}`),
-    })),
+// A lower rank is listed first among equally good matches.
+const command = (name, kind, icon, go, rank = 0, keywords = "") => ({ name, kind, icon, go, rank, text: `${name} ${kind} ${keywords}`.toLowerCase() });
+const label = (element) => element.textContent.trim().replace(/\s+/g, " ");
+
+function pageCommands() {
+  const pages = [...document.querySelectorAll("#palette-pages a")];
+  const known = new Set(pages.map(({ href }) => href));
+  const sections = [...document.querySelectorAll("#sections a")].filter(({ href }) => !known.has(href));
+  const buttons = [...document.querySelectorAll("#content :is([data-dialog], .button):not(:disabled, [popovertarget], tbody *)")].filter(
+    (button) => label(button) && (button.offsetParent || button.closest(".menu-popover")),
   );
-  const actions = [...document.querySelectorAll("#content [data-dialog]:not(:disabled), #content .button:not(:disabled)")]
-    .filter((button) => button.textContent.trim() && button.offsetParent)
-    .map((button) => ({ name: button.textContent.trim().replace(/\s+/g, " "), kind: t("Action"), go: () => button.click() }));
-  const choices = [
-    [t("Colours: light"), () => chooseTheme("light")],
-    [t("Colours: dark"), () => chooseTheme("dark")],
-    [t("Colours: as the system has them"), () => chooseTheme("system")],
-    [t("Density: comfortable"), () => chooseDensity("comfortable")],
-    [t("Density: compact"), () => chooseDensity("compact")],
-    [t("Times: how long ago"), () => chooseTimes("relative")],
-    [t("Times: exact"), () => chooseTimes("exact")],
-    [t("Show or hide tasks and log"), toggleDrawer],
-    [t("Keyboard shortcuts"), openKeys],
-  ].map(([name, go]) => ({ name, kind: t("Setting"), go }));
-  return [...links, ...actions, ...choices, ...tabs];
+  const preferences = [
+    [t("Theme: light"), "sun", () => chooseTheme("light")],
+    [t("Theme: dark"), "moon", () => chooseTheme("dark")],
+    [t("Theme: system"), "system", () => chooseTheme("system")],
+    [t("Layout: comfortable"), "density", () => chooseDensity("comfortable")],
+    [t("Layout: compact"), "density", () => chooseDensity("compact")],
+    [t("Times: relative"), "clock", () => chooseTimes("relative")],
+    [t("Times: absolute"), "clock", () => chooseTimes("exact")],
+    [t("Show or hide tasks and log"), "tasks", toggleDrawer],
+    [t("Keyboard shortcuts"), "keyboard", openKeys],
+  ];
+  return [
+    ...[...sections, ...pages].map((link) => command(label(link), t("Page"), ["file"], () => link.click())),
+    ...buttons.map((button) => command(label(button), t("Action"), ["right"], () => button.click())),
+    ...preferences.map(([name, icon, go]) => command(name, t("Setting"), [icon], go, 1)),
+  ];
 }
 
-function visit(path) {
-  htmx.ajax("GET", path, { target: "#content", swap: "innerHTML" }).then(() => {
-    history.pushState({ htmx: true }, "", path);
-    document.dispatchEvent(new Event("htmx:pushedIntoHistory")); // the tree shows where one is
-  });
+// If the index cannot be loaded, the previous one and the page's own commands remain.
+async function loadIndex() {
+  const response = await fetch(dialog.dataset.index).catch(() => null);
+  const index = response?.ok && (await response.json().catch(() => null));
+  if (!index) return;
+  indexed = index.dialogs.map(([name, url]) => command(name, t("Action"), ["plus"], () => openDialog(url)));
+  for (const { name, note, keywords, icon, url, commands } of index.resources) {
+    indexed.push(command(name, note, icon, () => visit(url), 0, keywords));
+    for (const { label, path, is_dialog: isDialog } of commands.map((number) => index.commands[number])) {
+      indexed.push(command(`${name}: ${label}`, note, icon, () => (isDialog ? openDialog : visit)(url + path), 2, keywords));
+    }
+  }
 }
 
-// Every word must occur; what begins with the words comes first.
+function openDialog(url) {
+  htmx.ajax("GET", url, { source: "#dialog-slot" });
+}
+
+// A boosted link gets history and titles right.
+function visit(url) {
+  const link = document.getElementById("palette-link");
+  link.setAttribute("href", url);
+  htmx.process(link);
+  link.click();
+}
+
+// Every word must occur. Whole words rank before beginnings of words, and those before other matches.
 function search() {
-  const words = field.value.toLowerCase().split(/\s+/).filter(Boolean);
-  const score = ({ name }) => (words[0] && name.toLowerCase().startsWith(words[0]) ? 0 : 1);
-  found = commands()
-    .filter(({ name, kind }) => words.every((word) => `${name} ${kind}`.toLowerCase().includes(word)))
-    .sort((one, other) => score(one) - score(other))
+  const words = field.value.toLowerCase().replaceAll(":", " ").split(/\s+/).filter(Boolean);
+  const score = ({ name }) => {
+    const text = ` ${name.toLowerCase().replace(":", "")} `;
+    return words.reduce((sum, word) => sum + (text.includes(` ${word} `) ? 0 : text.includes(` ${word}`) ? 1 : 2), 0);
+  };
+  found = [...local, ...indexed]
+    .filter(({ text }) => words.every((word) => text.includes(word)))
+    .map((each) => ({ ...each, score: score(each) }))
+    .sort((one, other) => one.rank - other.rank || one.score - other.score)
     .slice(0, SHOWN_MAX);
-  list.replaceChildren(
-    ...found.map(({ name, kind }, number) => {
-      const option = document.createElement("div");
-      option.setAttribute("role", "option");
-      option.id = `palette-${number}`;
-      option.dataset.number = number;
-      option.append(Object.assign(document.createElement("span"), { textContent: name, className: "palette-name" }));
-      option.append(Object.assign(document.createElement("span"), { textContent: kind, className: "palette-kind" }));
-      return option;
-    }),
-  );
-  dialog.querySelector("[data-palette-none]").hidden = found.length > 0;
+  list.replaceChildren(...found.map(option));
+  dialog.querySelector("[data-palette-none]").hidden = found.length > 0 || Boolean(loading);
   choose(0);
+}
+
+function option({ name, kind, icon: [symbol, mark] }, number) {
+  const element = document.importNode(dialog.querySelector("template").content.firstElementChild, true);
+  const [icon, nameText, kindText] = element.children;
+  element.id = `palette-${number}`;
+  element.dataset.number = number;
+  icon.firstElementChild.setAttribute("href", `#i-${symbol}`);
+  if (mark) {
+    icon.classList.add("resource-icon", `is-${mark}`);
+    icon.lastElementChild.setAttribute("href", `#m-${mark}`);
+  }
+  nameText.textContent = name;
+  kindText.textContent = kind;
+  return element;
 }
 
 function choose(number) {

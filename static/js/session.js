@@ -30,7 +30,7 @@ document.addEventListener("quire:signed-out", async ({ target }) => {
 document.addEventListener("quire:signed-in", (event) => {
   useToken(event.detail.csrf);
   document.querySelector("#again-slot dialog")?.close();
-  note(t("You are signed in; this page goes on."));
+  note(t("You are signed in again."));
 });
 
 // Makes the page signed in again, asking for the password if it must. True once that is so without asking.
@@ -43,17 +43,17 @@ async function tryToRecover() {
   for (let tries = 1; tries <= TRIES; tries++) {
     const outcome = await renew();
     if (outcome === "renewed") {
-      note(t("You are still signed in; this page goes on by itself."));
+      note(t("You are still signed in. This page reconnects automatically."));
       return true;
     }
     if (outcome === "refused" && tries > 2) break;
     if (outcome === "unreachable" && tries === TRIES) {
-      note(t("The browser does not accept this node's new certificate yet. Reload the page and accept it there; you stay signed in."));
+      note(t("Your browser does not trust this node's new certificate yet. Reload the page and accept it. You stay signed in."));
       return false;
     }
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
   }
-  note(t("Sign in once more to go on."));
+  note(t("Sign in again to continue."));
   if (!document.querySelector("#again-slot dialog")) {
     htmx.ajax("GET", "/session/again", { target: "#again-slot", swap: "innerHTML" });
   }

@@ -1,26 +1,11 @@
-// The frame around the content: where one is, the tree on small screens, colours, the tasks at the foot, failures.
+// The frame around the content: page changes, theme and other preferences, the task bar, and failed requests.
+import { save } from "./preferences.js";
+import { closeTree } from "./tree.js";
 import { t } from "./words.js";
 
 const page = document.documentElement;
-const THEMES = { system: t("Colours: as the system has them"), light: t("Colours: light"), dark: t("Colours: dark") };
+const THEMES = { system: t("Theme: system"), light: t("Theme: light"), dark: t("Theme: dark") };
 const ICONS = { system: "system", light: "sun", dark: "moon" };
-
-// --- where one is ---
-
-function markCurrent() {
-  const path = location.pathname;
-  for (const link of document.querySelectorAll("[data-nav]")) {
-    const here = link.dataset.nav.split(" ").some((start) => path === start || (start !== "/" && path.startsWith(`${start}/`)));
-    if (here === link.hasAttribute("aria-current")) continue;
-    if (here) link.setAttribute("aria-current", "page");
-    else link.removeAttribute("aria-current");
-  }
-}
-
-markCurrent();
-for (const name of ["htmx:pushedIntoHistory", "htmx:historyRestore", "htmx:wsAfterMessage", "htmx:afterRequest"]) {
-  document.addEventListener(name, markCurrent);
-}
 
 // A new page begins at its top and with its heading, for the eye and for a screen reader.
 document.addEventListener("htmx:afterSwap", (event) => {
@@ -29,29 +14,6 @@ document.addEventListener("htmx:afterSwap", (event) => {
   closeTree();
   if (!document.querySelector("dialog[open]")) event.target.focus({ preventScroll: true });
 });
-
-// --- the tree, where there is no room for it ---
-
-const treeButton = document.querySelector("[data-open-tree]");
-
-treeButton.addEventListener("click", () => (page.dataset.tree === "open" ? closeTree() : openTree()));
-document.querySelector("[data-close-tree]").addEventListener("click", closeTree);
-document.addEventListener("keydown", (event) => {
-  if (event.key === "Escape" && page.dataset.tree === "open") closeTree();
-});
-
-function openTree() {
-  page.dataset.tree = "open";
-  treeButton.setAttribute("aria-expanded", "true");
-  document.querySelector("#tree a")?.focus();
-}
-
-function closeTree() {
-  if (page.dataset.tree !== "open") return;
-  delete page.dataset.tree;
-  treeButton.setAttribute("aria-expanded", "false");
-  treeButton.focus();
-}
 
 // --- colours ---
 
@@ -66,7 +28,7 @@ themeButton.addEventListener("click", () => {
 export function chooseTheme(theme) {
   if (theme === "system") delete page.dataset.theme;
   else page.dataset.theme = theme;
-  keep("quire.theme", theme);
+  save("theme", theme);
   showTheme();
 }
 
@@ -88,13 +50,13 @@ timesButton.addEventListener("click", () => chooseTimes(page.dataset.times === "
 
 export function chooseDensity(density) {
   page.dataset.density = density;
-  keep("quire.density", density);
+  save("density", density);
   showChoices();
 }
 
 export function chooseTimes(times) {
   page.dataset.times = times;
-  keep("quire.times", times);
+  save("times", times);
   showChoices();
   document.dispatchEvent(new Event("quire:times"));
 }
@@ -102,37 +64,20 @@ export function chooseTimes(times) {
 function showChoices() {
   densityButton.setAttribute("aria-pressed", String(page.dataset.density === "compact"));
   timesButton.setAttribute("aria-pressed", String(page.dataset.times === "exact"));
-  for (const button of document.querySelectorAll("[data-tree-view]")) {
-    button.setAttribute("aria-pressed", String(button.dataset.treeView === (page.dataset.view ?? "server")));
-  }
 }
 
-for (const button of document.querySelectorAll("[data-tree-view]")) {
-  button.addEventListener("click", () => {
-    page.dataset.view = button.dataset.treeView;
-    keep("quire.view", page.dataset.view);
-    showChoices();
-  });
-}
 showChoices();
 
 // --- tasks and log at the foot ---
 
 const drawerButton = document.querySelector("[data-toggle-drawer]");
 const drawerTabs = [...document.querySelectorAll("[data-drawer-tab]")];
-const narrow = matchMedia("(max-width: 700px)");
-showDrawer(page.dataset.drawer !== "closed");
+showDrawer(page.dataset.drawer === "open");
 drawerButton.addEventListener("click", toggleDrawer);
-narrow.addEventListener("change", () => showDrawer((kept(drawerKey()) ?? (narrow.matches ? "closed" : "open")) === "open"));
 
 export function toggleDrawer() {
   showDrawer(page.dataset.drawer === "closed");
-  keep(drawerKey(), page.dataset.drawer);
-}
-
-// Where there is little room the choice is another one, with closed to begin with; head.js knows it too.
-function drawerKey() {
-  return narrow.matches ? "quire.drawer.narrow" : "quire.drawer";
+  save("drawer", page.dataset.drawer);
 }
 
 function showDrawer(open) {
@@ -165,34 +110,6 @@ function chooseDrawerTab(chosen) {
   if (page.dataset.drawer === "closed") toggleDrawer();
 }
 
-function keep(name, value) {
-  try {
-    localStorage.setItem(name, value);
-  } catch {
-    // A browser that keeps nothing forgets the choice with the page.
-  }
-}
-
-function kept(name) {
-  try {
-    return localStorage.getItem(name);
-  } catch {
-    return null;
-  }
-}
-
-// --- the user menu: closes when the attention goes elsewhere ---
-
-const menu = document.querySelector("[data-menu]");
-document.addEventListener("click", (event) => {
-  if (!menu.contains(event.target)) menu.open = false;
-});
-menu.addEventListener("keydown", (event) => {
-  if (event.key !== "Escape") return;
-  menu.open = false;
-  menu.querySelector("summary").focus();
-});
-
 // --- what went wrong with a request that shows no errors of its own ---
 
 const failureBar = document.getElementById("failure-bar");
@@ -216,6 +133,18 @@ document.addEventListener("htmx:beforeSwap", ({ detail }) => {
   if (elt.hidden && detail.xhr.status === 503) detail.isError = false;
   // An answer that is older or newer than the page is dropped: the change between the two asks anew.
   if (elt.getAttribute("hx-swap") === "none" && (!elt.isConnected || (elt.hidden && !hasPlaces(detail.xhr)))) detail.shouldSwap = false;
+});
+
+// A response for a page that the user has left is dropped. Its target is detached, so the event does not bubble.
+document.addEventListener("htmx:beforeSend", ({ detail: { target, requestConfig, xhr } }) => {
+  if (requestConfig.verb !== "get") return;
+  const drop = ({ detail }) => {
+    if (detail.xhr !== xhr) return;
+    target.removeEventListener("htmx:beforeSwap", drop);
+    if (!target.isConnected) detail.shouldSwap = detail.isError = false;
+  };
+  target.addEventListener("htmx:beforeSwap", drop);
+  for (const name of ["error", "abort", "timeout"]) xhr.addEventListener(name, () => target.removeEventListener("htmx:beforeSwap", drop));
 });
 
 const parsed = (answer) => new DOMParser().parseFromString(answer?.responseText ?? "", "text/html");
@@ -245,10 +174,10 @@ function asksAgain({ elt, requestConfig }) {
 
 // An error's fragment says it in words; it is read as text, never put into the page.
 function failureWords(answer) {
-  return parsed(answer).querySelector(".note")?.textContent.trim() || t("This node did not answer. Try again in a moment.");
+  return parsed(answer).querySelector(".note")?.textContent.trim() || t("This node is not responding. Try again in a moment.");
 }
 
-// On a phone the tabs are wider than the window: the one that is shown is in it.
+// On a narrow screen the section menu scrolls sideways: keep the current section in view.
 function showTab() {
   for (const tabs of document.querySelectorAll("#sections, #content .subtabs")) {
     const shown = tabs.querySelector("[aria-current]");

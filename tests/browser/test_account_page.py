@@ -48,7 +48,7 @@ def arrive(page: Page) -> None:
 
 
 def sign_out(page: Page) -> None:
-    page.locator("[data-menu] summary").click()
+    page.locator(".user-button").click()
     page.get_by_role("button", name="Sign out").click()
     expect(page.get_by_role("button", name="Sign in", exact=True)).to_be_visible()
 

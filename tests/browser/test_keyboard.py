@@ -47,14 +47,13 @@ def test_a_cluster_is_created(page: Page, site: Site) -> None:
     expect(page.locator("#cluster-nodes tbody th a")).to_have_text(["alpha"])
 
 
-def test_tabs_the_drawer_and_the_menu(page: Page, site: Site) -> None:
+def test_sections_the_drawer_and_the_menu(page: Page, site: Site) -> None:
     site.do("form", count=3)
     expect(page.locator("#tree-list")).to_contain_text("beta")
     page.keyboard.press("]")
-    expect(page.get_by_role("heading", level=1)).to_contain_text("Datacenter")
-    expect(page.locator(".tabs [aria-current=page]")).not_to_have_text("Cluster")
+    expect(page.locator("#sections [aria-current=page]")).not_to_have_text("Cluster")
     page.keyboard.press("[")
-    expect(page.locator(".tabs [aria-current=page]")).to_have_text("Cluster")
+    expect(page.locator("#sections [aria-current=page]")).to_have_text("Cluster")
     closed = page.locator("html").get_attribute("data-drawer") == "closed"
     page.keyboard.press("t")
     expect(page.locator("html")).to_have_attribute("data-drawer", "open" if closed else "closed")
@@ -63,7 +62,7 @@ def test_tabs_the_drawer_and_the_menu(page: Page, site: Site) -> None:
     page.keyboard.type("beta: network")
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_contain_text("beta")
-    expect(page.locator(".tabs [aria-current=page]")).to_have_text("Network")
+    expect(page.locator("#sections [aria-current=page]")).to_have_text("Network")
     page.wait_for_url("**/nodes/beta/network")
     assert page.evaluate("() => document.querySelector('#tree a[aria-current]').title") == "beta"
 

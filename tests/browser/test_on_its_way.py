@@ -19,7 +19,7 @@ def page(site: Site, visitor: Visitor) -> Page:
 
 def test_a_page_that_was_on_its_way_when_a_node_went(site: Site, page: Page) -> None:
     site.do("form", count=3)
-    page.locator("#tree").get_by_role("link", name="beta").click()
+    page.locator("#tree-node-beta").click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("beta")
     cluster = OnItsWay(page, "**/datacenter/summary")
     page.keyboard.press("g")

@@ -22,45 +22,43 @@ def page(site: Site, visitor: Visitor) -> Page:
 
 
 def test_everything_is_reached_by_the_keyboard_alone(page: Page) -> None:
+    sections = page.locator("#sections")
     page.keyboard.press("Control+k")
-    expect(page.get_by_role("combobox")).to_be_focused()
+    expect(page.locator("#palette").get_by_role("combobox")).to_be_focused()
     page.keyboard.type("gamm")
-    expect(page.get_by_role("option").first).to_contain_text("gamma")
+    expect(page.locator("#palette").get_by_role("option").first).to_contain_text("gamma")
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_contain_text("gamma")
     page.keyboard.press("g")
     page.keyboard.press("s")
-    expect(page.get_by_role("heading", level=1)).to_contain_text("Datacenter")
-    expect(page.get_by_role("link", name="Summary", exact=True)).to_have_attribute("aria-current", "page")
+    expect(page.get_by_role("heading", level=1)).to_contain_text("Summary")
+    expect(sections.get_by_role("link", name="Summary", exact=True)).to_have_attribute("aria-current", "page")
     page.keyboard.press("]")
-    expect(page.get_by_role("link", name="Cluster", exact=True)).to_have_attribute("aria-current", "page")
+    expect(sections.get_by_role("link", name="Guests", exact=True)).to_have_attribute("aria-current", "page")
     page.keyboard.press("?")
     expect(page.get_by_role("dialog", name="Keyboard shortcuts")).to_be_visible()
     page.keyboard.press("Escape")
     page.keyboard.press("/")
-    expect(page.get_by_role("combobox")).to_be_focused()
+    expect(page.locator("#palette").get_by_role("combobox")).to_be_focused()
     page.keyboard.type("nothing is called this")
-    expect(page.get_by_text("Nothing is called that.")).to_be_visible()
-    page.keyboard.press("Escape")
-    page.locator("#tree-list a").first.focus()
-    page.keyboard.press("ArrowDown")
-    expect(page.locator("#tree-list a").nth(1)).to_be_focused()
+    expect(page.get_by_text("No results")).to_be_visible()
 
 
 def test_a_key_pressed_while_typing_is_only_typed(page: Page) -> None:
     page.keyboard.press("/")
-    expect(page.get_by_role("combobox")).to_be_focused()
+    expect(page.locator("#palette").get_by_role("combobox")).to_be_focused()
     page.keyboard.type("t?g")
-    expect(page.get_by_role("combobox")).to_have_value("t?g")
+    expect(page.locator("#palette").get_by_role("combobox")).to_have_value("t?g")
     expect(page.get_by_role("dialog", name="Keyboard shortcuts")).to_be_hidden()
 
 
 def test_the_cluster_log_grows_while_it_is_looked_at(page: Page, site: Site) -> None:
     site.do("log_event", message="this node has started")
-    page.get_by_role("tab", name="Cluster log").click()
+    page.get_by_role("tab", name="Tasks").click()
+    page.get_by_role("tab", name="Cluster Log").click()
     expect(page.locator("#drawer-log")).to_contain_text("this node has started")
     site.do("log_event", message="node gamma is lost", node="alpha", priority=3)
-    expect(page.locator("#drawer-log .level-bad")).to_contain_text("node gamma is lost")
+    expect(page.locator("#drawer-log tr:has(.status-bad)")).to_contain_text("node gamma is lost")
     page.get_by_role("tab", name="Tasks").click()
     expect(page.locator("#log-mark")).to_have_count(0)
 
@@ -69,27 +67,83 @@ def test_choices_stay_after_the_page_is_loaded_anew(page: Page) -> None:
     page.get_by_role("button", name="Folder").click()
     page.locator(".user-button").click()
     page.get_by_role("button", name="Compact").click()
-    page.get_by_role("button", name="Exact times").click()
+    page.get_by_role("button", name="Absolute times").click()
     go_again(page)
     html = page.locator("html")
     for name, value in (("view", "folder"), ("density", "compact"), ("times", "exact")):
         expect(html).to_have_attribute(f"data-{name}", value)
     expect(page.get_by_role("button", name="Folder")).to_have_attribute("aria-pressed", "true")
-    expect(page.locator(".tree-group")).to_be_visible()
+    expect(page.locator(".tree-group")).to_have_text(["Nodes"])
 
 
-def test_on_a_phone_the_tasks_are_closed_until_they_are_opened_and_then_stay(page: Page) -> None:
-    html = page.locator("html")
-    expect(html).to_have_attribute("data-drawer", "open")
-    page.set_viewport_size({"width": 360, "height": 740})
-    expect(html).to_have_attribute("data-drawer", "closed")
+def test_the_task_bar_is_one_line_with_progress_until_it_is_expanded(page: Page, site: Site) -> None:
+    site.do("run_task", steps=["First step", "Second step"])
+    site.do("go_on")
+    bar = page.locator("#tasks-running")
+    expect(bar).to_contain_text("Second step")
+    expect(bar.get_by_role("progressbar")).to_have_attribute("value", "50")
+    assert page.locator("#drawer").bounding_box()["height"] == 32
     page.get_by_role("button", name="Show tasks and log").click()
-    expect(html).to_have_attribute("data-drawer", "open")
     go_again(page)
-    expect(html).to_have_attribute("data-drawer", "open")
-    page.get_by_role("button", name="Hide tasks and log").click()
-    page.set_viewport_size({"width": 1280, "height": 720})
-    expect(html).to_have_attribute("data-drawer", "open")
+    expect(page.locator("#task-list")).to_be_visible()
+    site.do("go_on")
+    expect(bar).to_contain_text("OK")
+
+
+def test_the_tree_is_operated_by_keyboard_and_remembers_branches_and_width(page: Page, site: Site) -> None:
+    site.do("run_guests", count=3)
+    guest, menu = page.locator('#tree [data-vmid="100"]'), page.locator("#context-menu")
+    expect(guest).to_be_visible()
+    page.locator("#tree-root").focus()
+    for key in ("ArrowDown", "ArrowRight", "Shift+F10"):
+        page.keyboard.press(key)
+    expect(menu.get_by_role("link", name="Console")).to_be_focused()
+    page.keyboard.press("Escape")
+    expect(guest).to_be_focused()
+    page.keyboard.press("ArrowLeft")
+    page.keyboard.press("ArrowLeft")
+    expect(guest).to_have_count(0)
+    width = page.locator("#tree").bounding_box()["width"]
+    page.get_by_role("separator", name="Tree width").press("ArrowRight")
+    go_again(page)
+    expect(page.locator('#tree [data-vmid="101"]')).to_be_visible()
+    expect(guest).to_have_count(0)
+    assert page.locator("#tree").bounding_box()["width"] == width + 16
+
+
+def test_with_a_thousand_guests_the_tree_loads_a_branch_when_it_is_expanded(page: Page, site: Site) -> None:
+    site.do("run_guests", count=1000)
+    expect(page.locator(".tree-count")).to_have_text(["334", "333", "333"])
+    expect(page.locator("#tree [data-vmid]")).to_have_count(0)
+    page.get_by_role("button", name="Resources of beta").click()
+    expect(page.locator("#tree [data-vmid]")).to_have_count(333)
+    page.keyboard.press("Control+k")
+    expect(page.locator("#palette input")).to_be_focused()
+    page.keyboard.type("guest-1099")
+    expect(page.locator("#palette").get_by_role("option").first).to_contain_text("1099 guest-1099")
+
+
+def test_no_navigation_wraps_or_overflows_at_any_width(page: Page) -> None:
+    page.context.add_cookies([{"name": "QuireLanguage", "value": "de", "url": page.url}])
+    go_again(page)
+    for width in (360, 480, 701, 861, 1001, 1100, 1101, 1440):
+        page.set_viewport_size({"width": width, "height": 800})
+        problems = page.evaluate("""() => {
+          const all = (selector) => [...document.querySelectorAll(selector)];
+          const links = all('#sections a').map((link) => link.getBoundingClientRect());
+          const isOneLine = ['top', 'left'].some((edge) => new Set(links.map((box) => box[edge])).size === 1);
+          const bars = all('.header, .header-start, .header-end, .drawer-head, #sections a, html');
+          const overflows = (bar) => bar.scrollWidth > bar.clientWidth + 1 || bar.scrollHeight > bar.clientHeight + 1;
+          return [...(isOneLine ? [] : ['sections']), ...bars.filter(overflows).map((bar) => bar.className)];
+        }""")
+        assert problems == [], width
+
+
+def test_the_cluster_log_page_is_updated_by_push(page: Page, site: Site) -> None:
+    page.locator("#sections").get_by_role("link", name="Cluster Log").click()
+    expect(page.locator("#shown")).to_contain_text("No log entries")
+    site.do("log_event", message="this node has started")
+    expect(page.locator("#shown")).to_contain_text("this node has started")
 
 
 def test_another_node_s_task_is_in_the_list_as_it_runs(page: Page, site: Site) -> None:
@@ -113,10 +167,10 @@ def test_a_page_whose_script_is_lost_says_so_tries_once_by_itself_and_is_live_wh
     with page.expect_request(is_second):
         page.reload()
     bar = page.locator("#script-bar")
-    expect(bar).to_contain_text("Part of this page did not arrive")
+    expect(bar).to_contain_text("This page did not load completely")
     expect(page.locator(".live-missing")).to_be_visible()
     page.unroute(SCRIPT)
-    bar.get_by_role("link", name="Load again").click()
+    bar.get_by_role("link", name="Reload").click()
     await_live(page)
     expect(bar).to_be_hidden()
     expect(page.locator(".live-flow")).to_have_text("Live")

@@ -370,6 +370,9 @@ class FakeDaemon:
             others = self.cluster.nodes
             self.cluster = replace(self.cluster, nodes=tuple(changed if one is node else one for one in others))
             self.publish("node", changed)
+        if self.cluster.store is not None:
+            self.cluster = replace(self.cluster, store=replace(self.cluster.store, revision=Revision(4, self.number)))
+            self.publish("store", self.cluster.store)
 
     def add_guests(self, count: int) -> None:
         """Running VMs and containers in turn on the first node, from ID 100 on, with an address each."""

@@ -14,7 +14,7 @@ def bar(used: int, available: int, machines: tuple = RUNNING) -> str:
 
 
 def test_it_is_there_before_the_storage_is_full_and_counts_only_room_that_machines_get():
-    assert "The storage vm on beta is 96 percent full." in bar(used=912, available=38)
+    assert "Storage vm on beta is 96 percent full." in bar(used=912, available=38)
 
 
 def test_it_is_not_while_there_is_room_or_nothing_runs():

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 
 from cluster.control.guest_requests import ChangeGuest
-from cluster.control.storage_requests import PoolAdd, PoolChange
 from cluster.errors import Forbidden
 from cluster.hypervisor.simulated import address_of
 from datacenter import gateway
@@ -100,38 +99,27 @@ async def test_a_page_that_is_current_is_not_sent_again(node: Alone) -> None:
     assert (await root.get("/machines/999", mark=mark[1])).headers["HX-Redirect"] == "/datacenter/machines"
 
 
-async def test_a_removed_machine_leaves_its_page_and_the_tree(node: Alone) -> None:
+async def test_a_removed_machine_leaves_its_page_and_the_search_index(node: Alone) -> None:
     root = Reader(node, ROOT)
-    assert "100 web" in await root.page("/machines/tree")
+    assert "100 web" in await root.page("/datacenter/palette/index")
     root.headers["HX-Current-URL"] = "https://testserver/machines/100/options"
     answer = await root.post("/machines/100/life/remove", **ONE)
     assert answer.headers["HX-Redirect"] == "/datacenter/machines"
     async with asyncio.timeout(30):
-        while "100 web" in await root.page("/machines/tree"):  # noqa: ASYNC110 - as a visitor looks
+        while "100 web" in await root.page("/datacenter/palette/index"):  # noqa: ASYNC110 - as a visitor looks
             await asyncio.sleep(0.05)
     assert (await root.get("/machines/100")).status_code == 404
 
 
-async def test_the_tree_has_the_machines_that_its_user_may_look_at(node: Alone) -> None:
+async def test_the_search_index_has_the_guests_and_actions_that_its_user_may_use(node: Alone) -> None:
     await node.write("nodes/alpha/qemu-server/101.conf", "name: mail\n")
     await node.write("user.cfg", "user:bob@pve:1:0::::::\nacl:1:/vms/101:bob@pve:PVEVMUser:\n")
     bob = Reader(node, "bob@pve")
-    tree = await bob.page("/machines/tree")
-    assert "101 mail" in tree and "100 web" not in tree
+    index = await bob.page("/datacenter/palette/index")
+    assert "101 mail" in index and "100 web" not in index
+    assert "/life/start" in index and "/life/migrate" not in index
     assert (await bob.get("/machines/101")).status_code == 200
     assert (await bob.get("/machines/100")).status_code == 404
-
-
-async def test_the_tree_has_machines_by_pool_and_by_tag(node: Alone) -> None:
-    await node.ask(PoolAdd(ROOT, "sales"))
-    await node.ask(PoolChange(ROOT, "sales", vms=["100"]))
-    folders = (await Reader(node, ROOT).page("/machines/tree")).partition("tree-folders")[2]
-    assert re.findall(r'(Pool|Tag) <span translate="no">(\w+)', folders) == [
-        ("Pool", "sales"),
-        ("Tag", "blue"),
-        ("Tag", "shop"),
-    ]
-    assert folders.count("100 web") == 3
 
 
 async def test_a_running_vm_shows_its_address_and_a_screenshot_to_users_with_console_access(node: Alone) -> None:

@@ -108,7 +108,7 @@ async def test_a_role_is_given_on_one_machine_and_taken_away(node: Alone, root: 
     given = {"vmid": "100", "who": "user:bob@pve", "roleid": "PVEVMUser"}
     assert (await root.post(f"{PLACE}/permissions/add", **given)).status_code == 200
     assert "bob@pve" in await root.page(f"{PLACE}/permissions")
-    assert "100 web" in await Reader(node, "bob@pve").page("/machines/tree")
+    assert "100 web" in await Reader(node, "bob@pve").page("/datacenter/palette/index")
     assert (await root.post(f"{PLACE}/permissions/remove", **given)).status_code == 200
     assert "bob@pve" not in await root.page(f"{PLACE}/permissions")
 

@@ -96,7 +96,7 @@ async def test_nobody_without_the_right_sees_anybody_elses_lines_or_tasks(node: 
     node.daemon.cluster_log.write("something secret", user=ROOT, tag="web")
     alice = Reader(node, ALICE)
     assert "something secret" not in await alice.page("/datacenter/log")
-    assert "No task has run yet" in await alice.page("/datacenter/tasks")
+    assert "No tasks" in await alice.page("/datacenter/tasks")
 
 
 def test_tasks_are_filtered_by_what_they_are() -> None:

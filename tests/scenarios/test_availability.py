@@ -129,7 +129,7 @@ def test_in_the_browser_it_is_protected_cut_off_counted_down_restarted_and_expla
     writer = libvirt_writer(power, victim)
     with faults.isolated(power.lab, victim):
         bar = own.locator("#availability-bar")
-        expect(bar).to_contain_text("This node stops its protected guests in", timeout=SOON_MS)
+        expect(bar).to_contain_text("This node will stop its HA guests in", timeout=SOON_MS)
         expect(other.locator("#sheet-silent")).to_contain_text("Failover in", timeout=SOON_MS)
         expect(bar).to_contain_text("This node has stopped its protected guests", timeout=SOON_MS)
         assert taken_over(hosts, victim, writer) == foretold

@@ -38,7 +38,7 @@ FOR_ALL_SIGNED_IN = {
     "account", "datacenter/permissions", "datacenter/options", "datacenter/tasks", "datacenter/api", "session/sign-out",
     "datacenter/palette", "datacenter/log", "datacenter/machines", "datacenter/storage", "tasks",
     "datacenter/images", "datacenter/networks", "storage",
-    "machines", "menus/guests", "datacenter/replication", "datacenter/backup/<str:name>/<str:act>",
+    "machines", "menus", "datacenter/replication", "datacenter/backup/<str:name>/<str:act>",
     *(f"datacenter/backup/{part}" for part in ("next-runs", "retention", "pruning", "files", "picture")),
 }  # fmt: skip
 WITHOUT_TOKEN = FOR_STRANGERS - {"session/language", "session/openid/back", "favicon.ico", "live", "metrics"}

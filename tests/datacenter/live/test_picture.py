@@ -10,6 +10,7 @@ import pytest
 from cluster.control.requests import as_plain
 from cluster.model import Change, ClusterState, NodeState, Revision, Sample, StoreState, TaskState
 from datacenter.live.picture import TASKS_MAX, OutOfStep, Picture, after, picture_of, read_change
+from datacenter.tasks.state import running
 
 ALPHA = NodeState("alpha", 1, 1, online=True, sample=Sample(1.0, {"cpu": 0.5}))
 BETA = NodeState("beta", 2, 1, online=True, sample=Sample(1.0, {"cpu": 0.25}))
@@ -77,7 +78,7 @@ def test_tasks_are_running_first_then_newest_first() -> None:
     now = after(now, change("task", task(2, end_time_s=300, start_time_s=200)))
     now = after(now, change("task", task(3, start_time_s=50), number=9))
     assert [one.upid for one in now.tasks] == ["UPID:3", "UPID:2", "UPID:1"]
-    assert now.running_tasks == 1 and now.task("UPID:2") == task(2, end_time_s=300, start_time_s=200)
+    assert len(running(now.tasks)) == 1 and now.task("UPID:2") == task(2, end_time_s=300, start_time_s=200)
 
 
 def test_a_task_that_ends_takes_its_new_place() -> None:

@@ -72,19 +72,19 @@ def test_a_node_that_goes_changes_its_state_wherever_it_is_shown() -> None:
     before = picture()
     fragments = told(before, "node", replace(before.cluster.nodes[2], online=False))
     shown = pieces(fragments.messages)
-    assert {"node-state-n3", "tree-state-n3", "cluster-quorum"} <= set(shown)
+    assert {"node-state-n3", "cluster-quorum"} <= set(shown)
     assert 'data-state="offline"' in fragments.messages[0]
 
 
 def test_a_change_of_the_cluster_replaces_what_depends_on_it() -> None:
     before = picture()
     fragments = told(before, "cluster", replace(before.cluster, config_version=3, store=None))
-    assert {"tree-list", "cluster-information", "cluster-quorum", "cluster-nodes"} <= set(pieces(fragments.messages))
+    assert {"cluster-information", "cluster-quorum", "cluster-nodes"} <= set(pieces(fragments.messages))
 
 
 def test_the_fragments_of_a_region_do_not_mark_what_is_inside_them() -> None:
     marked = pieces(told(picture(), "cluster", picture().cluster).messages)
-    inside = [one for one in marked if one.startswith(("node-", "tree-state"))]
+    inside = [one for one in marked if one.startswith("node-")]
     assert all("-trend-" in one for one in inside)  # curves travel after their table
 
 
@@ -169,10 +169,10 @@ def test_new_figures_of_a_machine_are_news_for_its_own_page_alone() -> None:
     assert "@machines" not in measured and render.news(before, measured, "@machines") == ()
 
 
-def test_a_machine_that_starts_or_ends_is_news_for_every_tree_and_for_the_pages_of_machines() -> None:
+def test_a_machine_that_starts_or_ends_is_news_for_the_pages_of_machines() -> None:
     shown = pieces(render.news(picture(), frozenset({"@machines"}), "@machines"))
-    assert shown == ["tree-machines-changed", "store-changed"]
-    assert pieces(render.news(picture(), frozenset({"@machines"}), "")) == ["tree-machines-changed"]
+    assert shown == ["store-changed"]
+    assert render.news(picture(), frozenset({"@machines"}), "") == ()
 
 
 def test_a_machine_s_task_is_news_for_its_page_when_it_begins_and_ends_and_not_in_between() -> None:

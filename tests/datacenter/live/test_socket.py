@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable
-from dataclasses import replace
 from typing import Any
 from urllib.parse import quote
 
@@ -16,7 +15,7 @@ from channels.testing import WebsocketCommunicator
 from cluster.control import requests as ask
 from cluster.control.requests import as_plain
 from cluster.errors import Unavailable
-from cluster.model import Change, MachineState
+from cluster.model import Change
 from datacenter.api.permission import SIGNED_IN
 from datacenter.live import consumers, topics
 from datacenter.live.send_queue import UNSEEN_MAX
@@ -166,18 +165,26 @@ async def test_a_nodes_page_hears_of_that_node(daemon: FakeDaemon, opened: Open)
     assert "node-readings-beta" in await hear(socket, "node-readings-")
 
 
-async def test_whoever_may_not_look_at_the_cluster_hears_that_there_is_news_of_machines(
-    daemon: FakeDaemon, opened: Open
-) -> None:
+async def test_a_user_without_sys_audit_gets_guests_in_the_tree_but_no_nodes(daemon: FakeDaemon, opened: Open) -> None:
     daemon.form(3)
     daemon.hold_nothing()
     socket = await opened()
-    await socket.send_to(json.dumps({"node": "@machines"}))
-    assert "store-changed" in await hear(socket, "store-changed")
-    runs = replace(daemon.cluster.nodes[1], machines=(MachineState(100, "running", 1.0),))
-    daemon.publish("node", as_plain(runs))
-    news = await hear(socket, "tree-machines-changed")
-    assert "beta" not in news
+    await socket.send_json_to({"topics": ["tree/server"]})
+    empty = await hear(socket, "tree-list")
+    daemon.run_guests(1)
+    tree = await hear(socket, "guest-100")
+    assert "/nodes/" not in empty + tree and "beta" not in empty + tree and "office" not in empty + tree
+
+
+async def test_a_user_without_sys_audit_gets_only_their_own_tasks(daemon: FakeDaemon, opened: Open) -> None:
+    daemon.form(3)
+    daemon.hold_nothing()
+    socket = await opened()
+    await socket.send_json_to({"topics": ["own-tasks"]})
+    await hear(socket, "No recent tasks")
+    daemon.hear_of_task("UPID:beta:00000001:00000009:68A1B6C3:qmstart:101:bob@pve:")
+    daemon.hear_of_task("UPID:beta:00000002:00000009:68A1B6C3:qmstart:102:root@pam:")
+    assert "Start VM 101" not in await hear(socket, "Start VM 102")
 
 
 async def test_a_watched_log_comes_whole_and_then_line_by_line(daemon: FakeDaemon, opened: Open) -> None:

@@ -1,0 +1,39 @@
+"""The guests and storages that a user may see, as items for the tree and the command palette."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+import msgspec
+from django.utils.translation import gettext
+
+from cluster.errors import QuireError
+from cluster.model import ClusterState
+from datacenter.api import internal_call
+from datacenter.machines import inventory
+from datacenter.shell.tree import Item
+
+
+def guest_items(configured: Iterable[inventory.Guest], cluster: ClusterState) -> list[Item]:
+    return [_guest_item(guest) for guest in inventory.with_usage(configured, cluster)]
+
+
+def _guest_item(guest: inventory.Guest) -> Item:
+    state, label = guest.status, gettext(inventory.STATUS_LABELS[guest.status])
+    if guest.lock:
+        state, label = "busy", gettext("Locked ({reason})").format(reason=guest.lock)
+    return Item(guest.type, guest.name, guest.node, state, label, guest.vmid, guest.pool, guest.tags)
+
+
+async def storage_items(request: Any) -> list[Item]:
+    """Empty if the storages cannot be listed: nodes and guests are still worth showing."""
+    try:
+        rows = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
+    except QuireError:
+        return []
+    states = {True: ("stopped", gettext("Available")), False: ("unknown", gettext("Unavailable"))}
+    return [
+        Item("storage", row["storage"], row["node"], *states[row.get("status") == "available"])
+        for row in sorted(rows, key=lambda row: (row["storage"], row["node"]))
+    ]
