@@ -36,7 +36,7 @@ STANDALONE = (
     "HA needs shared storage: add a Directory storage with the path {state}/shared and mark it as shared.",
 )
 FAILOVER = "Kill a node: its HA guests restart on the other nodes in about 20 seconds."
-FAULTS = "After a minute, nodes and links begin to fail and recover."
+FAULTS = "After a minute, nodes and links begin to fail and recover, and HA guests fail over."
 NO_QEMU_IMG = "qemu-img is not installed (package qemu-utils): disks must be raw, and snapshots and backups fail."
 SHARED_LIBVIRT = "All nodes share this machine's libvirt. Migration and HA need --engine corosync."
 

@@ -147,7 +147,12 @@ def _create(node: Visited, guest: Guest) -> None:
 
 def _write_config(through: Visited, node: str, guest: Guest) -> None:
     folder, disk, suffix = ("lxc", "rootfs", "raw") if guest.kind == "lxc" else ("qemu-server", "scsi0", "qcow2")
-    volume = f"{guest.storage}:{guest.vmid}/vm-{guest.vmid}-disk-0.{suffix},size={guest.disk_gib}G"
+    file, size = f"vm-{guest.vmid}-disk-0.{suffix}", f"{guest.disk_gib}G"
+    volume = f"{guest.storage}:{guest.vmid}/{file},size={size}"
+    if guest.storage != "local":  # so that the guest can fail over to the real node
+        through.post(
+            f"/nodes/{through.name}/storage/{guest.storage}/content", vmid=guest.vmid, filename=file, size=size
+        )
     text = "".join(f"{key}: {value}\n" for key, value in sorted((guest.settings() | {disk: volume}).items()))
     request = StoreWrite(f"nodes/{node}/{folder}/{guest.vmid}.conf", text.encode(), timeout_s=TASK_S)
     BlockingClient(through.socket).call(request, TASK_S)

@@ -1,6 +1,6 @@
 """Turns a demo into a cluster in use (`--showcase`): storages, guests, snapshots, backups, replication, HA and users.
 
-Everything is set up through the REST API. Simulated peers have no API, so their guests only run.
+Everything is set up through the REST API. Simulated peers have no API, so their guests have no snapshots or backups.
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ def furnish(cluster: Visit, nodes: Sequence[str], report: Callable[[str], None])
     _add_storages(cluster)
     create_all(cluster, nodes, SHOWCASE)
     hosts = {guest: cluster[name] for guest in SHOWCASE if (name := guest.node_among(nodes)) in cluster.nodes}
+    cluster.first.put("/cluster/options", **{"setup-checklist": 0})
     _add_access(cluster.first)
     for rule in FIREWALL_RULES:
         cluster.first.post("/cluster/firewall/rules", type="in", action="ACCEPT", enable=1, **rule)
@@ -42,7 +43,7 @@ def furnish(cluster: Visit, nodes: Sequence[str], report: Callable[[str], None])
         _back_up(cluster, hosts)
         _add_replication(cluster)
     report("Enabling HA")
-    _enable_ha(cluster.first, [guest for guest in hosts if guest.vmid in HA_GUESTS], len(cluster.nodes))
+    _enable_ha(cluster.first, [guest for guest in SHOWCASE if guest.vmid in HA_GUESTS], len(nodes))
 
 
 def _add_storages(cluster: Visit) -> None:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 QUIET_S = 60.0
 EVERY_S = (20.0, 70.0)
-AWAY_S = (12.0, 45.0)
+AWAY_S = (12.0, 75.0)  # often long enough for a failover
 SPLIT_S = (10.0, 25.0)
 WARNING = 4
 NOTES = (

@@ -1,13 +1,16 @@
-"""The guests of a simulated peer: it reports those of its guests as running that have `onboot` set."""
+"""The guests of a simulated peer. HA starts and stops those that it manages; the others run if `onboot` is set."""
 
 from __future__ import annotations
 
 import random
 from collections.abc import Callable, Sequence
+from functools import lru_cache
 
+from cluster.availability.files import Files
 from cluster.core.operations import AnyOperation
 from cluster.core.tree import Tree
 from cluster.errors import Unavailable
+from cluster.guests.config import Values
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.simulated_load import Workload
 from cluster.model import MachineState
@@ -19,12 +22,12 @@ UPTIME_S = (3600.0, 90 * 86400.0)
 
 
 class PeerGuests:
-    """`tree` returns the peer's replica of the store."""
+    """For one life of a peer. `tree` returns its replica of the store. Without `booted_s`, uptimes are random."""
 
-    def __init__(self, node: str, tree: Callable[[], Tree], started_s: float) -> None:
-        self._tree, self._started_s = tree, started_s
-        self._files = GuestFiles(node, self)
-        self._running: dict[tuple[int, int, int], tuple[Workload, float]] = {}  # by ID, cores and memory
+    def __init__(self, node: str, tree: Callable[[], Tree], booted_s: float | None) -> None:
+        self._tree, self._booted_s = tree, booted_s
+        self._files, self._ha = GuestFiles(node, self), Files(tree)
+        self._started_s: dict[int, float] = {}
 
     @property
     def tree(self) -> Tree:
@@ -33,17 +36,31 @@ class PeerGuests:
     async def propose(self, operations: Sequence[AnyOperation], user: str) -> None:
         raise Unavailable("A simulated node cannot change its guests.")
 
+    def is_running(self, guest_id: int) -> bool:
+        return guest_id in self._started_s
+
+    def start(self, guest_id: int, now_s: float) -> None:
+        self._started_s.setdefault(guest_id, now_s)
+
+    def stop(self, guest_id: int) -> None:
+        self._started_s.pop(guest_id, None)
+
     def states(self, now_s: float) -> tuple[MachineState, ...]:
         configs = {guest_id: self._files.settings(guest_id) for guest_id in self._files.own_ids()}
-        keys = [(each, *cores_and_memory(config)) for each, config in configs.items() if config.get("onboot") == "1"]
-        self._running = {key: self._running.get(key) or self._start(*key) for key in keys}
-        return tuple(_state(key[0], key[2], *guest, now_s) for key, guest in self._running.items())
+        for guest_id in self._started_s.keys() - configs.keys():
+            self.stop(guest_id)
+        for guest_id in configs.keys() - self._started_s.keys():
+            if configs[guest_id].get("onboot") == "1" and not self._ha.is_managed(self._ha.sid(guest_id)):
+                self.start(guest_id, self._booted_s or now_s - random.Random(guest_id).uniform(*UPTIME_S))
+        return tuple(_state(each, configs[each], since_s, now_s) for each, since_s in sorted(self._started_s.items()))
 
-    def _start(self, guest_id: int, cores: int, memory: int) -> tuple[Workload, float]:
-        return Workload(guest_id, cores, memory), self._started_s - random.Random(guest_id).uniform(*UPTIME_S)
+
+_workload = lru_cache(maxsize=8192)(Workload)
 
 
-def _state(guest_id: int, memory: int, workload: Workload, since_s: float, now_s: float) -> MachineState:
+def _state(guest_id: int, config: Values, since_s: float, now_s: float) -> MachineState:
+    cores, memory = cores_and_memory(config)
+    workload = _workload(guest_id, cores, memory)
     total = workload.between(since_s, now_s)
     return MachineState(
         guest_id=guest_id,

@@ -16,12 +16,14 @@ from cluster.core.effects import Fetch
 from cluster.core.events import HistoryFetched
 from cluster.core.replica import Replica
 from cluster.core.snapshot import Snapshot
+from cluster.core.tree import Tree
 from cluster.engine.base import EngineEvent, GroupChanged
 from cluster.engine.simulated import SimulatedEngine
 from cluster.errors import QuireError, Unavailable
 from cluster.hypervisor.simulated import address_of
 from cluster.model import Node
 from cluster.node.engine.connection import Connection, NoService
+from cluster.node.simulation.availability import PeerAgent
 from cluster.node.simulation.figures import Host
 from cluster.node.simulation.guests import PeerGuests
 from cluster.node.simulation.storages import states
@@ -63,7 +65,8 @@ class SimulatedPeer:
         self._members: tuple[object, ...] = ()
         self._entries = 0
         self._since_s = 0.0
-        self._guests = PeerGuests(node.name, lambda: self.serve()[1].machine.tree, time.time())
+        self._guests = PeerGuests(node.name, self._tree, None)
+        self._agent: asyncio.Task[None] | None = None
 
     @property
     def alive(self) -> bool:
@@ -72,6 +75,8 @@ class SimulatedPeer:
     async def rise(self) -> None:
         if self.alive:
             return
+        if self._since_s:  # not its first start
+            self._guests = PeerGuests(self.node.name, self._tree, time.time())
         self._since_s = time.time()
         self.disk.cut()
         engine = SimulatedEngine(self._world.network, self.node.node_id)
@@ -79,6 +84,8 @@ class SimulatedPeer:
         self.driver = Driver(replica, self.disk, engine, self, lambda changes, whole: None, lambda: None)
         self._connection = Connection(engine, NoService(), self._hear)
         self._connection.keep_trying()
+        agent = PeerAgent(self.node.name, self.driver, self._guests, self._world.names, self._world.timing)
+        self._agent = self._world.spawn(agent.run())
 
     async def die(self, *, with_host: bool) -> None:
         """The daemon ends; with its host, nobody is told so and the ring breaks."""
@@ -86,6 +93,9 @@ class SimulatedPeer:
         if driver is None or connection is None:
             return
         self.driver = self._connection = None
+        if self._agent is not None:
+            self._agent.cancel()
+            await asyncio.wait([self._agent])
         if with_host:
             self._world.network.crash(self.node.node_id)
         await driver.close()
@@ -132,6 +142,9 @@ class SimulatedPeer:
         if self._connection is not None and self._connection.connected:
             with contextlib.suppress(QuireError):
                 self._connection.engine.multicast(GROUP, payload)
+
+    def _tree(self) -> Tree:
+        return self.serve()[1].machine.tree
 
     def serve(self) -> tuple[MemoryDisk, Replica]:
         """What another node fetches history from. Raises Unavailable."""

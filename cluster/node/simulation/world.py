@@ -9,17 +9,19 @@ import asyncio
 import logging
 import random
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Coroutine
 
 import msgspec
 
 from cluster.core.effects import Fetch
 from cluster.core.events import HistoryFetched
 from cluster.core.machine import Machine
+from cluster.corosync import conf
 from cluster.engine.base import Engine, LinkCount, Measured
 from cluster.engine.simulated import SimulatedEngine, SimulatedNetwork
 from cluster.errors import Unavailable
 from cluster.model import LinkState
+from cluster.node.availability.membership import timing_of
 from cluster.node.metrics.archive import Archive
 from cluster.node.options import Options
 from cluster.node.simulation import events, history, plan
@@ -59,7 +61,10 @@ class World:
         listed = plan.nodes(options.name, options.simulated_nodes, options.simulated_links)
         plan.write_store(options.store, options.configuration_dir, listed, self.seed)
         self.network = SimulatedNetwork(self.seed, {node.node_id: node.votes for node in listed})
-        start = plan.snapshot(listed, plan.configuration(listed))
+        configuration = plan.configuration(listed)
+        start = plan.snapshot(listed, configuration)
+        self.names = {node.node_id: node.name for node in listed}
+        self.timing = timing_of(conf.parse(configuration))
         self.peers = [SimulatedPeer(self, node, start, plan.LINEAGE) for node in listed[1:]]
         self.failed_links: set[tuple[int, int]] = set()
         self._dice = random.Random(self.seed)
@@ -78,9 +83,12 @@ class World:
             works = [self._pass_time(), self._tell_figures()]
             if not self._is_stable:
                 works.append(events.live(self, self.peers, random.Random(self.seed)))
-            self._running = {asyncio.get_running_loop().create_task(work) for work in works}
-            for task in self._running:
-                task.add_done_callback(_report)
+            self._running = set(map(self.spawn, works))
+
+    def spawn(self, work: Coroutine[None, None, None]) -> asyncio.Task[None]:
+        task = asyncio.get_running_loop().create_task(work)
+        task.add_done_callback(_report)
+        return task
 
     async def stop(self) -> None:
         return  # ends with the process: other nodes do not end when this one leaves them

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster.availability import mastership
 from cluster.model import ClusterState
 from cluster.node.daemon import Daemon, Options
 from cluster.node.simulation import plan
@@ -62,6 +63,21 @@ async def test_a_node_that_dies_is_offline_until_it_rises(tmp_path: Path) -> Non
         await world.peers[1].rise()
         await shows(node, lambda state: all(one.online for one in state.nodes))
         assert state.local_node == "alpha"
+
+
+async def test_an_ha_guest_of_a_peer_that_dies_restarts_on_another_node(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(mastership, "certain_after_s", lambda lease_s, watchdog_s: 1.0)
+
+    def hosts(state: ClusterState) -> list[str]:
+        return [one.name for one in state.nodes if one.machines]
+
+    async with simulated(tmp_path / "alpha", 3) as node:
+        await shows(node, lambda state: all(one.online for one in state.nodes) and bool(state.quorum))
+        await node.write("nodes/gamma/qemu-server/100.conf", "memory: 512\n")
+        await node.write("ha/resources.cfg", "vm: 100\n\tstate started\n")
+        await shows(node, lambda state: hosts(state) == ["gamma"])
+        await node.daemon.backend.peers[1].die(with_host=True)
+        await shows(node, lambda state: hosts(state) in (["alpha"], ["beta"]))
 
 
 async def test_links_are_measured_from_both_ends_and_one_that_fails_is_seen(tmp_path: Path) -> None:
