@@ -64,7 +64,7 @@ async def guest_map(request: Any) -> HttpResponse:
     cluster = (await load_picture()).cluster
     preview = await context.load_preview(request, cluster, request.GET.get("failed", ""))
     values = context.build(cluster, await facts.load(request), preview.node if preview else "", preview)
-    return fragment(request, "summary/_map.html", cluster=cluster, **values)
+    return fragment(request, "summary/_map_slot.html", cluster=cluster, **values)
 
 
 @require_POST
