@@ -1,18 +1,23 @@
-"""The dialogs Create VM and Create Container, which open from any page."""
+"""The views of Create VM and Create Container, which open from any page."""
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
+import msgspec
 from django.http import HttpResponse
+from django.utils.translation import gettext
 from django.views.decorators.http import require_http_methods
 
-from datacenter.machines.container_making import CREATE_CONTAINER
-from datacenter.machines.making import CREATE, choices
+from cluster.errors import Forbidden
+from datacenter.api import internal_call
+from datacenter.guest_forms import create_container, create_vm, lookups
 from datacenter.session.page import page
 from datacenter.sheets import views
 from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act
+from datacenter.sheets.sheet import Act, Choices, Values
+from datacenter.storage.library import files
 
 
 def may_create(own: Own) -> bool:
@@ -22,16 +27,51 @@ def may_create(own: Own) -> bool:
 @require_http_methods(["GET", "POST"])
 @page
 async def vm(request: Any) -> HttpResponse:
-    return await _dialog(request, CREATE)
+    return await _dialog(request, create_vm.CREATE)
 
 
 @require_http_methods(["GET", "POST"])
 @page
 async def container(request: Any) -> HttpResponse:
-    return await _dialog(request, CREATE_CONTAINER)
+    return await _dialog(request, create_container.CREATE)
 
 
 async def _dialog(request: Any, act: Act) -> HttpResponse:
     """`?node=NAME` preselects a node."""
-    values = {"node": request.GET["node"]} if "node" in request.GET else {}
-    return await views.standalone(request, act, choices, values)
+    if not may_create(await Own.of(request)):
+        raise Forbidden(gettext("Requires the privilege {privilege}.").format(privilege="VM.Allocate"))
+    return await views.standalone(request, act, _choices, {"node": request.GET.get("node", "")})
+
+
+async def _choices(request: Any) -> dict[str, Choices]:
+    """The node with the most free memory comes first."""
+    resources = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources"))
+    nodes = [each for each in resources if each["type"] == "node" and each["status"] == "online"]
+    nodes.sort(key=_free_memory, reverse=True)
+    library, bridges = await asyncio.gather(files(request), lookups.bridges(request, [each["node"] for each in nodes]))
+
+    def of_content(content: str) -> Choices:
+        return tuple({each["volume"]: each["file"] for each in library if each["content"] == content}.items())
+
+    return {
+        "nodes": tuple((each["node"], _node_label(each)) for each in nodes),
+        **create_vm.choices(_storages(resources, "images"), bridges, of_content("iso"), of_content("import")),
+        **create_container.choices(_storages(resources, "rootdir"), bridges, of_content("vztmpl")),
+    }
+
+
+def _storages(resources: list[Values], content: str) -> Choices:
+    free: dict[str, int] = {}
+    for each in resources:
+        if each["type"] == "storage" and each["status"] == "available" and content in each["content"].split(","):
+            free[each["storage"]] = max(free.get(each["storage"], 0), each["maxdisk"] - each["disk"])
+    return lookups.storage_choices(free)
+
+
+def _free_memory(node: Values) -> int:
+    return int(max(0, node.get("maxmem", 0) - node.get("mem", 0)))
+
+
+def _node_label(node: Values) -> str:
+    free = round(_free_memory(node) / lookups.GIB, 1)
+    return gettext("%(node)s (%(free)s GiB RAM free)") % {"node": node["node"], "free": free}

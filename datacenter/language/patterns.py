@@ -12,6 +12,7 @@ from datacenter.language.patterns_of_checks import OF_CHECKS
 from datacenter.language.patterns_of_configuration import OF_CONFIGURATION
 from datacenter.language.patterns_of_events import OF_EVENTS
 from datacenter.language.patterns_of_firewall import OF_FIREWALL
+from datacenter.language.patterns_of_guests import OF_GUESTS
 from datacenter.language.patterns_of_host_checks import OF_HOST_CHECKS
 from datacenter.language.patterns_of_jobs import OF_JOBS
 from datacenter.language.patterns_of_migration import OF_MIGRATION
@@ -190,5 +191,6 @@ PATTERNS = (
     *OF_REPLICATION,
     *OF_BOOT,
     *OF_JOBS,
+    *OF_GUESTS,
     *OF_BACKUP,
 )

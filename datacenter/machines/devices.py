@@ -9,7 +9,6 @@ from typing import Any
 from cluster.guests.properties import split_option
 
 DISKS, UNUSED = ("scsi", "virtio", "sata", "ide", "efidisk", "tpmstate", "mp"), "unused"
-COUNTS = {"scsi": 31, "virtio": 16, "sata": 6, "ide": 4, "net": 32, "mp": 256}  # how many there may be
 MODELS = ("virtio", "e1000", "e1000e", "rtl8139", "vmxnet3")
 _NUMBERED = re.compile(r"([a-z]+)([0-9]+)")
 
@@ -32,11 +31,6 @@ def parts(text: Any) -> dict[str, str]:
         name, value = split_option(part)
         found.setdefault("" if name in ("file", "volume") else name, value)
     return found
-
-
-def together(values: Mapping[str, str]) -> str:
-    """The other way round, without what is empty."""
-    return ",".join(f"{name}={value}" if name else value for name, value in values.items() if value)
 
 
 def is_disc(value: Any) -> bool:
@@ -69,8 +63,3 @@ def cards(config: Mapping[str, Any]) -> list[dict[str, str]]:
 def _given(config: Mapping[str, Any], key: str) -> str:
     found = parts(config.get(key.replace("net", "ipconfig"), config[key]))
     return " ".join(found[name].partition("/")[0] for name in ("ip", "ip6") if found.get(name))
-
-
-def free(config: Iterable[str], of: str) -> str:
-    """The first key of a series that is not taken; nothing when all are."""
-    return next((f"{of}{number}" for number in range(COUNTS[of]) if f"{of}{number}" not in config), "")

@@ -17,7 +17,6 @@ from datacenter import gateway
 from datacenter.api.guests import FOLDERS
 from datacenter.configs.content import named
 from datacenter.machines import devices, listed
-from datacenter.machines.settings import change
 from datacenter.machines.turns import ONE
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
@@ -92,8 +91,8 @@ def _may_return(key: str, before: str, now: str) -> bool:
 
 
 def _reverted(values: dict[str, Any]) -> dict[str, Any]:
-    key = values.pop("key")
-    return change(key)({key: values.pop("before")})
+    key, before = values["key"], values["before"]
+    return {key: before} if before else {"delete": key}
 
 
 def _may(own: Own, row: Values) -> bool:

@@ -17,10 +17,10 @@ from datacenter.api import internal_call
 from datacenter.api.ha import PATH as HA
 from datacenter.backups.guests import STANDINGS
 from datacenter.consoles import picture as console
+from datacenter.guest_forms.labels import OS_TYPES
 from datacenter.live.picture import Picture
 from datacenter.machines import devices, listed
 from datacenter.machines.inventory import Guest
-from datacenter.machines.options import SYSTEMS
 from datacenter.machines.snapshots import CURRENT
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Values
@@ -53,7 +53,7 @@ async def details(request: Any, guest: Guest, own: Own, picture: Picture) -> dic
     config, node = await _config(request, guest), picture.cluster.node(guest.node)
     ostype = config.get("ostype", "")
     return {
-        "os": dict(SYSTEMS).get(ostype or "other", ostype) if guest.type == "qemu" else ostype.capitalize(),
+        "os": OS_TYPES.get(ostype or ("other" if guest.type == "qemu" else ""), ostype),
         "has_agent": guest.type == "qemu" and "agent" in config and guest.status == "running",
         "started_s": guest.started_s,
         "ha": HA_STATES.get(guest.ha, (_("Enabled"), "good")),

@@ -46,7 +46,7 @@ def shown_values(fields: Iterable[Field], value_of: Callable[[Field], str]) -> d
 def errors_by_field(fields: Sequence[Field], errors: Mapping[str, str]) -> dict[str, str]:
     """Move each of the API's errors to the field that caused it. An error without such a field keeps its name."""
     names = {field.name for field in fields if field.kind != "hidden"}
-    by_parameter = {field.parameter: field.name for field in reversed(fields) if field.parameter}
+    by_parameter = {parameter: field.name for field in reversed(fields) for parameter in field.parameter.split()}
     found: dict[str, list[str]] = {}
     for parameter, reasons in errors.items():
         owners = (each.name for each in fields if each.parameter.partition(".")[0] == parameter)

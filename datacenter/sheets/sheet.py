@@ -21,7 +21,7 @@ Kind = Literal[
     "info",  # displays its value and submits nothing
 ]  # fmt: skip
 Shape = Literal[
-    "text", "name", "words", "said", "flag", "moment", "tags", "usage", "places", "size", "setting", "branch", "rule",
+    "text", "name", "words", "said", "flag", "moment", "tags", "usage", "places", "size", "branch", "rule",
     "drawn",  # by the template that the value names as its `template`
 ]  # fmt: skip
 
@@ -47,8 +47,13 @@ class Field:
     required: bool = False
     group: str = ""  # the heading of consecutive fields
     when: tuple[str, ...] = ()  # an earlier field's name, then the values for which this field is shown and submitted
-    parameter: str = ""  # the API parameter whose errors appear here: `net0`, or `net0.tag` for one of its options
+    parameter: str = ""  # the API parameters whose errors appear here: `net0`, or `net0.tag` for one of its options
     presets: Mapping[str, Values] | None = None  # by choice, the values of other fields that the user has not edited
+
+    @property
+    def row(self) -> str:
+        """Neighbours of the same sort share a row; a checkbox does not line up with a labelled input."""
+        return "" if not self.beside else "checks" if self.kind == "check" else "inputs"
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,6 +141,7 @@ class Sheet:
     notes: Callable[[Any, Own], Awaitable[list[str]]] = _no_notes
     noted: str = ""
     sortable: bool = False  # by a click on a column's header
+    compact: bool = False  # on a phone, rows have no column labels
     alone: bool = False  # the page's heading has its title and its acts
 
     def act(self, name: str) -> Act | None:

@@ -141,7 +141,7 @@ async def _opened(request: Any, sheet: Sheet, act: Act, url: str, about: Values)
     if act.fill is not None:
         values = {**values, **await act.fill(request, values)}
     has_sources = any(isinstance(each, str) and each for one in act.fields for each in (one.choices, one.suggests))
-    fields = _fields(act, values, await sheet.choices(request) if has_sources else {})
+    fields = field_contexts(act, values, await sheet.choices(request) if has_sources else {})
     context: dict[str, Any] = {
         "act": act,
         "sheet": sheet,
@@ -165,7 +165,7 @@ async def _row(request: Any, sheet: Sheet, keys: dict[str, str]) -> Values:
     raise NotFound(gettext("This item no longer exists."))
 
 
-def _fields(act: Act, values: Values, offered: Values) -> list[dict[str, Any]]:
+def field_contexts(act: Act, values: Values, offered: Values) -> list[dict[str, Any]]:
     """The context of sheets/_field.html for each field."""
     found = {field.name: _field(field, values, offered) for field in act.fields}
     visible = forms.shown_values(act.fields, lambda field: _as_submitted(**found[field.name]))

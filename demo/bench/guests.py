@@ -109,11 +109,11 @@ def _by_the_dialog(page: Page, machine: Machine) -> float:
     page.goto(f"{machine.node.url}/datacenter/machines")
     pages.await_live(page)
     page.get_by_role("button", name="Create", exact=True).click()
+    page.get_by_role("button", name="Create VM").first.click()
     dialog = page.get_by_role("dialog")
-    for label, value in {"Name": "bench", "Cores": "1", "Memory in MiB": "32", "Disk in GiB": "1"}.items():
+    for label, value in {"Name": "bench", "Cores": "1", "Memory (MiB)": "32", "Disk size": "1"}.items():
         dialog.get_by_label(label).fill(value)
-    dialog.get_by_label("System").select_option(IMAGE)
-    dialog.get_by_text("Advanced").click()
+    dialog.get_by_label("Image", exact=True).select_option(IMAGE)
     dialog.get_by_label("Node", exact=True).select_option(machine.node.name)
 
     def answers() -> object:

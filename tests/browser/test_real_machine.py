@@ -34,9 +34,9 @@ def at(visitor: Visitor, hosts: Visit, node: str, path: str) -> Page:
     return signed_in(visitor(viewport={"width": 1440, "height": 900}), hosts[node].url + path, hosts.password)
 
 
-def opened(page: Page, button: str) -> Locator:
+def opened(page: Page, button: str, within: str = "#content") -> Locator:
     dialog = page.locator("dialog[open]:not(.htmx-added)")
-    action(page.locator("#content"), re.compile(f"^{button}($|:)")).click()
+    action(page.locator(within), re.compile(f"^{button}($|:)")).click()
     expect(dialog).to_be_visible()
     return dialog
 
@@ -63,12 +63,11 @@ def test_from_an_image_to_a_machine_that_is_broken_mended_cloned_removed_and_bro
     send(dialog)
     expect(other.locator("#shown")).to_contain_text("my_notes.raw")
 
-    dialog = opened(go(page, f"{alpha}/datacenter/machines"), "Create")
+    dialog = opened(go(page, f"{alpha}/datacenter/machines"), "Create VM", within="body")
     dialog.get_by_label("Name").fill("web")
-    dialog.get_by_label("System").select_option(label="my_notes.raw")
-    dialog.get_by_label("Memory in MiB").fill("32")
-    dialog.get_by_label("Disk in GiB").fill("1")
-    dialog.get_by_text("Advanced").click()
+    dialog.get_by_label("Image", exact=True).select_option(label="my_notes.raw")
+    dialog.get_by_label("Memory (MiB)").fill("32")
+    dialog.get_by_label("Disk size").fill("1")
     dialog.get_by_label("Node", exact=True).select_option("alpha")
     send(dialog)
     watched = other.locator("#tree-machines-alpha")
@@ -203,10 +202,9 @@ def test_a_machine_of_libvirt_is_adopted_looked_at_and_given_back(hosts: Visit, 
 
 def test_a_container_is_made_typed_into_given_a_volume_kept_and_moved(hosts: Visit, visitor: Visitor) -> None:
     page, alpha = at(visitor, hosts, "alpha", "/datacenter/machines"), hosts.first
-    dialog = opened(page, "New container")
-    dialog.get_by_label("Name").fill("small")
-    dialog.get_by_label("Disk in GiB").fill("1")
-    dialog.get_by_text("Advanced").click()
+    dialog = opened(page, "Create Container", within="body")
+    dialog.get_by_label("Hostname").fill("small")
+    dialog.get_by_label("Disk size").fill("1")
     dialog.get_by_label("Node", exact=True).select_option("alpha")
     send(dialog)
     expect(page.locator("#tree-machines-alpha").get_by_title("small")).to_contain_text("Running", timeout=90_000)
@@ -219,8 +217,8 @@ def test_a_container_is_made_typed_into_given_a_volume_kept_and_moved(hosts: Vis
             dialog.get_by_label(label).fill(text)
         send(dialog)
 
-    done("/hardware", "Add a mount point", Path="/srv", Size="1")
-    expect(page.locator("#shown")).to_contain_text("From the next start: /srv")
+    done("/hardware", "Mount point", Path="/srv", size="1")
+    expect(page.locator("#shown")).to_contain_text("Pending /srv")
     done("", "Reboot")
     done("/snapshots", "Take snapshot", Name="first")
     expect(page.get_by_role("button", name=re.compile("^Roll back.*first"))).to_be_visible()

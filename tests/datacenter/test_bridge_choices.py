@@ -1,6 +1,6 @@
 """The bridges that the create dialogs offer. The first one is preselected."""
 
-from datacenter.machines.making import bridge_choices
+from datacenter.guest_forms.lookups import bridge_choices
 
 
 def test_nat_bridges_are_labelled_and_come_after_real_ones():

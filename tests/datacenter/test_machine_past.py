@@ -14,6 +14,7 @@ from datacenter import gateway
 from datacenter.access import tickets
 from datacenter.machines.history import differences, settings_in
 from datacenter.machines.snapshots import in_tree
+from tests.datacenter.dialog_form import save
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
 
@@ -68,7 +69,7 @@ async def test_a_snapshot_is_taken_gone_back_to_described_and_deleted(node: Alon
 
 
 async def test_a_setting_is_put_back_from_the_history(node: Alone, root: Reader) -> None:
-    await root.post(f"{PLACE}/hardware/edit-processors", key="cores", cores="8", sockets="", cpu="", cpulimit="")
+    await save(root, f"{PLACE}/hardware/edit-cores?key=cores", cores="8")
     page = await root.page(f"{PLACE}/history")
     assert "Guest created" in page
     found = re.search(r'hx-get="(/machines/100/history/return\?[^"]*cores[^"]*)"', page)

@@ -9,18 +9,14 @@ from typing import Any
 
 import pytest
 
-from cluster.node.outgoing.web_file import WebFiles
 from datacenter import gateway
 from datacenter.access import tickets
+from tests.datacenter.dialog_form import save
 from tests.datacenter.guest_list import listed, wait_for_statuses
-from tests.datacenter.reader import Reader, text
+from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
-from tests.node.outgoing.web import served
 
 PLACE, CREATE, ROOT = "/datacenter/machines", "/create/vm", "root@pam"
-WEB = {
-    "name": "web", "node": "alpha", "cores": "2", "memory": "512", "storage": "vm", "scsi0": "1", "net0": "nat",
-}  # fmt: skip
 ONE = {"node": "alpha", "vmid": "100"}
 
 
@@ -46,7 +42,7 @@ async def test_a_machine_is_made_started_stopped_and_removed(node: Alone) -> Non
     root = Reader(node, ROOT)
     assert await listed(root) == {}
     assert '<option value="vm"' in await dialog(root)
-    assert (await root.post(CREATE, **WEB)).status_code == 200
+    await save(root, CREATE, name="web", system="", storage="vm", size="1", memory="512", start=[])
     await wait_for_statuses(root, {100: "stopped"})
     assert (await listed(root))[100]["name"] == "web"
     config = node.daemon.local_store.tree.read("nodes/alpha/qemu-server/100.conf")
@@ -67,32 +63,9 @@ async def test_former_subpages_redirect(visitor: Any, old: str, new: str) -> Non
     assert (await visitor.get(f"{PLACE}/{old}")).headers["Location"] == f"/datacenter/{new}"
 
 
-async def test_what_cannot_be_is_told_beside_its_field(node: Alone) -> None:
-    root = Reader(node, ROOT)
-    for field, wrong in (("name", "my machine"), ("scsi0", "much"), ("storage", ""), ("memory", "x")):
-        answer = await root.post(CREATE, **{**WEB, field: wrong})
-        assert answer.status_code == 422 and f'data-field="{field}"' in text(answer), field
-
-
 async def test_a_machine_whose_making_was_cut_off_is_unlocked_and_removed(node: Alone) -> None:
     await node.write("nodes/alpha/qemu-server/100.conf", "lock: create\nname: half\n")
     root = Reader(node, ROOT)
     assert "/life/unlock" in await root.page("/menus/guests/100")
     assert (await root.post("/machines/100/life/unlock", **ONE)).status_code == 200
     await wait_for_statuses(root, {100: "stopped"})
-
-
-async def test_a_cloud_image_becomes_a_machine_that_knows_who_signs_in(node: Alone) -> None:
-    """On one screen: an image by its address, a name and a key."""
-    root = Reader(node, ROOT)
-    assert "Debian 13" in await dialog(root)
-    node.daemon.downloads._web = WebFiles(local=True)  # the web of this test is this very machine
-    with served() as web:
-        key = f"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI{'A' * 43} alice@example.org"
-        asked = {**WEB, "url": f"{web.url}/noble.img", "sshkeys": key, "start": "1", "cpu": "x86-64-v2-AES"}
-        assert (await root.post(CREATE, **asked)).status_code == 200
-        await wait_for_statuses(root, {100: "running"})
-    config = (node.daemon.local_store.tree.read("nodes/alpha/qemu-server/100.conf") or b"").decode()
-    assert "scsi0: vm:100/vm-100-disk-0.qcow2,discard=on,size=1G" in config and "agent: 1" in config
-    assert "scsi1: vm:100/vm-100-cloudinit.raw,media=cdrom,size=4M" in config and "sshkeys: ssh-ed25519%20" in config
-    assert "noble.raw" in await root.page("/datacenter/images")

@@ -132,7 +132,7 @@ class LxcContainers:
     async def limit(self, guest_id: int, values: Values) -> None:
         own, wanted = (await self._one(guest_id)).cgroups, limits(values, cgroups.is_unified(), cgroups.counts_swap())
         if own.usage(guest_id).memory_guest > int(next(iter(wanted.values()))):
-            raise TaskFailed("It uses more memory than that now.")  # version 2 would kill processes for it
+            raise TaskFailed("The container uses more memory than the new limit.")  # cgroup v2 would kill it
         try:
             await asyncio.to_thread(own.limit, wanted)
         except OSError as error:

@@ -39,7 +39,7 @@ NEEDS_NESTING = (
 def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
     place, ranges, warnings = Path(folder), id_map(config), []
     if not _text(f"{folder}/config").startswith(MARK) and _text(f"{folder}/config"):
-        raise TaskFailed(f"{folder} is a container that Quire has not made. Rename it.")
+        raise TaskFailed(f"The LXC container {folder} was not created by Quire. Rename it.")
     _check_bridges(config.main)
     _allow(ranges)
     place.mkdir(parents=True, exist_ok=True)
@@ -75,7 +75,7 @@ def launch(folder: str, command: list[str]) -> list[str]:
         run("lxc-start", "-P", str(place.parent), "-n", place.name, "-l", "ERROR", "-o", str(log), "--", *command)
     except TaskFailed as error:
         reasons = re.findall(r" ERROR .*?:[0-9]+ - (.*)", _text(str(log)))
-        raise TaskFailed(f"LXC did not start it: {reasons[0] if reasons else error.message}") from None
+        raise TaskFailed(f"LXC failed to start the container: {reasons[0] if reasons else error.message}") from None
     return []
 
 
@@ -87,7 +87,9 @@ def unpack(config: GuestConfig, paths: dict[str, str], template: str, password_h
             found: Values = as_its_root(ranges, partial(templates.unpack, file))
         except TaskFailed as error:
             is_full = "no space left" in error.message.lower()
-            raise TaskFailed("The template does not fit: give it a larger disk.") if is_full else error from None
+            raise (
+                TaskFailed("The template does not fit on the root disk. Choose a larger size.") if is_full else error
+            ) from None
     as_its_root(ranges, partial(inside.let_root_in, password_hash, ssh_keys), SCRATCH)
     _renew_identity(ranges)
     found |= {"ostype": as_its_root(ranges, inside.system, SCRATCH), "arch": ARCHITECTURES.get(os.uname().machine, "")}
@@ -177,7 +179,7 @@ def _devices(values: Values, ranges: list[IdRange], folder: Path) -> dict[str, s
     for number, device in wanted.items():
         real, node = os.stat(device["path"]), folder / f"dev{number}"
         if not real.st_rdev or is_true(device.get("deny-write")):
-            raise TaskFailed(f"dev{number} is no device, or has deny-write, which Quire cannot enforce.")
+            raise TaskFailed(f"dev{number} is not a device, or has deny-write, which Quire cannot enforce.")
         os.mknod(node, real.st_mode, real.st_rdev)
         os.chown(node, on_host(ranges, "u", int(device.get("uid", 0))), on_host(ranges, "g", int(device.get("gid", 0))))
         node.chmod(int(device.get("mode", "660"), 8))

@@ -39,11 +39,11 @@ class ContainerAdoption:
         async with self._turn:
             found = next((each for each in await self._host.foreign() if PREFIX + each.name == uuid), None)
             if found is None:
-                raise NotFound(f"LXC on {self._files.node} has no such container of its own.")
+                raise NotFound(f"LXC on {self._files.node} has no unmanaged container with this name.")
             config = config_of(found.name, found.text, psutil.virtual_memory().total)
             return await self._guests.claim(config, guest_id, user)
 
     def give_back(self, guest_id: int, user: str) -> str:
         if not is_adopted(self._files.here(guest_id).config):
-            raise Conflict("This is no adopted container.")
+            raise Conflict("This container was not adopted from LXC.")
         return self._tasks.start("vzgiveback", str(guest_id), user, lambda task: self._files.remove(guest_id, user))

@@ -114,11 +114,11 @@ class ContainerPower:
 
     async def pull_plug(self, guest_id: int) -> None:
         if guest_id in self._starting:
-            raise Conflict(f"CT {guest_id} is just starting. Try again.")
+            raise Conflict(f"CT {guest_id} is still starting. Try again.")
         if guest_id in await self.host.running():
             await self.host.stop(guest_id)
         if not await self.host.ended(guest_id, GONE_S):
-            raise TaskFailed(f"CT {guest_id} has processes that do not end. Does its storage answer?")
+            raise TaskFailed(f"CT {guest_id} has processes that cannot be killed. Check that its storage responds.")
 
     async def _of_running(self, type_: str, guest_id: int, user: str, work: Work, skip_lock: bool = False) -> str:
         config = self._files.here(guest_id).config

@@ -94,7 +94,7 @@ class ContainerProvisioning:
                 self.files.mac_prefix(),
             )
             if keys := container.reaches_host(values):
-                raise Conflict(f"{keys[0]} is a folder or device of this node. Take it out for the clone.")
+                raise Conflict(f"{keys[0]} is a bind mount or host device and cannot be cloned. Remove it first.")
             if target is not None:
                 target.check_shares({storage or storage_of(each) for each in images_of(values).values()})
             values |= container.checked(given, os.urandom, {})

@@ -100,7 +100,7 @@ class ContainerVolumes:
         """By volume, what its copy for this guest is to be called."""
         wishes = [DriveWish(each, Wish.COPY, storage or storage_of(each), format="raw") for each in volumes]
         if folder := next((each.key for each in wishes if not each.key.endswith(".raw")), None):
-            raise Conflict(f"{folder} is no raw image, and cannot be copied.")
+            raise Conflict(f"{folder} is not a raw image and cannot be copied.")
         return await self._disks.planned(guest_id, wishes)
 
     async def copy(self, task: Task, copies: Mapping[str, str]) -> None:

@@ -26,7 +26,7 @@ class Room:
         if left is not None and mib * MIB > left:
             raise InvalidInput(
                 f"The machine needs {mib} MiB of memory, and this node has {left // MIB} MiB left.",
-                fields={"memory": f"is {mib} MiB, and the node has {left // MIB} MiB left"},
+                fields={"memory": f"exceeds the {left // MIB} MiB that are free on the node"},
             )
 
     def check_disks(self, wishes: Iterable[DriveWish]) -> None:
@@ -41,7 +41,7 @@ class Room:
                 needs, has = (f"{f'{each / GIB:.1f}'.removesuffix('.0')} GiB" for each in (wanted[wish.storage], size))
                 raise InvalidInput(
                     f"The disks need {needs} on {wish.storage}, which has {has} in all.",
-                    fields={wish.key: f"makes {needs} on {wish.storage}, which has {has} in all"},
+                    fields={wish.key: f"needs {needs} on {wish.storage}, whose total size is {has}"},
                 )
 
 

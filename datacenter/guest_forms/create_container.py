@@ -1,0 +1,77 @@
+"""The dialog Create Container, from a template or an OCI image."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
+
+from cluster.errors import InvalidInput
+from datacenter.guest_forms.create_vm import GUEST_ID, NODE, START, chosen_storage
+from datacenter.guest_forms.volumes import gib
+from datacenter.sheets.sheet import Act, Choices, Field
+
+# systemd needs nesting as well. In an unprivileged container it grants no rights on the host.
+NESTING = "nesting=1,keyctl=1"
+_TEMPLATE_HINT = _("Download or upload templates under Datacenter → Images.")
+
+
+def choices(storages: Choices, bridges: Choices, templates: Choices) -> dict[str, Choices]:
+    return {"roots": storages, "bridges": (*bridges, ("", _("No network"))), "templates": templates}
+
+
+def settings(values: dict[str, Any]) -> dict[str, Any]:
+    """The dialog's input as parameters of the API."""
+    bridge, address, gateway = (values.pop(name, "") for name in ("bridge", "address", "gateway"))
+    if not values["ostemplate"]:
+        raise InvalidInput("no template", fields={"ostemplate": gettext(_TEMPLATE_HINT)})
+    if address and not bridge:
+        raise InvalidInput("no bridge", fields={"bridge": gettext("Select a bridge for the IP address.")})
+    if bad := [name for name, text in (("address", address), ("gateway", gateway)) if "," in text]:
+        raise InvalidInput("invalid address", fields=dict.fromkeys(bad, gettext("Commas are not allowed here.")))
+    config = {"storage": chosen_storage(values), "rootfs": gib(values)}
+    del values["size"]
+    if bridge:
+        six = "6" if ":" in address else ""
+        nic = {"name": "eth0", "bridge": bridge, f"ip{six}": address or "dhcp", f"gw{six}": gateway, "firewall": "1"}
+        config["net0"] = ",".join(f"{name}={value}" for name, value in nic.items() if value)
+    if values.pop("nesting") == "1":
+        config["features"] = NESTING
+    return values | config
+
+
+CREATE = Act(
+    "container",
+    _("Create"),
+    _("Create Container"),
+    "POST",
+    "/nodes/{node}/lxc",
+    (
+        Field("hostname", _("Hostname"), beside=True, optional=True),
+        NODE,
+        Field("ostemplate", _("Template"), "choice", _TEMPLATE_HINT, choices="templates"),
+        Field("cores", _("Cores"), "number", value="1", beside=True, optional=True, placeholder=_("Unlimited")),
+        Field("memory", _("Memory (MiB)"), "number", value="512", beside=True, required=True),
+        Field("size", _("Disk size (GiB)"), value="8", beside=True, required=True, parameter="rootfs"),
+        Field("ssh-public-keys", _("SSH public key"), "area", optional=True, placeholder="ssh-ed25519 AAAA…"),
+        Field("password", _("Root password"), "password", optional=True, autocomplete="new-password", beside=True),
+        Field("bridge", _("Network"), "choice", choices="bridges", value=None, beside=True, parameter="net0"),
+        START,
+        Field("storage", _("Storage"), "choice", choices="roots", advanced=True, beside=True),
+        GUEST_ID,
+        Field(
+            "address",
+            _("IP address (CIDR)"),
+            placeholder="DHCP",
+            advanced=True,
+            beside=True,
+            parameter="net0.ip net0.ip6",
+        ),
+        Field("gateway", _("Gateway"), advanced=True, beside=True, parameter="net0.gw net0.gw6"),
+        Field(
+            "nesting", "Nesting", "check", _("Needed by Docker and by systemd's sandboxing."), value="1", advanced=True
+        ),
+    ),
+    given=settings,
+)

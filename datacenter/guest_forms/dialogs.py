@@ -1,0 +1,273 @@
+"""The dialogs that edit, add and remove a guest's devices and settings.
+
+Each dialog carries a fingerprint of the settings that it showed. It is refused if one of those has changed since, but
+not for a change elsewhere in the config. The write itself carries the digest of the config that was checked.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Any, cast
+
+from django.utils.functional import lazy
+from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
+
+from cluster.errors import Changed, InvalidInput, NotFound
+from cluster.guests import schema
+from cluster.guests.keys import is_drive, is_mount
+from cluster.guests.privileges import privilege_for
+from datacenter.guest_forms import config, lookups, volumes
+from datacenter.guest_forms.config import Guest
+from datacenter.guest_forms.form import Addition, Form
+from datacenter.guest_forms.inputs import DEVICE, Bound
+from datacenter.sheets.own import Own
+from datacenter.sheets.sheet import Act, Choices, Field, Values
+
+KEYS = ("key",)
+BUSES = {"scsi": "SCSI", "virtio": "VirtIO Block", "sata": "SATA", "ide": "IDE"}
+_NUMBER = Field("number", _("Device number"), "number", placeholder=_("auto"), advanced=True, beside=True)
+Perform = Callable[[Any, Guest, str, Values], Awaitable[Any]]  # takes the request, the guest, the key and the input
+Run = Callable[[Any, dict[str, Any]], Awaitable[Any]]
+
+
+def editing(form: Form, parent: Form | None = None) -> Act:
+    """`parent` is the form whose rows offer this one as a further dialog."""
+    owner, label = parent or form, form.label if parent else _("Edit")
+
+    async def prepare(request: Any, act: Act, keys: Values) -> Act:
+        guest, key = await config.load(request), keys["key"]
+        exists = key in guest.config or not form.series or (form.optional and schema.find(guest.kind, key))
+        if not exists or not owner.edits(key, guest.config.get(key, "")):
+            raise NotFound(gettext("{key} no longer exists.").format(key=key[:40]))
+        inputs = form.bind(guest.kind, key, guest.config)
+        choices = await lookups.for_guest(request, guest, (each.input.lookup for each in inputs))
+
+        async def run(request: Any, values: dict[str, Any]) -> None:
+            with _errors_of(key if form.series else ""):
+                await config.save(request, guest, form.changes(guest.kind, key, guest.config, values))
+
+        title = f"{gettext(label)}: {owner.title(key)}"
+        fields = tuple(each.field(choices) for each in inputs)
+        return _guarded(replace(act, title=title, fields=fields), guest, form.keys_for(key), run)
+
+    return Act(
+        f"edit-{form.name}",
+        label,
+        label,
+        "PUT",
+        "",
+        keys=KEYS,
+        prepare=prepare,
+        applies=lambda row: row["form"] == owner.name and row["exists"],
+        **permission(form.first_key, form.root_only),
+    )
+
+
+def adding(addition: Addition, menu: str = _("Add")) -> Act:
+    async def prepare(request: Any, act: Act, _keys: Values) -> Act:
+        guest = await config.load(request)
+        title = f"{gettext('Add')}: {gettext(addition.form.label)}"
+        return replace(await _new_device(request, act, addition, guest), title=title)
+
+    return Act(
+        f"add-{addition.form.name}",
+        addition.form.label if menu else _("Add"),
+        addition.form.label,
+        "PUT",
+        "",
+        lead=addition.lead,
+        submit=_("Add"),
+        icon=addition.form.icon if menu else "plus",
+        menu=menu,
+        prepare=prepare,
+        offered=lambda rows: not (addition.single and any(row["form"] == addition.form.name for row in rows)),
+        **permission(addition.form.first_key, addition.form.root_only),
+    )
+
+
+def attaching(addition: Addition) -> Act:
+    """Adds the volume of an unused disk as a device."""
+
+    async def prepare(request: Any, act: Act, keys: Values) -> Act:
+        guest, key = await config.load(request), keys["key"]
+        if not key.startswith("unused") or key not in guest.config:
+            raise NotFound(gettext("{key} no longer exists.").format(key=key[:40]))
+        volume = Field("volume", _("Volume"), "info", value=guest.config[key])
+        unused = replace(addition, base=lambda values: guest.config[key], fields=(volume,))
+        act = replace(await _new_device(request, act, unused, guest), title=f"{gettext('Attach')}: {key}")
+        return _guarded(act, guest, (key,), cast(Run, act.run))
+
+    return Act(
+        "attach",
+        _("Attach"),
+        _("Attach"),
+        "PUT",
+        "",
+        keys=KEYS,
+        submit=_("Attach"),
+        prepare=prepare,
+        applies=lambda row: row["form"] == "unused" and row["exists"],
+        **permission("unused0"),
+    )
+
+
+def operating(act: Act, perform: Perform, subject: str = "") -> Act:
+    """An action on one config key."""
+
+    async def prepare(request: Any, act: Act, keys: Values) -> Act:
+        guest, key = await config.load(request), keys["key"]
+        if key not in guest.config:
+            raise NotFound(gettext("{key} no longer exists.").format(key=key[:40]))
+        choices = await lookups.for_guest(request, guest, _sources(act.fields))
+        fields = (*_volume_facts(guest, key), *(_with_choices(each, choices) for each in act.fields))
+        act = replace(act, title=f"{gettext(act.label)}: {gettext(subject) if subject else key}", fields=fields)
+        return _guarded(act, guest, (key,), lambda request, values: perform(request, guest, key, values))
+
+    return replace(act, keys=KEYS, submit=act.label, prepare=prepare)
+
+
+def removing(name: str, label: str, lead: str, *forms: str, dangerous: bool = False, subject: str = "") -> Act:
+    async def remove(request: Any, guest: Guest, key: str, _values: Values) -> None:
+        await config.save(request, guest, {key: ""})
+
+    act = Act(
+        name,
+        label,
+        label,
+        "PUT",
+        "",
+        lead=lead,
+        dangerous=dangerous,
+        applies=lambda row: row["form"] in forms and row["exists"] and row["is_set"],
+        may=_may_change_row,
+        why=_("You do not have permission to change this setting."),
+    )
+    return operating(act, remove, subject)
+
+
+def permission(key: str, root_only: bool = False) -> dict[str, Any]:
+    """The arguments `may` and `why` of an act that changes this key."""
+    if root_only:
+        return {"may": lambda own, row: own.is_root, "why": _("Only root@pam can do this.")}
+    privilege = privilege_for(key)
+    return {
+        "may": lambda own, row: own.holds(privilege, f"/vms/{row['vmid']}"),
+        "why": lazy(lambda: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str)(),
+    }
+
+
+def _may_change_row(own: Own, row: Values) -> bool:
+    return own.holds(privilege_for(row["key"]), f"/vms/{row['vmid']}")
+
+
+async def _revert(request: Any, values: dict[str, Any]) -> None:
+    await config.call(request, await config.load(request), "PUT", "config", {"revert": values["revert"]})
+
+
+REVERT = Act(
+    "revert",
+    _("Revert"),
+    _("Revert pending change"),
+    "PUT",
+    "",
+    keys=("revert",),
+    lead=_("The pending change is discarded and the current value is kept."),
+    submit=_("Revert"),
+    prominent=True,
+    run=_revert,
+    applies=lambda row: bool(row["revert"]),
+    may=_may_change_row,
+    why=_("You do not have permission to change this setting."),
+)
+
+
+def _guarded(act: Act, guest: Guest, keys: Sequence[str], run: Run) -> Act:
+    """The act, refused if one of `keys` has changed since its dialog opened."""
+    digest = hashlib.sha256(repr([guest.config.get(key) for key in keys]).encode()).hexdigest()[:32]
+
+    async def checked(request: Any, values: dict[str, Any]) -> Any:
+        if values["digest"] != digest:
+            raise Changed(gettext("This setting was changed after you opened the dialog. Reopen it to see the change."))
+        return await run(request, values)
+
+    return replace(act, fields=(*act.fields, Field("digest", "", "hidden", value=digest)), run=checked)
+
+
+async def _new_device(request: Any, act: Act, addition: Addition, guest: Guest) -> Act:
+    form, buses = addition.form, addition.buses
+    by_bus = {bus: {each.name: each for each in form.bind(guest.kind, f"{bus}0", {})} for bus in buses}
+    found: dict[str, Bound] = {name: each for inputs in by_bus.values() for name, each in inputs.items()}
+    inputs = [found[each.field_name] for each in form.inputs if each.field_name in found]
+    choices = await lookups.for_guest(request, guest, [*_sources(addition.fields), *(i.input.lookup for i in inputs)])
+    free = {bus: _free_keys(guest, bus) for bus in buses}
+    number = next((keys[0].removeprefix(bus) for bus, keys in free.items() if keys), "")
+
+    def field_of(bound: Bound) -> Field:
+        one, supported = bound.field(choices), [bus for bus in buses if bound.name in by_bus[bus]]
+        if bound.name in addition.initial:
+            one = replace(one, value=addition.initial[bound.name].format(number=number))
+        elif bound.input.lookup == "bridges" and choices.get("bridges"):
+            one = replace(one, value=choices["bridges"][0][0])
+        return one if len(supported) == len(buses) else replace(one, when=("bus", *supported))
+
+    async def run(request: Any, values: dict[str, Any]) -> None:
+        key, base = _chosen_key(free, values), addition.base(values)
+        value = form.changes(guest.kind, key, {key: base}, values).get(key, base)
+        with _errors_of(key):
+            await config.save(request, guest, {key: value})
+
+    fields = [*(_with_choices(each, choices) for each in addition.fields), *map(field_of, inputs)]
+    if not addition.single:
+        first_advanced = next((index for index, each in enumerate(fields) if each.advanced), len(fields))
+        fields.insert(first_advanced, _NUMBER)
+    if len(buses) > 1:
+        places = tuple((bus, f"{BUSES[bus]} ({keys[0]})") for bus, keys in free.items() if keys)
+        fields.insert(0, Field("bus", _("Bus"), "choice", choices=places, beside=True))
+    return replace(act, fields=tuple(fields), run=run)
+
+
+def _free_keys(guest: Guest, series: str) -> list[str]:
+    first = schema.find(guest.kind, f"{series}0")
+    keys = (f"{series}{number}" for number in range(first.count if first else 0))
+    return [key for key in keys if key not in guest.config and key not in guest.current]
+
+
+def _chosen_key(free: Mapping[str, Sequence[str]], values: Values) -> str:
+    bus, number = values.get("bus") or next(iter(free)), values.get("number", "")
+    if not free.get(bus):
+        raise InvalidInput(gettext("The guest already has the maximum number of these devices."))
+    if number and f"{bus}{number}" not in free[bus]:
+        reason = gettext("This number is in use or out of range. The first free device is {key}.")
+        raise InvalidInput("invalid number", fields={"number": reason.format(key=free[bus][0])})
+    return f"{bus}{number}" if number else free[bus][0]
+
+
+def _volume_facts(guest: Guest, key: str) -> Iterator[Field]:
+    if is_drive(key) or is_mount(key) or key.startswith("unused"):
+        summary = volumes.summary(key, guest.config)
+        yield Field("volume", _("Volume"), "info", value=", ".join((*summary.details, summary.headline)))
+
+
+def _sources(fields: Sequence[Field]) -> list[str]:
+    return [each.choices for each in fields if isinstance(each.choices, str)]
+
+
+def _with_choices(given: Field, choices: Mapping[str, Choices]) -> Field:
+    if not isinstance(given.choices, str):
+        return given
+    found = choices.get(given.choices, ())
+    return replace(given, choices=found, hint=given.hint if found else _("No suitable storage is available."))
+
+
+@contextmanager
+def _errors_of(device: str) -> Iterator[None]:
+    """A device's fields receive the errors of the parameter DEVICE, whichever key the device has."""
+    try:
+        yield
+    except InvalidInput as error:
+        fields = {DEVICE if name == device else name: reason for name, reason in error.fields.items()}
+        raise InvalidInput(error.message, fields=fields) from None

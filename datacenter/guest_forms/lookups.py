@@ -1,0 +1,73 @@
+"""The choices that depend on the cluster: storages, bridges and ISO images."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+import msgspec
+from django.utils.translation import gettext
+
+from cluster.errors import QuireError
+from datacenter.api import internal_call
+from datacenter.guest_forms import boot
+from datacenter.guest_forms.config import Guest
+from datacenter.sheets.sheet import Choices, Values
+
+GIB = 1 << 30
+_DOCKER_BRIDGE = re.compile(r"(docker|podman|cni-podman)[0-9]+|br-[0-9a-f]{12}")  # without DHCP
+
+
+async def for_guest(request: Any, guest: Guest, names: Iterable[str]) -> dict[str, Choices]:
+    """Submitting a dialog needs none of them."""
+    wanted = sorted(set(names) - {""}) if request.method == "GET" else []
+    return dict(zip(wanted, await asyncio.gather(*(_lookup(request, guest, name) for name in wanted)), strict=True))
+
+
+async def bridges(request: Any, nodes: Iterable[str]) -> Choices:
+    found = (_rows(request, "/nodes/{node}/network", node=node, type="bridge") for node in nodes)
+    return bridge_choices(await asyncio.gather(*found))
+
+
+def bridge_choices(by_node: Sequence[Sequence[Values]]) -> Choices:
+    """The bridges that every node has. The first is preselected, so those that are private to a node come last."""
+    common = set.intersection(*({each["iface"] for each in rows} for rows in by_node)) if by_node else set()
+    nat = {each["iface"] for rows in by_node for each in rows if each.get("nat")}
+
+    def order(name: str) -> tuple[bool, bool, bool, str]:
+        return bool(_DOCKER_BRIDGE.fullmatch(name)), name in nat, not name.startswith("vmbr"), name
+
+    label = gettext("%(bridge)s (NAT, private to the node)")
+    return tuple((name, label % {"bridge": name} if name in nat else name) for name in sorted(common, key=order))
+
+
+def storage_choices(free_bytes: dict[str, int]) -> Choices:
+    """The storage with the most free space comes first."""
+    return tuple(
+        (name, gettext("%(storage)s (%(free)s GiB free)") % {"storage": name, "free": free // GIB})
+        for name, free in sorted(free_bytes.items(), key=lambda each: (-each[1], each[0]))
+    )
+
+
+async def _lookup(request: Any, guest: Guest, name: str) -> Choices:
+    if name == "boot":
+        return boot.choices(guest.config)
+    if name == "bridges":
+        return await bridges(request, [guest.node])
+    storages = await _rows(request, "/nodes/{node}/storage", node=guest.node, content=name, enabled="1")
+    if name != "iso":
+        return storage_choices({each["storage"]: each.get("avail", 0) for each in storages})
+    path = "/nodes/{node}/storage/{storage}/content"
+    found = (_rows(request, path, node=guest.node, storage=each["storage"], content="iso") for each in storages)
+    volumes = sorted(each["volid"] for rows in await asyncio.gather(*found) for each in rows)
+    return tuple((volume, f"{volume.rpartition('/')[2]} ({volume.partition(':')[0]})") for volume in volumes)
+
+
+async def _rows(request: Any, path: str, **parameters: str) -> list[dict[str, Any]]:
+    """A node or storage that is unavailable, or that the user may not list, offers no choices."""
+    try:
+        return list(msgspec.to_builtins(await internal_call.ask(request, "GET", path, parameters)))
+    except QuireError:
+        return []

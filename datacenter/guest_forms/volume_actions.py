@@ -1,0 +1,58 @@
+"""The dialogs that resize, move, detach and delete a VM's disks and a container's volumes."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.utils.translation import gettext_noop as _
+
+from cluster.guests.keys import Kind
+from datacenter.guest_forms import config, dialogs
+from datacenter.guest_forms.config import Guest
+from datacenter.guest_forms.volumes import gib, size_field, storage_field
+from datacenter.sheets.sheet import Act, Field, Values
+
+DELETE = dialogs.removing(
+    "delete", _("Delete"), _("The disk and all its data are deleted permanently."), "unused", dangerous=True
+)
+
+
+def detaching(*forms: str) -> Act:
+    return dialogs.removing("detach", _("Detach"), _("The disk is kept as an unused disk."), *forms)
+
+
+def resizing(*forms: str) -> Act:
+    async def resize(request: Any, guest: Guest, key: str, values: Values) -> None:
+        parameters = {"disk": key, "size": f"+{gib(values)}G", "digest": guest.digest}
+        await config.call(request, guest, "PUT", "resize", parameters)
+
+    increment = size_field("", _("Size increment (GiB)"))
+    return _on_volume("grow", _("Resize"), (increment,), resize, forms)
+
+
+def moving(content: str, *forms: str, fields: tuple[Field, ...] = (), lead: str = "") -> Act:
+    async def move(request: Any, guest: Guest, key: str, values: Values) -> None:
+        what = "disk" if guest.kind is Kind.MACHINE else "volume"
+        parameters = {name: values[name] for name in ("storage", "format", "delete") if values.get(name)}
+        await config.call(request, guest, "POST", f"move_{what}", {**parameters, what: key, "digest": guest.digest})
+
+    delete = Field("delete", _("Delete source"), "check", _("Otherwise the source is kept as an unused disk."))
+    fields = (storage_field(content, _("Target storage")), *fields, delete)
+    return _on_volume("move", _("Move storage"), fields, move, forms, lead)
+
+
+def _on_volume(
+    name: str, label: str, fields: tuple[Field, ...], perform: dialogs.Perform, forms: tuple[str, ...], lead: str = ""
+) -> Act:
+    act = Act(
+        name,
+        label,
+        label,
+        "PUT",
+        "",
+        fields,
+        lead=lead,
+        applies=lambda row: row["form"] in forms and row["exists"] and row["is_on_storage"],
+        **dialogs.permission("unused0"),
+    )
+    return dialogs.operating(act, perform)
