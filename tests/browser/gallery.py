@@ -1,26 +1,29 @@
-"""Takes pictures of pages at each width in each look, and puts them side by side to be looked at: of `scenes.py`."""
+"""Takes the screenshots of `scenes.py` at each width, theme and language, and arranges them on contact sheets."""
 
 from __future__ import annotations
 
 import html
 import re
 from pathlib import Path
+from urllib.parse import urljoin
 
 from playwright.sync_api import Browser, Page
 
 from demo.browser import visitor_context
-from tests.browser.site import await_live, sign_in
+from tests.browser.site import authenticate, go
 from tests.datacenter.fake_daemon import PASSWORD
 
 SIZES = {360: 740, 1440: 900, 3840: 2160}
+DESKTOP = {"width": 1440, "height": SIZES[1440]}
 LOOKS = {"light-en": ("light", "en"), "dark-de": ("dark", "de")}
 ALL_LOOKS = {**LOOKS, "light-de": ("light", "de"), "dark-en": ("dark", "en")}
 SHEET_COLUMNS = {360: 8, 1440: 4, 3840: 3}
 
 
 class Gallery:
-    def __init__(self, browser: Browser, into: Path, every: bool, widths: list[int]) -> None:
+    def __init__(self, browser: Browser, into: Path, first_address: str, every: bool, widths: list[int]) -> None:
         self.browser, self.into, self.looks = browser, into, ALL_LOOKS if every else LOOKS
+        self.first_address = first_address
         self.sizes = {width: height for width, height in SIZES.items() if width in widths}
         self.taken: list[Path] = []
         self.faults: list[str] = []
@@ -29,8 +32,19 @@ class Gallery:
         theme, language = self.looks[look]
         context = visitor_context(self.browser, color_scheme=theme, locale={"en": "en-GB", "de": "de-DE"}[language])
         page = context.new_page()
+        page.on("pageerror", lambda error: self.fault(f"{page.url} {look}: {error.message}"))
+        page.set_viewport_size(DESKTOP)
         page.goto(url)
         return page
+
+    def fault(self, message: str) -> None:
+        self.faults.append(message)
+
+    def take_as_it_is(self, page: Page, name: str, look: str) -> None:
+        """At the current width only, for what a resize would close."""
+        path = self.into / f"{name}-{page.viewport_size['width']}-{look}.png"
+        page.screenshot(path=path, animations="disabled")
+        self.taken.append(path)
 
     def take(self, page: Page, name: str, look: str) -> None:
         for width, height in self.sizes.items():
@@ -38,10 +52,9 @@ class Gallery:
             page.wait_for_timeout(60)  # a frame or two for what is drawn by the width
             wide = page.evaluate("() => document.documentElement.scrollWidth - document.documentElement.clientWidth")
             if wide > 1:
-                self.faults.append(f"{name} {look}: {wide} px too wide at {width}")
-            path = self.into / f"{name}-{width}-{look}.png"
-            page.screenshot(path=path, animations="disabled")
-            self.taken.append(path)
+                self.fault(f"{name} {look}: {wide} px too wide at {width}")
+            self.take_as_it_is(page, name, look)
+        page.set_viewport_size(DESKTOP)
 
     def sheets(self) -> None:
         """All pictures of one width side by side, so that many can be looked at in one."""
@@ -68,16 +81,10 @@ class Gallery:
         page.close()
 
 
-def enter(page: Page) -> None:
-    """In whichever language the form is."""
-    page.wait_for_load_state()
-    form = page.locator("[type=password]")
-    if page.locator("html").get_attribute("lang") == "en":
-        sign_in(page)
-        return
-    form.fill(PASSWORD)
-    form.press("Enter")
-    await_live(page)
+def enter(page: Page, password: str = PASSWORD) -> None:
+    """Sign in, in any language, and open the Cluster page."""
+    url = urljoin(page.url, "/").rstrip("/")
+    go(authenticate(page, url, password), url)
 
 
 def named(scene: str, path: str) -> str:

@@ -1,36 +1,43 @@
-"""A picture of each state of the site, to be looked at: `script/screenshots --states --into DIR`.
+"""Screenshots of every page, dialog and state, for review: `script/screenshots --states --into DIR`.
 
-Pages come from a daemon over a simulated cluster, which has something to show on each; states that it cannot be
-brought into (names of 63 characters, no quorum, a lost daemon) from the tests' fake daemon. Every picture is taken at
-each width, in light English and dark German by turns, or with `every` in all four.
+Pages and dialogs come from demos. States that a demo does not reach easily (names of 63 characters, no quorum, a lost
+daemon) come from the tests' fake daemon. Each is taken at every width, in light English and dark German, or with
+`every` in all four combinations.
 """
 
 from __future__ import annotations
 
+import contextlib
 import re
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
 from playwright.sync_api import Page, expect
 
 from demo.browser import chromium
-from tests.browser.furnished import furnish
+from demo.visitor import Visit, visit
+from tests.browser.crawl import Crawl
+from tests.browser.furnished import furnished_node
 from tests.browser.gallery import SIZES, Gallery, enter, named
-from tests.browser.services import Services
 from tests.browser.site import Site, await_live, served
-from tests.browser.walk import PAGES, dialog_of
-from tests.datacenter.fake_daemon import LONG_NAME
+from tests.browser.walk import PAGES
+from tests.datacenter.fake_daemon import LONG_NAME, PASSWORD
 
+STORAGE = "/storage/alpha/shared"
+LEAVE = "[data-dialog][hx-get$='/leave']"
 SCRIPT = re.compile(r"/(js/app|vendor/quire)\.js$")
 FORBIDDEN = '<p class="note note-bad">This is not allowed. You may not do this. It takes Sys.Modify on /.</p>'
 
 
-def take_states(into: Path, every: bool = False, only: str = "", widths: str = "") -> Iterator[str]:
-    """→ what was taken, and what was found to be too wide."""
+def take_states(into: Path, first_address: str, every: bool = False, only: str = "", widths: str = "") -> Iterator[str]:
+    """Yields the path of each screenshot, then each fault that was found."""
     into.mkdir(parents=True, exist_ok=True)
     wanted = [one for one in SCENES if not only or re.search(only, one.__name__)]
     with chromium() as browser:
-        gallery = Gallery(browser, into, every, [int(width) for width in widths.split(",") if width] or list(SIZES))
+        gallery = Gallery(
+            browser, into, first_address, every, [int(width) for width in widths.split(",") if width] or list(SIZES)
+        )
         for scene in wanted:
             scene(gallery)
         gallery.sheets()
@@ -38,75 +45,66 @@ def take_states(into: Path, every: bool = False, only: str = "", widths: str = "
         yield from gallery.faults
 
 
-# --- a simulated cluster ----------------------------------------------------------------------------------------------
+# --- demos ------------------------------------------------------------------------------------------------------------
 
 
-def pages_and_dialogs(gallery: Gallery) -> None:
-    _simulated(gallery, 4, PAGES, "pages", dialogs=True)
+def full(gallery: Gallery) -> None:
+    """Every page and dialog of the showcase."""
+    with _demo(gallery, "--showcase") as cluster:
+        for crawl in _crawls(gallery, "full", cluster.first.url, cluster.password):
+            crawl.site(["/datacenter/summary", "/nodes/alpha", "/machines/103", STORAGE, "/account"])
+            crawl.seen.clear()  # a container's dialogs have the same URLs as a VM's
+            crawl.scene = "full-container"
+            crawl.site(["/machines/110"])
+        cluster["gamma"].kill()
+        for crawl in _crawls(gallery, "failover", cluster.first.url, cluster.password):
+            for path in ("/datacenter/summary", "/datacenter/machines", "/datacenter/availability", "/machines/106"):
+                crawl.visit(path)
 
 
-def full_lists(gallery: Gallery) -> None:
-    lists = [path for path in PAGES if "permissions" in path or "alerts" in path or "account" in path]
-    _simulated(gallery, 2, lists, "full", dialogs=True, furnished=True)
-
-
-def one_node(gallery: Gallery) -> None:
-    _simulated(gallery, 1, ["/datacenter/summary", "/datacenter/cluster", "/datacenter/what-if"], "one")
+def empty(gallery: Gallery) -> None:
+    """Every page and dialog of a new node."""
+    with _demo(gallery, "--nodes", "1") as cluster:
+        for crawl in _crawls(gallery, "empty", cluster.first.url, cluster.password):
+            crawl.site(["/datacenter/summary", "/nodes/alpha"])
 
 
 def many_nodes(gallery: Gallery) -> None:
-    paths = ["/datacenter/summary", "/datacenter/cluster", "/datacenter/what-if", "/datacenter/events", "/nodes/alpha"]
-    _simulated(gallery, 32, paths, "many")
+    with _demo(gallery, "--simulated", "30", "--no-faults", "--guests", "300") as cluster:
+        for crawl in _crawls(gallery, "many", cluster.first.url, cluster.password):
+            for name in ("summary", "machines", "cluster", "storage", "what-if", "events"):
+                crawl.visit(f"/datacenter/{name}")
 
 
-def _simulated(
-    gallery: Gallery, count: int, paths: list[str], name: str, dialogs: bool = False, furnished: bool = False
-) -> None:
-    folder = gallery.into / f".{name}"
-    folder.mkdir(exist_ok=True)
-    node = Services(folder, count)
-    node.start("whole")
-    try:
-        if furnished:
-            furnish(node)
-        for look in gallery.looks:
-            page = gallery.page(node.url, look)
-            enter(page)
-            seen: set[str] = set()
-            for path in paths:
-                page.goto(node.url + path)
-                await_live(page)
-                page.wait_for_load_state("networkidle") if "summary" not in path else page.wait_for_timeout(800)
-                gallery.take(page, named(name, path), look)
-                if dialogs:
-                    _dialogs(gallery, page, look, seen)
-            page.context.close()
-    finally:
-        node.stop("whole")
+def accounts_and_alerts(gallery: Gallery) -> None:
+    """Realms, tokens and notification targets, which the showcase does not have."""
+    with tempfile.TemporaryDirectory(prefix="quire-s") as folder, furnished_node(Path(folder)) as node:
+        for crawl in _crawls(gallery, "lists", node.url, PASSWORD):
+            for path in PAGES:
+                if re.search("permissions|alerts|removed", path):
+                    crawl.visit(path)
+                    crawl.dialogs()
 
 
-def _dialogs(gallery: Gallery, page: Page, look: str, seen: set[str], scene: str = "dialog") -> None:
-    page.set_viewport_size({"width": 1440, "height": 900})
-    buttons = page.locator("#content button[data-dialog]:enabled:visible")
-    for place in range(buttons.count()):
-        name = dialog_of(buttons.nth(place).get_attribute("hx-get") or "")
-        if name in seen:
-            continue
-        seen.add(name)
-        buttons.nth(place).click()
-        expect(page.locator("dialog[open]")).to_be_visible()
-        gallery.take(page, named(scene, name), look)
-        page.keyboard.press("Escape")
-        expect(page.locator("dialog[open]")).to_have_count(0)
-        page.set_viewport_size({"width": 1440, "height": 900})
+@contextlib.contextmanager
+def _demo(gallery: Gallery, *options: str) -> Iterator[Visit]:
+    with (
+        tempfile.TemporaryDirectory(prefix="quire-s") as state,
+        visit(Path(state), first_address=gallery.first_address, options=options) as cluster,
+    ):
+        yield cluster
+
+
+def _crawls(gallery: Gallery, scene: str, url: str, password: str) -> Iterator[Crawl]:
+    """A signed-in page for each look."""
+    for look in gallery.looks:
+        page = gallery.page(url, look)
+        enter(page, password)
+        yield Crawl(gallery, page, url, scene, look)
+        page.context.close()
 
 
 # --- the fake daemon --------------------------------------------------------------------------------------------------
-
-
-def standalone(gallery: Gallery) -> None:
-    with _fake(gallery, "standalone") as site:
-        _each(gallery, site, "standalone", ["/", "/datacenter/summary", "/datacenter/what-if", "/datacenter/events"])
 
 
 def long_names(gallery: Gallery) -> None:
@@ -124,11 +122,8 @@ def long_names(gallery: Gallery) -> None:
         ]
         site.do("hear_of_task", upid=f"UPID:{LONG_NAME[:-2]}02:00001267:00000009:68A1B6C3:clusterjoin::root@pam:")
         _each(gallery, site, "long", paths)
-        for look in gallery.looks:
-            page = gallery.page(site.url, look)
-            enter(page)
-            _dialogs(gallery, page, look, set(), "long")
-            page.context.close()
+        for crawl in _crawls(gallery, "long", site.url, PASSWORD):
+            crawl.dialogs()
 
 
 def in_trouble(gallery: Gallery) -> None:
@@ -217,7 +212,7 @@ def problems(gallery: Gallery) -> None:
         for look in gallery.looks:
             page = gallery.page(site.url, look)
             enter(page)
-            page.locator("[data-dialog][hx-get$='/leave']").click()
+            page.locator(LEAVE).first.dispatch_event("click")
             page.locator("dialog[open] [name=confirm]").fill("alpha")
             page.route("**/cluster/leave", lambda route: route.fulfill(status=403, body=FORBIDDEN))
             page.locator("dialog[open] [type=submit]").click()
@@ -226,7 +221,7 @@ def problems(gallery: Gallery) -> None:
             page.keyboard.press("Escape")
             page.unroute("**/cluster/leave")
             page.context.set_offline(True)
-            page.locator("[data-dialog][hx-get$='/leave']").click()
+            page.locator(LEAVE).first.dispatch_event("click")
             expect(page.locator("#failure-bar")).to_be_visible()
             gallery.take(page, "no-network", look)
             page.context.set_offline(False)
@@ -235,7 +230,7 @@ def problems(gallery: Gallery) -> None:
             page.goto(site.url)
             enter(page)
             page.context.clear_cookies()
-            page.locator("[data-dialog][hx-get$='/leave']").click()
+            page.locator(LEAVE).first.dispatch_event("click")
             expect(page.locator("#again-slot dialog")).to_be_visible()
             gallery.take(page, "session-ended", look)
             page.context.close()
@@ -264,7 +259,7 @@ def windows(gallery: Gallery) -> None:
 
 
 SCENES = (
-    pages_and_dialogs, full_lists, one_node, many_nodes, standalone, long_names, in_trouble, refused, problems, lost,
+    full, empty, many_nodes, accounts_and_alerts, long_names, in_trouble, refused, problems, lost,
     windows,
 )  # fmt: skip
 
