@@ -3,6 +3,7 @@
 Every address carries a digest over all files, so that an upgrade is seen at once, relative addresses between files
 work, and nothing has to be collected beforehand. Our files are in `static/`; htmx comes from the django-htmx package.
 What script/setup made smaller (`static/vendor/quire.js` and `.css`) is sent while it is of the files that are here.
+The largest files also have a Brotli version, which script/build-pages stores under the digest of their content.
 """
 
 from __future__ import annotations
@@ -31,6 +32,7 @@ STYLES = "css/quire.css"  # names all style sheets, in their order
 IMPORT = re.compile(r'^@import "([^"]+)";$', re.MULTILINE)
 WHOLE = "vendor/quire.js"  # all modules as one script
 MADE, MADE_OF = (WHOLE, "vendor/quire.css"), "vendor/.quire"  # and the digest of what they were made of
+BROTLI = "vendor/brotli"
 TYPES = {
     ".css": "text/css; charset=utf-8",
     ".js": "text/javascript; charset=utf-8",
@@ -49,6 +51,7 @@ class Asset:
     body: bytes
     compressed: bytes
     content_type: str
+    brotli: bytes = b""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +70,7 @@ def library() -> Library:
     digest = hashlib.sha256()
     for name in sorted(sources):
         digest.update(name.encode() + b"\0" + hashlib.sha256(sources[name]).digest())
-    assets = {name: _asset(name, body) for name, body in sources.items()}
+    assets = {name: _asset(name, body, folder) for name, body in sources.items()}
     return Library(assets, digest.hexdigest()[:12])
 
 
@@ -90,13 +93,16 @@ class StaticFiles:
             return
         if settings.DEBUG:
             library.cache_clear()
-        status, headers, body = answer(scope["method"], scope["path"], _accepts_gzip(scope["headers"]))
+        accepted = _accepted_encodings(scope["headers"])
+        status, headers, body = answer(scope["method"], scope["path"], "gzip" in accepted, "br" in accepted)
         pairs = [(name.lower().encode(), value.encode()) for name, value in {**SECURITY_HEADERS, **headers}.items()]
         await send({"type": "http.response.start", "status": status, "headers": pairs})
         await send({"type": "http.response.body", "body": b"" if scope["method"] == "HEAD" else body})
 
 
-def answer(method: str, path: str, accepts_gzip: bool) -> tuple[int, dict[str, str], bytes]:
+def answer(
+    method: str, path: str, accepts_gzip: bool, accepts_brotli: bool = False
+) -> tuple[int, dict[str, str], bytes]:
     """Status, headers and body for a static file's address."""
     if method not in ("GET", "HEAD"):
         return 405, {"Allow": "GET, HEAD", "Content-Length": "0"}, b""
@@ -105,7 +111,11 @@ def answer(method: str, path: str, accepts_gzip: bool) -> tuple[int, dict[str, s
     asset = known.assets.get(name)
     if asset is None:
         return 404, {"Content-Length": "0", "Cache-Control": "no-store"}, b""
-    body = asset.compressed if accepts_gzip and asset.compressed else asset.body
+    encoding, body = "", asset.body
+    if accepts_brotli and asset.brotli:
+        encoding, body = "br", asset.brotli
+    elif accepts_gzip and asset.compressed:
+        encoding, body = "gzip", asset.compressed
     headers = {
         "Content-Type": asset.content_type,
         "Content-Length": str(len(body)),
@@ -113,7 +123,7 @@ def answer(method: str, path: str, accepts_gzip: bool) -> tuple[int, dict[str, s
         "Cache-Control": FOR_A_YEAR if release == known.release else "no-store",
         "Vary": "Accept-Encoding",
     }
-    return 200, headers | ({"Content-Encoding": "gzip"} if body is asset.compressed else {}), body
+    return 200, headers | ({"Content-Encoding": encoding} if encoding else {}), body
 
 
 def style_sheets() -> list[Path]:
@@ -155,11 +165,14 @@ def _is_made_of_these(folder: Path) -> bool:
     return made_of.is_file() and made_of.read_text().split()[:1] == [digest.hexdigest()]
 
 
-def _asset(name: str, body: bytes) -> Asset:
+def _asset(name: str, body: bytes, folder: Path) -> Asset:
     kind = Path(name).suffix
     compressed = b"" if kind == ".png" else gzip.compress(body, 9, mtime=0)
-    return Asset(body, compressed, TYPES[kind])
+    brotli = folder / BROTLI / f"{hashlib.sha256(body).hexdigest()}.br"
+    return Asset(body, compressed, TYPES[kind], brotli.read_bytes() if brotli.is_file() else b"")
 
 
-def _accepts_gzip(headers: list[tuple[bytes, bytes]]) -> bool:
-    return any(name == b"accept-encoding" and b"gzip" in value.lower() for name, value in headers)
+def _accepted_encodings(headers: list[tuple[bytes, bytes]]) -> set[str]:
+    listed = ",".join(value.decode("latin-1") for name, value in headers if name == b"accept-encoding")
+    offers = (offer.replace(" ", "").lower().partition(";q=") for offer in listed.split(","))
+    return {encoding for encoding, _, weight in offers if not re.fullmatch(r"0(\.0*)?", weight)}

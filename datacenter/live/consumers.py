@@ -134,7 +134,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
         if said.topics is not None:
             self._subscribe(said.topics, said.restart)
         if said.node is not None:
-            tells_nothing = said.node.startswith((render.MACHINE, render.MACHINES))  # but that there is news
+            tells_nothing = said.node == render.MACHINES  # but that there is news
             self.node = said.node if self.may_look or tells_nothing else ""
             await self._send_each(self._node_page())
         if said.watch is not None and said.watch.startswith(CHECK):

@@ -50,7 +50,6 @@ def row_of(guest: Guest, *, has_task: bool = False) -> dict[str, Any]:
         "label": f"{gettext(TYPE_LABELS[guest.type])} {guest.vmid} ({guest.name})",
         "status": "" if guest.lock else guest.status,
         "state": _("Locked") if guest.lock else STATUS_LABELS[guest.status],
-        "sign": {"running": "online", "stopped": "stop"}.get(guest.status, "unknown"),
         "tags": list(guest.tags),
         "pool": guest.pool,
         "abandoned": bool(guest.lock) and not has_task,

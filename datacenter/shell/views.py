@@ -12,13 +12,16 @@ from datacenter.pages import fragment
 from datacenter.sections import datacenter_menu
 from datacenter.session.page import page
 from datacenter.sheets.own import Own
-from datacenter.shell import search
+from datacenter.shell import create, search
+from datacenter.web.bodies import HOLDS_NO_SECRET
 
 
 @require_GET
 @page
 async def palette(request: Any) -> HttpResponse:
-    return fragment(request, "shell/_palette.html", menu=await datacenter_menu(request))
+    response = fragment(request, "shell/_palette.html", menu=await datacenter_menu(request))
+    response.headers[HOLDS_NO_SECRET] = "yes"
+    return response
 
 
 @require_GET
@@ -30,7 +33,8 @@ async def palette_index(request: Any) -> HttpResponse:
 @require_GET
 @page
 async def create_menu(request: Any) -> HttpResponse:
-    return fragment(request, "shell/_create_menu.html", may_create=may_create(await Own.of(request)))
+    own = await Own.of(request)
+    return fragment(request, "shell/_create_menu.html", may_create=may_create(own), entries=create.entries(own))
 
 
 @require_GET

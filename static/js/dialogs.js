@@ -14,6 +14,12 @@ document.addEventListener("htmx:afterSwap", (event) => {
   for (const dialog of event.target.querySelectorAll?.("dialog[data-open]") ?? []) open(dialog);
 });
 
+// A link with data-then-open leads to a page and opens a dialog of that page.
+document.addEventListener("htmx:afterSettle", ({ target, detail }) => {
+  const url = target.id === "content" && detail.requestConfig?.elt.dataset.thenOpen;
+  if (url) htmx.ajax("GET", url, { source: "#dialog-slot" });
+});
+
 export function open(dialog) {
   dialog.removeAttribute("data-open");
   dialog.addEventListener("close", () => leave(dialog));

@@ -75,7 +75,7 @@ function pageCommands() {
   const preferences = [
     [t("Theme: light"), "sun", () => chooseTheme("light")],
     [t("Theme: dark"), "moon", () => chooseTheme("dark")],
-    [t("Theme: system"), "system", () => chooseTheme("system")],
+    [t("Theme: system"), "theme", () => chooseTheme("system")],
     [t("Layout: comfortable"), "density", () => chooseDensity("comfortable")],
     [t("Layout: compact"), "density", () => chooseDensity("compact")],
     [t("Times: relative"), "clock", () => chooseTimes("relative")],
@@ -84,7 +84,8 @@ function pageCommands() {
     [t("Keyboard shortcuts"), "keyboard", openKeys],
   ];
   return [
-    ...[...sections, ...pages].map((link) => command(label(link), t("Page"), ["file"], () => link.click())),
+    ...sections.map((link) => command(label(link), link.closest("nav").ariaLabel, ["file"], () => link.click())),
+    ...pages.map((link) => command(label(link), t("Datacenter"), ["file"], () => link.click())),
     ...buttons.map((button) => command(label(button), t("Action"), ["right"], () => button.click())),
     ...preferences.map(([name, icon, go]) => command(name, t("Setting"), [icon], go, 1)),
   ];

@@ -5,7 +5,7 @@ import { t } from "./words.js";
 
 const page = document.documentElement;
 const THEMES = { system: t("Theme: system"), light: t("Theme: light"), dark: t("Theme: dark") };
-const ICONS = { system: "system", light: "sun", dark: "moon" };
+const ICONS = { system: "theme", light: "sun", dark: "moon" };
 
 // A new page begins at its top and with its heading, for the eye and for a screen reader.
 document.addEventListener("htmx:afterSwap", (event) => {

@@ -12,13 +12,14 @@ import time
 from collections.abc import Iterator
 
 import pytest
-from playwright.sync_api import Browser
+from playwright.sync_api import Browser, expect
 
 from demo.browser import visitor_context
 from tests.browser import looked
+from tests.browser.conftest import Visitor
 from tests.browser.furnished import furnished_node
 from tests.browser.services import Services
-from tests.browser.site import await_live
+from tests.browser.site import await_live, signed_in
 from tests.browser.walk import Walk
 from tests.datacenter.fake_daemon import PASSWORD
 
@@ -29,6 +30,32 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(1800)]
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
     with furnished_node(tmp_path_factory.mktemp("walk")) as here:
         yield here
+
+
+def test_console_migration_and_snapshot_take_two_clicks_or_the_palette(node: Services, visitor: Visitor) -> None:
+    """Here because it needs this module's real node. The tree and the palette are the same on every page."""
+    page = signed_in(visitor(), f"{node.url}/datacenter/options")
+
+    def by_mouse(action: str) -> None:
+        page.locator('#tree [data-vmid="100"]').click(button="right")
+        page.locator("#context-menu .menu-item", has_text=action).click()
+
+    def by_palette(action: str) -> None:
+        page.keyboard.press("Control+k")
+        page.locator("#palette input").fill(f"web {action}")
+        page.keyboard.press("Enter")
+
+    for choose in (by_mouse, by_palette):
+        for action in ("Migrate", "Snapshot"):
+            choose(action)
+            form = page.locator("#dialog-slot dialog[open] form")
+            expect(form).to_have_attribute("action", f"/machines/100/life/{action.lower()}")
+            page.keyboard.press("Escape")
+            expect(form).to_have_count(0)
+        choose("Console")
+        expect(page).to_have_url(f"{node.url}/machines/100/console")
+        page.locator("#tree-node-alpha").click()
+        expect(page).to_have_url(f"{node.url}/nodes/alpha")
 
 
 def test_every_page_and_dialog_is_accessible_and_fits(node: Services, browser: Browser) -> None:

@@ -123,6 +123,13 @@ def test_with_a_thousand_guests_the_tree_loads_a_branch_when_it_is_expanded(page
     expect(page.locator("#palette").get_by_role("option").first).to_contain_text("1099 guest-1099")
 
 
+def test_the_create_menu_opens_a_dialog_on_its_own_page(page: Page) -> None:
+    page.locator("#create-button").click()
+    page.locator("#context-menu").get_by_role("link", name="Add Backup Job").click()
+    expect(page.get_by_role("dialog", name="Add backup job")).to_be_visible()
+    expect(page.locator("#sections [aria-current]")).to_have_text("Backup")
+
+
 def test_no_navigation_wraps_or_overflows_at_any_width(page: Page) -> None:
     page.context.add_cookies([{"name": "QuireLanguage", "value": "de", "url": page.url}])
     go_again(page)

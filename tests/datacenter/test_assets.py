@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from asgiref.testing import ApplicationCommunicator
 
-from datacenter.assets import WHOLE, StaticFiles, address_of, answer, library, page_scripts, style_sheets
+from datacenter.assets import BROTLI, WHOLE, StaticFiles, address_of, answer, library, page_scripts, style_sheets
 from datacenter.headers import CONTENT_SECURITY_POLICY
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -97,6 +97,18 @@ def test_what_was_made_small_of_these_files_is_sent_in_their_place(copied: Path)
     made_small(copied)
     assert page_scripts() == (WHOLE,)
     assert answer("GET", address_of("quire.css"), False)[2] == b"small{}"
+
+
+def test_brotli_is_sent_only_for_the_content_it_was_made_from(copied: Path) -> None:
+    script = copied / "head.js"
+    (copied / BROTLI).mkdir(parents=True, exist_ok=True)
+    (copied / BROTLI / f"{hashlib.sha256(script.read_bytes()).hexdigest()}.br").write_bytes(b"compressed")
+    _, headers, body = answer("GET", address_of("head.js"), accepts_gzip=True, accepts_brotli=True)
+    assert (headers["Content-Encoding"], body) == ("br", b"compressed")
+    assert answer("GET", address_of("head.js"), accepts_gzip=True)[1]["Content-Encoding"] == "gzip"
+    script.write_text("changed")
+    library.cache_clear()
+    assert gzip.decompress(answer("GET", address_of("head.js"), True, accepts_brotli=True)[2]) == b"changed"
 
 
 def test_once_a_file_has_changed_pages_get_the_files_themselves(copied: Path) -> None:

@@ -131,7 +131,7 @@ def test_in_the_browser_it_is_protected_cut_off_counted_down_restarted_and_expla
         bar = own.locator("#availability-bar")
         expect(bar).to_contain_text("This node will stop its HA guests in", timeout=SOON_MS)
         expect(other.locator("#sheet-silent")).to_contain_text("Failover in", timeout=SOON_MS)
-        expect(bar).to_contain_text("This node has stopped its protected guests", timeout=SOON_MS)
+        expect(bar).to_contain_text("This node has stopped its HA guests", timeout=SOON_MS)
         assert taken_over(hosts, victim, writer) == foretold
         expect(other.locator("#sheet-guests tbody tr")).to_contain_text(
             re.compile(rf"{foretold}\s*Running"), timeout=SOON_MS

@@ -1,0 +1,43 @@
+"""The entries of the header's Create menu other than guests. Each opens its page and then the dialog on it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from django.urls import reverse
+from django.utils.translation import gettext_noop as _
+
+from datacenter.backups.jobs import JOBS
+from datacenter.networks.bridges import BRIDGES
+from datacenter.permissions.people import USERS
+from datacenter.permissions.pools import POOLS
+from datacenter.sheets.own import Own
+from datacenter.storage.library import DOWNLOAD, LIBRARY, UPLOAD
+
+# Label, icon, URL name of the page, its table, and the table's action.
+ENTRIES = (
+    (_("Download Image"), "download", "images-sheet", LIBRARY, DOWNLOAD.name),
+    (_("Upload Image"), "upload", "images-sheet", LIBRARY, UPLOAD.name),
+    (_("Create Bridge"), "network", "networks-sheet", BRIDGES, "add"),
+    (_("Add Backup Job"), "backup", "backup-sheet", JOBS, "add"),
+    (_("Add Pool"), "folder", "permissions-sheet", POOLS, "add"),
+    (_("Add User"), "user", "permissions-sheet", USERS, "add"),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    label: str
+    icon: str
+    page: str
+    dialog: str
+
+
+def entries(own: Own) -> list[Entry]:
+    """Those that the user has the permissions for."""
+    found = []
+    for label, icon, view, sheet, name in ENTRIES:
+        act, page = sheet.act(name), reverse(view, args=[sheet.name])
+        if act is not None and act.may(own, {}):
+            found.append(Entry(label, icon, page, f"{page}/{name}"))
+    return found
