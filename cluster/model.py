@@ -192,6 +192,7 @@ class NodeState:
     no_machines: str = ""  # why this node runs none, in a sentence
     emulates: bool = False  # it has no KVM that works
     waiting: tuple[tuple[int, str], ...] = ()  # guests that are due to start after a boot, and what each waits for
+    maintenance: bool = False  # until maintenance mode has been exited completely
     simulates: bool = False  # its guests are simulated
 
     def storage(self, name: str) -> StorageState | None:

@@ -17,8 +17,7 @@ from django.utils.functional import SimpleLazyObject
 from django.utils.translation import gettext
 
 from cluster.control.requests import Status
-from cluster.core.advice import advice
-from cluster.core.health import health, quorum_standing
+from cluster.core.health import health
 from cluster.errors import Forbidden
 from cluster.model import TaskState
 from datacenter import gateway
@@ -53,8 +52,6 @@ def shown(picture: Picture) -> dict[str, Any]:
         "cluster": cluster,
         "local": cluster.node(cluster.local_node),
         "health": SimpleLazyObject(lambda: health(cluster, now_s)),
-        "standing": SimpleLazyObject(lambda: quorum_standing(cluster)),
-        "advice": SimpleLazyObject(lambda: advice(cluster, now_s)),
         "read_only": SimpleLazyObject(lambda: read_only(cluster)),
         "filling": SimpleLazyObject(lambda: fullest(cluster.nodes)),
         "link_numbers": words.link_numbers(cluster),

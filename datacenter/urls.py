@@ -15,11 +15,9 @@ from datacenter.firewall import views as firewall
 from datacenter.language.views import choose as choose_language
 from datacenter.live.views import why_not
 from datacenter.log import views as log
-from datacenter.machines import maintenance
 from datacenter.membership import checks, expected, join_tokens, link_dialog, link_history, removal, renaming, witness
 from datacenter.membership import views as membership
 from datacenter.metrics.views import metrics
-from datacenter.nodes import views as nodes
 from datacenter.options import views as options
 from datacenter.permissions import views as permissions
 from datacenter.session import openid
@@ -45,7 +43,6 @@ urlpatterns = [
     path("datacenter/cluster/tokens/revoke", join_tokens.revoke, name="revoke-join-token"),
     path("datacenter/cluster/leave", removal.leave, name="leave"),
     path("datacenter/cluster/undo-join", removal.undo_join, name="undo-join"),
-    path("datacenter/cluster/gone", removal.gone, name="gone"),
     path("datacenter/cluster/nodes/<str:name>/remove", removal.remove, name="remove-node"),
     path("datacenter/cluster/gone/<str:name>/undo", removal.undo, name="undo-removal"),
     path("datacenter/cluster/nodes/<str:name>/rename", renaming.rename, name="rename-node"),
@@ -80,7 +77,6 @@ urlpatterns = [
     path("", include("datacenter.backups.urls")),
     path("", include("datacenter.replication.urls")),
     path("", include("datacenter.availability.urls")),
-    path("machines/maintenance-plan", maintenance.plan, name="maintenance-plan"),
     path("datacenter/firewall", firewall.firewall_page, name="firewall"),
     path("datacenter/firewall/reach", firewall.reach, name="firewall-reach"),
     path("datacenter/firewall/<str:name>", firewall.firewall_page, name="firewall-sheet"),
@@ -97,9 +93,7 @@ urlpatterns = [
     path("account", account.account_page, name="account"),
     path("account/<str:name>", account.account_page, name="account-sheet"),
     path("account/<str:name>/<str:act>", account.act),
-    path("nodes/<str:name>", nodes.node_page, name="node"),
-    path("nodes/<str:name>/checks", nodes.host_checks, name="node-checks"),
-    path("nodes/<str:name>/<str:tab>", nodes.node_tab, name="node-tab"),
+    path("", include("datacenter.nodes.urls")),
     path("", include("datacenter.shell.urls")),
     path("datacenter/log/newest", log.recent, name="cluster-log"),
     path("tasks/<str:upid>", tasks.task, name="task"),

@@ -23,7 +23,7 @@ def sign_in(page: Page, url: str, user: str, password: str) -> None:
     page.get_by_label("Password").fill(password)
     page.get_by_role("button", name="Sign in", exact=True).click()
     page.locator("#sections").get_by_role("link", name="Cluster", exact=True).click()
-    expect(heading(page, "Cluster Information")).to_be_visible()
+    expect(heading(page, "Cluster Nodes")).to_be_visible()
     await_live(page)
 
 
@@ -36,7 +36,7 @@ def await_live(page: Page) -> None:
 def open_cluster(page: Page) -> None:
     tabs = page.get_by_role("navigation", name="Datacenter", exact=True)
     tabs.get_by_role("link", name="Cluster", exact=True).click()
-    expect(heading(page, "Cluster Information")).to_be_visible()
+    expect(heading(page, "Cluster Nodes")).to_be_visible()
 
 
 def heading(page: Page, name: str) -> Locator:

@@ -69,7 +69,7 @@ def revert(values: Values, daemon: BlockingClient) -> int:
 def _conclude(values: Values, daemon: BlockingClient, method: str, step: str) -> int:
     if values.get("dry-run"):
         on_trial = daemon.call({"method": "cluster.link-trial"}) is not None
-        obstacle = "" if on_trial else "No change of the links is on trial."
+        obstacle = "" if on_trial else "No link change is pending."
         return show_plan({"steps": [step] if on_trial else [], "warnings": [], "obstacle": obstacle}, style_of(values))
     daemon.call({"method": method}, REQUEST_S)
     return WELL

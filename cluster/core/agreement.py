@@ -51,7 +51,7 @@ class Agreement:
         self.contact = contact
         self.machine = Machine(durable, nodelist)
         self.phase = Phase.OFFLINE
-        self.reason = "The store is starting."
+        self.reason = "The configuration store is starting."
         self.present_votes, self.needed_votes = 0, 0
         self.work = Work()
         self.failed_errno = 0
@@ -122,7 +122,7 @@ class Agreement:
             self._become(Phase.READ_ONLY, outcome.reason)
             self._fail_unsent(now)
         elif self.promised >= outcome.epoch:
-            self._resign("This node was silent while the others went on, and starts again.", now)
+            self._resign("This node stopped responding and is resynchronizing.", now)
         else:
             self.work.choice, self.promised = outcome, outcome.epoch
             self.work.position = outcome.want.index + (2 if outcome.gone else 1)
@@ -143,7 +143,7 @@ class Agreement:
             dropped = self.machine.log.replace_after(choice.want.index, ())
             self._install(choice.want.index, None, (), dropped, now)
         else:
-            self._become(Phase.FETCHING, "This node is fetching what it missed.")
+            self._become(Phase.FETCHING, "This node is synchronizing.")
             self._fetch(now)
 
     def _fetch(self, now: list[Effect]) -> None:
@@ -177,7 +177,7 @@ class Agreement:
 
     def _on_fetch_failed(self, event: FetchFailed, now: list[Effect]) -> None:
         if self.phase is Phase.FETCHING and event.epoch == self.work.epoch:
-            self._become(Phase.FETCHING, f"Fetching what this node missed failed ({event.reason}); trying again.")
+            self._become(Phase.FETCHING, f"Synchronization failed ({event.reason}); retrying.")
             now.append(SetTimer(f"fetch {event.epoch}", FETCH_RETRY_MS))
 
     def _install(

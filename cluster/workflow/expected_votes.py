@@ -47,7 +47,7 @@ def plan_expected(
     nodes = tuple(nodes)
     configured = sum(node.votes for node in nodes)
     if not 1 <= votes <= max(configured, quorum.total_votes):
-        sentence = f"Expected votes are from 1 to {configured}, which is what is configured."
+        sentence = f"Expected votes must be from 1 to {configured}, the configured total."
         raise InvalidInput(sentence, fields={"expected": sentence})
     absent = tuple(
         Absent(node.name, node.votes, answering.get(node.name, ())) for node in nodes if node.node_id not in members
@@ -80,8 +80,8 @@ def _obstacle(votes: int, configured: int, absent: tuple[Absent, ...]) -> str:
         return ""
     said = "; ".join(f"{one.node} answers at {', '.join(one.answers_at)}" for one in alive)
     return (
-        f"{said}. A node that is alive may go on by itself, and then both sides act. Switch it off or mend the links; "
-        "with force it is done all the same."
+        f"{said}. A running node may continue on its own, which causes a split brain. Power it off or repair "
+        "the links, or use force to continue anyway."
     )
 
 

@@ -190,11 +190,11 @@ def _raise_unless_good(token: JoinToken, now_s: float, node: str) -> None:
 def _check(name: str, uses: int, hours: float) -> None:
     faults = {}
     if not NAME.fullmatch(name):
-        faults["name"] = "A name has 1 to 64 letters, digits, spaces, dots and dashes."
+        faults["name"] = "Use 1 to 64 letters, digits, spaces, dots and hyphens."
     if not 1 <= uses <= USES_MAX:
-        faults["uses"] = f"This is a whole number from 1 to {USES_MAX}."
+        faults["uses"] = f"Enter a whole number from 1 to {USES_MAX}."
     if not 0 < hours <= HOURS_MAX:
-        faults["hours"] = f"This is a number of hours up to {HOURS_MAX}."
+        faults["hours"] = f"Enter a number of hours up to {HOURS_MAX}."
     if faults:
         raise InvalidInput(next(iter(faults.values())), fields=faults)
 

@@ -55,7 +55,7 @@ def lasts_s(confirm_s: int, steps: int) -> int:
     left_s = confirm_s - round(BETWEEN_S * steps)
     if not CONFIRM_MIN_S <= confirm_s <= CONFIRM_MAX_S or left_s < confirm_s / 3:
         least = max(CONFIRM_MIN_S, round(BETWEEN_S * steps * 1.5))
-        sentence = f"The time until an unconfirmed change is back is from {least} to {CONFIRM_MAX_S} seconds here."
+        sentence = f"The confirmation timeout must be from {least} to {CONFIRM_MAX_S} seconds."
         raise InvalidInput(sentence, fields={"confirm-s": sentence})
     return left_s
 
@@ -69,4 +69,4 @@ def check_whole(trial: Trial, configuration: bytes) -> None:
 
 def check_none(trial: Trial | None) -> None:
     if trial is not None:
-        raise Conflict("A change of the links is on trial already. Confirm it or let it go back first.")
+        raise Conflict("A link change is already pending. Confirm or revert it first.")

@@ -92,7 +92,7 @@ def _refuse(sentence: str) -> NoReturn:
 def algorithm_for(nodes: int, force: bool) -> str:
     """Raises Conflict where a witness does more harm than good."""
     if nodes < 2:
-        raise Conflict("A witness needs at least two nodes: alone, a node would depend on it without any gain.")
+        raise Conflict("A QDevice needs at least two nodes.")
     if nodes % 2 == 0:
         return "ffsplit"
     if not force:

@@ -102,6 +102,18 @@ PLANS = (
         "alive."
     ),
     _("No response from {who}."),
+    _("{name} answers at {who}."),
+    _("A running node may continue on its own, which causes a split brain."),
+    _("Power it off or repair the links, or use force to continue anyway."),
+    _("The confirmation timeout must be from {n_least} to {n_most} seconds."),
+    _("A link change is already pending. Confirm or revert it first."),
+    _("Use 1 to 64 letters, digits, spaces, dots and hyphens."),
+    _("Enter a whole number from 1 to {n_most}."),
+    _("Enter a number of hours up to {n_most}."),
+    _("A QDevice needs at least two nodes."),
+    _("An unknown certificate is presented by {text}: the node has separated from the cluster or was reinstalled."),
+    _("Remove it once the cluster has quorum, or leave the cluster with this node too."),
+    _("The check timed out after {n_seconds} s."),
     _("The QDevice becomes inactive while the node count ({n_nodes}) is odd, and is reactivated automatically."),
 )
 

@@ -15,7 +15,7 @@ from django.template.loader import render_to_string
 from cluster.model import Change, NodeState, StoreState, TaskState, runs
 from datacenter.live.picture import Picture
 from datacenter.live.send_queue import Fragments
-from datacenter.membership import heat_map, link_cells, topology, words
+from datacenter.membership import link_cells, topology, words
 from datacenter.pages import shown
 from datacenter.storage.filling import fullest
 from datacenter.tasks.log import Line
@@ -31,28 +31,26 @@ ABOUT_THE_CLUSTER = (
     "shell/_availability.html",
     "shell/_filling.html",
     "shell/_configuration_fault.html",
-    "membership/_information.html",
+    "membership/_link_trial.html",
+    "membership/_status.html",
     "membership/_quorum.html",
     "membership/_witness.html",
     "membership/_nodes.html",
     "membership/_link_states.html",
     "membership/_topology.html",
-    "summary/_advice.html",
 )
-CURVES = ("membership/_node_cpu_trend.html", "membership/_node_memory_trend.html")
 CONFIGURATION = "@config"  # what the page of the configuration says it is about; no node has such a name
 EVENTS = "@events"  # likewise, the page of events
 STORAGES = "@storages"  # and the page of storages
 MACHINES = "@machines"  # and the page of virtual machines
 MACHINE = "@machine/"  # with its id behind: the page of one
-LINKS = "@links"  # and the page of the cluster, for its maps of latencies
 FOR_MACHINES = ("bridge", "download", "imgcopy", "imgdel")  # types of tasks
 MESSAGE_CHARS = 40_000  # a fragment larger than that travels alone
 TASKS_FOLLOWED = 5  # an open task window is about one of the newest
 
 
 def everything(picture: Picture, flow: Flow) -> tuple[str, ...]:
-    """All there is, for a page whose state is unknown or old; what a node's own page shows is `node_page`."""
+    """All there is, for a page whose state is unknown or old."""
     parts = Parts(picture)
     parts.add("live/_flow.html", flow=flow)
     _whole(parts, picture)
@@ -101,18 +99,14 @@ def news(picture: Picture, changed: frozenset[str], page: str) -> tuple[str, ...
 
 
 def node_page(picture: Picture, name: str) -> tuple[str, ...]:
-    """What the page of this node shows; of the configuration's page, that it may have something to fetch."""
-    node, parts = picture.cluster.node(name), Parts(picture)
+    """Tells the page that is about `name` that it may have something to fetch."""
+    parts = Parts(picture)
     if name in (STORAGES, MACHINES):
         parts.add("live/_store_changed.html")
     elif name == CONFIGURATION:
         parts.add("configs/_revision.html", "live/_store_changed.html")
     elif name == EVENTS:
         parts.add("events/_arrived.html", "live/_store_changed.html", "summary/_events_arrived.html")
-    elif name == LINKS and not link_cells.shows_each_peer(picture.cluster):
-        parts.add("membership/_heat.html")
-    elif node is not None:
-        parts.add("nodes/_card.html", "nodes/_readings.html", node=node)
     return parts.unmarked()
 
 
@@ -198,11 +192,7 @@ def _cluster(parts: Parts, before: Picture, now: Picture, value: dict[str, Any])
 
 
 def _whole(parts: Parts, now: Picture) -> None:
-    """Tables first and their curves after them, so that no message is too large."""
-    parts.add(*ABOUT_THE_CLUSTER, "nodes/_local_fingerprint.html", without_curves=True)
-    for node in now.cluster.nodes:
-        if node.trends.cpu or node.trends.memory:
-            parts.add(*CURVES, node=node)
+    parts.add(*ABOUT_THE_CLUSTER, "nodes/_local_fingerprint.html")
 
 
 def _node(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -> None:
@@ -211,19 +201,18 @@ def _node(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) ->
         return
     if old is None or _bare(old) != _bare(new):
         parts.add("membership/_node_state.html", node=new)
-        parts.add("membership/_quorum.html", "nodes/_local_fingerprint.html")
+        parts.add("membership/_status.html", "membership/_quorum.html", "nodes/_local_fingerprint.html")
         parts.add("shell/_read_only.html")
     if old is None or old.sample != new.sample:
         parts.add("membership/_node_readings.html", node=new)
     if fullest([old] if old else []) != fullest([new]):
         parts.add("shell/_filling.html")
-    if old is None or old.trends != new.trends:
-        parts.add(*CURVES, node=new)
-    looks_different = old is None or topology.looks_different(old, new)
-    if looks_different:
+    if old is None or runs(old.machines) != runs(new.machines) or old.online != new.online:
+        parts.add("membership/_node_guests.html", node=new)
+    if old is None or topology.looks_different(old, new):
         parts.add("membership/_topology.html")
-    if looks_different or old is None or _judged(old) != _judged(new):
-        parts.add("summary/_advice.html")
+    if old is None or old.link_states != new.link_states:
+        parts.add("membership/_status.html")
     for cell in link_cells.changed(before.cluster, now.cluster, new.name, words.link_numbers(now.cluster)):
         parts.add("membership/_link_cell.html", cell=cell)
 
@@ -250,7 +239,7 @@ def _store(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -
     """Its revision rises with every write and no page shows it; whether it can be written does matter."""
     old, new = before.cluster.store, now.cluster.store
     if old is None or new is None or _about(old) != _about(new):
-        parts.add("membership/_quorum.html", "shell/_read_only.html")
+        parts.add("membership/_status.html", "membership/_quorum.html", "shell/_read_only.html")
 
 
 def _about(store: StoreState) -> tuple[bool, str, str, tuple[str, ...]]:
@@ -274,11 +263,6 @@ def _what_differs(before: Picture, now: Picture) -> Iterator[str]:
     if before.cluster.nodes is not now.cluster.nodes:
         known = {node.name: node for node in before.cluster.nodes}
         yield from (node.name for node in now.cluster.nodes if known.get(node.name) != node)
-        if len(known) != len(now.cluster.nodes) or (
-            not link_cells.shows_each_peer(now.cluster)
-            and any(heat_map.looks_different(known.get(node.name), node) for node in now.cluster.nodes)
-        ):
-            yield LINKS
     if _work(before) != _work(now):
         yield from (STORAGES, MACHINES)
     if before.cluster.store != now.cluster.store:
@@ -305,11 +289,6 @@ def _run(node: NodeState) -> tuple[Any, ...]:
 def _work(picture: Picture) -> list[tuple[str, float | None]]:
     """Which tasks there are about machines, their bridges and images, and which of them have ended."""
     return [(task.upid, task.end_time_s) for task in picture.tasks if task.id.isdecimal() or task.type in FOR_MACHINES]
-
-
-def _judged(node: NodeState) -> tuple[Any, ...]:
-    """What health and advice look at beside what is drawn."""
-    return node.since_s, node.version, node.certificate_ends_s, node.clock_apart_s
 
 
 def _bare(node: NodeState) -> tuple[Any, ...]:

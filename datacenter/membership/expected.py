@@ -1,50 +1,57 @@
-"""Expecting fewer votes in the browser: what it would mean, who answers still, and a deliberate yes."""
+"""The dialog that lowers the expected votes. It shows the effect and which missing nodes still respond."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from django.http import HttpResponse
 from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods
 
 from cluster.control.link_requests import PlanExpected, SetExpected
-from cluster.errors import InvalidInput, QuireError
 from datacenter import gateway
 from datacenter.api.permission import ROOT
-from datacenter.pages import fragment, load_picture, needs
+from datacenter.membership import dialogs
+from datacenter.pages import load_picture, needs
 from datacenter.session.page import page
+from datacenter.sheets.sheet import Act, Field, Values
 
 TIMEOUT_S = 20.0
+MINUTES_MAX = 24 * 60
+FIELDS = (
+    Field("expected", _("Expected votes"), "number", beside=True),
+    Field("minutes", _("Duration (minutes)"), "number", value=10, beside=True, parameter="lasts-s"),
+    Field("sure", _("The missing nodes are powered off"), "check"),
+)
+FORCE = Field("force", _("Continue even though a missing node responds"), "check")
 
 
 @require_http_methods(["GET", "POST"])
 @page
 @needs(ROOT)
 async def expected(request: Any) -> HttpResponse:
-    """The dialog for what would make this side quorate, and what it sends."""
-    quorum = (await load_picture()).cluster.quorum
-    try:
-        if request.method == "GET":
-            votes = max(1, quorum.total_votes if quorum is not None else 1)
-            plan = await gateway.call(PlanExpected(expected=votes), timeout_s=TIMEOUT_S)
-            return fragment(request, "membership/_expected.html", plan=plan)
-        plan = await gateway.call(_read(request), timeout_s=TIMEOUT_S)
-    except QuireError as error:
-        if request.method == "GET":
-            raise
-        return fragment(request, "_errors.html", status=422, error=error)
-    return fragment(request, "membership/_expected_done.html", plan=plan)
+    """Proposes the number of votes that makes this partition quorate. On success a banner appears on every page."""
+    if request.method == "POST":
+        return await dialogs.show_form(request, replace(_form(FORCE), run=_lower))
+    cluster = (await load_picture()).cluster
+    votes = max(1, cluster.quorum.total_votes if cluster.quorum is not None else 1)
+    plan = await gateway.call(PlanExpected(expected=votes), timeout_s=TIMEOUT_S)
+    return await dialogs.show_form(request, _form(FORCE) if plan["obstacle"] else _form(), plan=plan, expected=votes)
 
 
-def _read(request: Any) -> SetExpected:
-    """Raises InvalidInput."""
-    text = request.POST.get("expected", "")
-    if not (text.isascii() and text.isdecimal() and len(text) < 6):
-        raise InvalidInput(gettext("not a number"), fields={"expected": gettext("This is a whole number.")})
-    if request.POST.get("sure") != "1":
-        raise InvalidInput(gettext("not confirmed"), fields={"sure": gettext("Say that you know that they are off.")})
-    minutes = request.POST.get("minutes", "10")
-    lasts_s = int(minutes) * 60 if minutes.isascii() and minutes.isdecimal() and len(minutes) < 5 else 0
-    force = request.POST.get("force") == "1"
-    return SetExpected(expected=int(text), lasts_s=lasts_s, force=force, user=request.quire_user.username)
+def _form(*more: Field) -> Act:
+    template = "membership/_expected.html"
+    return dialogs.form(template, _("Set expected votes"), _("Apply"), *FIELDS, *more, dangerous=True)
+
+
+async def _lower(request: Any, values: Values) -> None:
+    cluster = (await load_picture()).cluster
+    present = cluster.quorum.total_votes if cluster.quorum is not None else 0
+    votes = dialogs.whole_number(values, "expected", 1, max(present, sum(node.votes for node in cluster.nodes)))
+    lasts_s = dialogs.whole_number(values, "minutes", 1, MINUTES_MAX) * 60
+    if values["sure"] != "1":
+        raise dialogs.invalid("sure", gettext("Confirm that the missing nodes are powered off."))
+    user = request.quire_user.username
+    await gateway.call(SetExpected(votes, lasts_s, force=values["force"] == "1", user=user), timeout_s=TIMEOUT_S)

@@ -35,10 +35,10 @@ def read_create(form: QueryDict, user: str) -> CreateCluster:
     problems: dict[str, str] = {}
     name = form.get("clustername", "").strip()
     if not name:
-        problems["clustername"] = gettext("Give the cluster a name.")
+        problems["clustername"] = gettext("Enter a cluster name.")
     links = read_links(form, problems)
     if not links and not problems:
-        problems["links"] = gettext("Choose an address for at least one link.")
+        problems["links"] = gettext("Select an address for at least one link.")
     nodeid = _number(form, "nodeid", 1, 2**31 - 1, problems)
     votes = _number(form, "votes", 1, 255, problems)
     _raise(problems)
@@ -52,9 +52,9 @@ def read_join(form: QueryDict, invitation: dict[str, Any] | None, user: str) -> 
     hostname = invitation["address"] if invitation else form.get("hostname", "").strip()
     fingerprint = invitation["fingerprint"] if invitation else form.get("fingerprint", "").strip()
     if not hostname:
-        problems["hostname"] = gettext("Enter the address of a node of the cluster.")
+        problems["hostname"] = gettext("Enter the address of a cluster node.")
     if not fingerprint:
-        problems["fingerprint"] = gettext("Enter the fingerprint that the cluster's Join Information shows.")
+        problems["fingerprint"] = gettext("Enter the fingerprint from the cluster's Join Information.")
     token = invitation.get("token", "") if invitation else ""
     password = "" if token else str(form.get("password") or "")
     if not password and not token:
@@ -63,7 +63,7 @@ def read_join(form: QueryDict, invitation: dict[str, Any] | None, user: str) -> 
     if invitation is not None:
         for link in invitation["links"]:
             if link["number"] not in links:
-                problems.setdefault(f"link{link['number']}", gettext("Choose this node's address on this link."))
+                problems.setdefault(f"link{link['number']}", gettext("Select this node's address for this link."))
     _raise(problems)
     return JoinCluster(
         hostname=hostname,
@@ -90,7 +90,7 @@ def read_links(form: QueryDict, problems: dict[str, str], prefix: str = "") -> d
     ]
     rows = [row for row in rows if row.address]
     if len(rows) > LINKS_MAX:
-        problems["links"] = gettext("A node has {links_max} links at most.").format(links_max=LINKS_MAX)
+        problems["links"] = gettext("A node can have at most {links_max} links.").format(links_max=LINKS_MAX)
         return {}
     numbers, addresses = Counter(row.number for row in rows), Counter(row.address for row in rows)
     links: dict[int, str] = {}
@@ -107,11 +107,11 @@ def _row_problem(row: LinkRow, numbers: Counter[str], addresses: Counter[str]) -
     if not _is_number(row.number, 0, LINKS_MAX - 1):
         return gettext("Links are numbered 0 to {links_max}.").format(links_max=LINKS_MAX - 1)
     if numbers[row.number] > 1:
-        return gettext("Link {number} is given more than once.").format(number=row.number)
+        return gettext("Link {number} is used more than once.").format(number=row.number)
     if addresses[row.address] > 1:
         return gettext("{address} is used for more than one link.").format(address=row.address)
     if row.priority and not _is_number(row.priority, 0, PRIORITY_MAX):
-        return gettext("A priority is a number from 0 to {priority_max}.").format(priority_max=PRIORITY_MAX)
+        return gettext("Enter a priority from 0 to {priority_max}.").format(priority_max=PRIORITY_MAX)
     return ""
 
 
@@ -122,9 +122,9 @@ def _number(form: QueryDict, field: str, least: int, most: int, problems: dict[s
     if _is_number(text, least, most):
         return int(text)
     problems[field] = (
-        gettext("This is a whole number from {least} to {most}.")
+        gettext("Enter a whole number from {least} to {most}.")
         if most < 2**31 - 1
-        else gettext("This is a whole number from {least}.")
+        else gettext("Enter a whole number of at least {least}.")
     ).format(least=least, most=most)
     return None
 

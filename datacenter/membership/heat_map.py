@@ -44,10 +44,10 @@ class HeatMap:
     @property
     def sentence(self) -> str:
         if not self.notable_count:
-            said = gettext("Link {number}: every pair of {nodes} nodes that is measured is below 5 ms.")
+            said = gettext("All measured latencies on link {number} are below 5 ms.")
         else:
-            said = gettext("Link {number}: {pairs} of the pairs are at 5 ms or more, or down.")
-        return said.format(number=self.link, nodes=len(self.names), pairs=self.notable_count)
+            said = gettext("Slow or failed connections on link {number}: {pairs}.")
+        return said.format(number=self.link, pairs=self.notable_count)
 
 
 def maps(cluster: ClusterState) -> list[HeatMap]:

@@ -70,10 +70,10 @@ def _height(latency_us: float, top: float) -> float:
 def _sentence(known: list[int], down: int) -> str:
     if not known:
         if down:
-            return gettext("The link was down in this time.")
-        return gettext("Nothing was measured in this time.")
+            return gettext("The link was down during this period.")
+        return gettext("No data for this period.")
     mean = round(sum(known) / len(known))
-    said = gettext("Between {least} and {most}, {mean} on average.").format(
+    said = gettext("Minimum {least}, maximum {most}, average {mean}.").format(
         least=milliseconds(min(known)), most=milliseconds(max(known)), mean=milliseconds(mean)
     )
-    return said + gettext(" Down in {steps} of the steps.").format(steps=down) if down else said
+    return said + gettext(" Intervals with the link down: {steps}.").format(steps=down) if down else said

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from django.utils.translation import gettext, ngettext
+from django.utils.translation import gettext
 
 from cluster.model import ClusterState, LinkState, NodeState
 
@@ -58,7 +58,7 @@ def shows_each_peer(cluster: ClusterState) -> bool:
 
 def columns(cluster: ClusterState) -> list[str]:
     if not shows_each_peer(cluster):
-        return [gettext("all its peers")]
+        return [gettext("All peers")]
     return [node.name for node in sorted(cluster.nodes, key=lambda each: each.node_id)]
 
 
@@ -76,37 +76,24 @@ def _cell(node: NodeState, peer: NodeState, number: int, state: LinkState | None
     if peer.name == node.name:
         return LinkCell(number, node.name, peer.name, "plain", "–", heat="plain")
     if not used or state is None or node.online is False:
-        why = (
-            gettext("it has no such link")
-            if not used
-            else gettext("it is offline")
-            if node.online is False
-            else gettext("not measured yet")
-        )
-        return LinkCell(
-            number,
-            node.name,
-            peer.name,
-            "unknown",
-            "–",
-            gettext("{name} tells nothing: {why}.").format(name=node.name, why=why),
-        )
+        return LinkCell(number, node.name, peer.name, "unknown", "–", _why_unknown(node, used=used))
     return LinkCell(
         number, node.name, peer.name, _level(state), _word(state), _sentence(node, peer, state), heat(state)
     )
 
 
+def _why_unknown(node: NodeState, *, used: bool = True) -> str:
+    if not used:
+        return gettext("{name} does not use this link.").format(name=node.name)
+    if node.online is False:
+        return gettext("{name} is offline.").format(name=node.name)
+    return gettext("No data yet")
+
+
 def _summed_up(cluster: ClusterState, node: NodeState, number: int) -> LinkCell:
     states = [state for state in node.link_states if state.link == number]
     if not states or node.online is False:
-        return LinkCell(
-            number,
-            node.name,
-            gettext("all its peers"),
-            "unknown",
-            "–",
-            gettext("{name} tells nothing.").format(name=node.name),
-        )
+        return LinkCell(number, node.name, gettext("All peers"), "unknown", "–", _why_unknown(node))
     names = {each.node_id: each.name for each in cluster.nodes}
     down = [
         names.get(state.peer_id, gettext("node {peer_id}").format(peer_id=state.peer_id))
@@ -114,7 +101,7 @@ def _summed_up(cluster: ClusterState, node: NodeState, number: int) -> LinkCell:
         if not state.connected
     ]
     slowest = max((state.latency_us for state in states if state.latency_us is not None), default=None)
-    said = gettext("{up} of {all} up, slowest {slowest}").format(
+    said = gettext("{up} of {all} up, max. {slowest}").format(
         up=len(states) - len(down), all=len(states), slowest=milliseconds(slowest)
     )
     if down:
@@ -123,7 +110,7 @@ def _summed_up(cluster: ClusterState, node: NodeState, number: int) -> LinkCell:
     levels = {_level(state) for state in states}
     level = next(each for each in ("bad", "warning", "good") if each in levels)
     hottest = max((heat(state) for state in states), key=HEATS.index)
-    return LinkCell(number, node.name, gettext("all its peers"), level, said, heat=hottest)
+    return LinkCell(number, node.name, gettext("All peers"), level, said, heat=hottest)
 
 
 def heat(state: LinkState | None) -> str:
@@ -146,7 +133,7 @@ def _word(state: LinkState) -> str:
     if not state.connected:
         return gettext("down")
     lost = (
-        gettext(", {loss} % lost").format(loss=f"{state.loss * 100:.0f}")
+        gettext(", {loss} % loss").format(loss=f"{state.loss * 100:.0f}")
         if state.loss and state.loss > LOSS_WARNING
         else ""
     )
@@ -154,20 +141,22 @@ def _word(state: LinkState) -> str:
 
 
 def _sentence(node: NodeState, peer: NodeState, state: LinkState) -> str:
-    times = gettext("average {average}, longest {longest}").format(
-        average=milliseconds(state.latency_ave_us), longest=milliseconds(state.latency_max_us)
+    unknown = gettext("unknown")
+    return gettext(
+        "Link {link} from {node} to {peer} is {status}. Average: {average}, maximum: {maximum}, loss: {loss}, "
+        "retransmits: {retries}, outages: {flaps}, MTU: {mtu}."
+    ).format(
+        link=state.link,
+        node=node.name,
+        peer=peer.name,
+        status=gettext("up") if state.connected else gettext("down"),
+        average=milliseconds(state.latency_ave_us),
+        maximum=milliseconds(state.latency_max_us),
+        loss=unknown if state.loss is None else f"{state.loss * 100:.1f} %",
+        retries=state.retries,
+        flaps=state.flaps,
+        mtu=state.mtu or unknown,
     )
-    loss = gettext("unknown") if state.loss is None else f"{state.loss * 100:.1f} %"
-    heard = (
-        gettext("{node} hears {peer} on link {link}:")
-        if state.connected
-        else gettext("{node} does not hear {peer} on link {link}:")
-    ).format(node=node.name, peer=peer.name, link=state.link)
-    tried = gettext("{times}, loss {loss}, {retries} sends tried again").format(
-        times=times, loss=loss, retries=state.retries
-    )
-    down = ngettext("down {number} time", "down {number} times", state.flaps).format(number=state.flaps)
-    return f"{heard} {tried}, {down}, MTU {state.mtu or gettext('unknown')}."
 
 
 def milliseconds(latency_us: int | None) -> str:

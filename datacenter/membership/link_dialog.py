@@ -10,13 +10,15 @@ from typing import Any
 
 from django.http import HttpResponse, QueryDict
 from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods, require_POST
 
 from cluster.control.link_requests import ChangeLinks, ConfirmLinks, RevertLinks
-from cluster.errors import InvalidInput, QuireError
+from cluster.errors import QuireError
 from cluster.model import LINKS_MAX, ClusterState
 from datacenter import gateway
 from datacenter.api.permission import ROOT
+from datacenter.membership import dialogs
 from datacenter.membership.words import link_numbers
 from datacenter.pages import fragment, load_picture, needs
 from datacenter.session.page import page
@@ -64,9 +66,7 @@ def read_wishes(form: QueryDict, forms: list[LinkForm]) -> dict[int, str]:
         if parts and (typed != link.addresses or priority != link.priority):
             wishes[link.number] = ",".join([*parts, *([f"priority={priority}"] if priority else [])])
     if not wishes:
-        raise InvalidInput(
-            gettext("Nothing is different from what is."), fields={"links": gettext("Change something first.")}
-        )
+        raise dialogs.invalid("links", gettext("Change at least one address or priority."))
     return wishes
 
 
@@ -74,7 +74,7 @@ def read_confirm_s(form: QueryDict) -> int:
     """How long the change waits; what may be is the daemon's to say. Raises InvalidInput where it is no number."""
     typed = form.get("confirm-s", str(CONFIRM_S)).strip()
     if not (typed.isascii() and typed.isdecimal() and len(typed) < 5):
-        raise InvalidInput(gettext("not a number"), fields={"confirm-s": gettext("This is a whole number.")})
+        raise dialogs.invalid("confirm-s", gettext("Enter a whole number."))
     return int(typed)
 
 
@@ -85,7 +85,8 @@ async def change(request: Any) -> HttpResponse:
     """The dialog, and what it sends. Errors go back to the fields; success is the task's window in its place."""
     forms = link_forms((await load_picture()).cluster)
     if request.method == "GET":
-        return fragment(request, "membership/_change_links.html", links=forms, confirm_s=CONFIRM_S)
+        template = "membership/_change_links.html"
+        return dialogs.custom_form(request, template, _("Edit links"), _("Apply"), links=forms, confirm_s=CONFIRM_S)
     try:
         user, at_once = request.quire_user.username, request.POST.get("at-once") == "1"
         wishes, confirm_s = read_wishes(request.POST, forms), read_confirm_s(request.POST)
@@ -101,5 +102,8 @@ async def change(request: Any) -> HttpResponse:
 async def confirm(request: Any) -> HttpResponse:
     """What is on trial stays, or with `revert` goes back now; the page hears of either by itself."""
     kind = RevertLinks if request.POST.get("revert") == "1" else ConfirmLinks
-    await gateway.call(kind(user=request.quire_user.username), timeout_s=TIMEOUT_S)
+    try:
+        await gateway.call(kind(user=request.quire_user.username), timeout_s=TIMEOUT_S)
+    except QuireError as error:
+        return fragment(request, "_errors.html", status=422, error=error)
     return HttpResponse(status=204)

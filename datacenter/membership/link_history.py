@@ -40,7 +40,7 @@ def _asked(cluster: ClusterState, given: Any) -> dict[str, str]:
     names = [node.name for node in sorted(cluster.nodes, key=lambda node: node.node_id)]
     numbers = link_numbers(cluster)
     if len(names) < 2 or not numbers:
-        raise NotFound(gettext("There are no two nodes with a link between them."))
+        raise NotFound(gettext("Latency history needs at least two nodes."))
     node = given.get("node") or names[0]
     peer = given.get("peer") or ""
     if peer in ("", node):

@@ -1,5 +1,4 @@
-"""Taking a node out and letting this one leave: the plan first, a name typed to confirm, then the task's window; and
-the list of those who are gone, with the way back."""
+"""Remove a node, leave the cluster, and undo a removal or a join. Each dialog shows the daemon's plan first."""
 
 from __future__ import annotations
 
@@ -7,117 +6,124 @@ from typing import Any
 
 from django.http import HttpResponse
 from django.utils.translation import gettext
-from django.views.decorators.http import require_GET, require_http_methods, require_POST
+from django.utils.translation import gettext_noop as _
+from django.views.decorators.http import require_http_methods, require_POST
 
 from cluster.control.before_join_requests import FormerStores, UndoJoin
 from cluster.control.plan_requests import Plan
-from cluster.control.requests import LeaveCluster, RemovalPlan, RemovedNodes, RemoveNode, UndoRemoval
-from cluster.errors import InvalidInput, QuireError
+from cluster.control.requests import LeaveCluster, RemovalPlan, RemoveNode, UndoRemoval
+from cluster.errors import QuireError
 from datacenter import gateway
-from datacenter.api.permission import AUDIT, ROOT
+from datacenter.api.permission import ROOT
+from datacenter.membership import dialogs
 from datacenter.pages import fragment, load_picture, needs
 from datacenter.session.page import page
-from datacenter.tasks.views import task_window
+from datacenter.sheets.sheet import Act, Field, Values
 
-UNDO_TIMEOUT_S = 60.0
+TIMEOUT_S = 60.0
+FORCE = Field(
+    "force",
+    _("Leave without updating the cluster"),
+    "check",
+    hint=_("Use this only if the other nodes are permanently lost, or remove this node from them as well."),
+)
+EVEN_IF_ALIVE = Field("even-if-alive", _("Leave even if another node is alive"), "check")
 
 
 @require_http_methods(["GET", "POST"])
 @page
 @needs(ROOT)
 async def remove(request: Any, name: str) -> HttpResponse:
-    """The plan as a dialog, and what it sends."""
     if request.method == "GET":
-        return fragment(request, "membership/_remove.html", plan=await gateway.call(RemovalPlan(node=name)))
-    try:
-        _check_typed(request, name)
-        gone = request.POST.get("gone") == "1"
-        if request.POST.get("declarable") == "1" and not gone:
-            sentence = gettext("Say that it never comes back. If it does, start it instead.")
-            raise InvalidInput(sentence, fields={"gone": sentence})
-        begun = await gateway.call(RemoveNode(node=name, task=True, gone=gone, user=request.quire_user.username))
-    except QuireError as error:
-        return fragment(request, "_errors.html", status=422, error=error)
-    return await task_window(request, begun["upid"], replaces_dialog=True)
+        plan = await gateway.call(RemovalPlan(node=name))
+        blocked = bool(plan["obstacle"]) and not plan["declarable"]
+        act = _removal_form(name, declarable=plan["declarable"], blocked=blocked)
+        return await dialogs.show_form(request, act, plan=plan, blocked=blocked)
+
+    async def removal(values: Values) -> RemoveNode:
+        dialogs.check_confirmation(values, name)
+        gone = values["gone"] == "1"
+        if values["declarable"] == "1" and not gone:
+            raise dialogs.invalid("gone", gettext("Confirm that the node is permanently lost, or start it instead."))
+        return RemoveNode(node=name, task=True, gone=gone, user=request.quire_user.username)
+
+    return await dialogs.start_task(request, _removal_form(name, declarable=True), removal)
+
+
+def _removal_form(name: str, *, declarable: bool, blocked: bool = False) -> Act:
+    lost = (
+        Field("declarable", "", "hidden", value="1"),
+        Field("gone", gettext("{name} and its disks are permanently lost").format(name=name), "check"),
+    )
+    fields = () if blocked else (*(lost if declarable else ()), dialogs.confirmation(name))
+    title = gettext("Remove {name}").format(name=name)
+    return dialogs.form("membership/_remove.html", title, _("Remove"), *fields, dangerous=True)
 
 
 @require_http_methods(["GET", "POST"])
 @page
 @needs(ROOT)
 async def leave(request: Any) -> HttpResponse:
-    """As `remove`, for the node this page comes from."""
-    local = (await load_picture()).cluster.local_node
+    local, user = (await load_picture()).cluster.local_node, request.quire_user.username
     if request.method == "GET":
-        return fragment(request, "membership/_leave.html", **await _leaving(local, request.quire_user.username))
+        plan, separation = await _leave_plans(local, user)
+        options = [FORCE] if separation else []
+        options += [EVEN_IF_ALIVE] if separation and separation["obstacle"] else []
+        act = _leave_form(local, *options)
+        return await dialogs.show_form(request, act, name=local, plan=plan, separation=separation)
+
+    async def leaving(values: Values) -> LeaveCluster:
+        dialogs.check_confirmation(values, local)
+        return LeaveCluster(force=values["force"] == "1", even_if_alive=values["even-if-alive"] == "1", user=user)
+
+    return await dialogs.start_task(request, _leave_form(local, FORCE, EVEN_IF_ALIVE), leaving)
+
+
+def _leave_form(name: str, *options: Field) -> Act:
+    fields = (*options, dialogs.confirmation(name))
+    return dialogs.form("membership/_leave.html", _("Leave Cluster"), _("Leave"), *fields, dangerous=True)
+
+
+async def _leave_plans(local: str, user: str) -> tuple[Values | None, Values | None]:
+    """The plan of a regular leave, and that of a forced one if the regular one is blocked. A node that has already
+    been removed has neither."""
     try:
-        _check_typed(request, local)
-        force, alive = (request.POST.get(name) == "1" for name in ("force", "even-if-alive"))
-        asked = LeaveCluster(force=force, even_if_alive=alive, user=request.quire_user.username)
-        begun = await gateway.call(asked)
-    except QuireError as error:
-        return fragment(request, "_errors.html", status=422, error=error)
-    return await task_window(request, begun["upid"], replaces_dialog=True)
-
-
-@require_GET
-@page
-@needs(AUDIT)
-async def gone(request: Any) -> HttpResponse:
-    """Who was removed or left; loaded into the page beside its table of nodes."""
-    return fragment(request, "membership/_gone.html", **await _former())
+        plan = await gateway.call(RemovalPlan(node=local))
+    except QuireError:
+        return None, None
+    if not plan["obstacle"]:
+        return plan, None
+    return plan, await gateway.call(Plan(LeaveCluster(force=True, user=user), user), timeout_s=TIMEOUT_S)
 
 
 @require_POST
 @page
 @needs(ROOT)
 async def undo(request: Any, name: str) -> HttpResponse:
-    """The list again, with what could not be put back, or why nothing was."""
-    found: dict[str, Any] = {"name": name}
+    """Returns a notice with the result. The list of former nodes is updated by push."""
     try:
-        undone = UndoRemoval(node=name, user=request.quire_user.username)
-        found["warnings"] = (await gateway.call(undone, timeout_s=UNDO_TIMEOUT_S))["warnings"]
+        undone = await gateway.call(UndoRemoval(node=name, user=request.quire_user.username), timeout_s=TIMEOUT_S)
     except QuireError as error:
-        found["problem"] = error.message
-    return fragment(request, "membership/_gone.html", **await _former(), undone=found)
+        return fragment(request, "membership/_undo_result.html", problem=error.message)
+    return fragment(request, "membership/_undo_result.html", name=name, warnings=undone["warnings"])
 
 
 @require_http_methods(["GET", "POST"])
 @page
 @needs(ROOT)
 async def undo_join(request: Any) -> HttpResponse:
-    """As `leave`: what this node was before it joined comes back."""
     local = (await load_picture()).cluster.local_node
     if request.method == "GET":
-        stores = await gateway.call(FormerStores())
-        return fragment(request, "membership/_undo_join.html", name=local, joined=stores["joined"])
-    try:
-        _check_typed(request, local)
-        force = request.POST.get("force") == "1"
-        begun = await gateway.call(UndoJoin(force=force, user=request.quire_user.username))
-    except QuireError as error:
-        return fragment(request, "_errors.html", status=422, error=error)
-    return await task_window(request, begun["upid"], replaces_dialog=True)
+        joined = (await gateway.call(FormerStores()))["joined"]
+        act = _undo_join_form(*((FORCE, dialogs.confirmation(local)) if joined else ()))
+        return await dialogs.show_form(request, act, name=local, joined=joined, blocked=not joined)
+
+    async def undoing(values: Values) -> UndoJoin:
+        dialogs.check_confirmation(values, local)
+        return UndoJoin(force=values["force"] == "1", user=request.quire_user.username)
+
+    return await dialogs.start_task(request, _undo_join_form(FORCE, dialogs.confirmation(local)), undoing)
 
 
-async def _former() -> dict[str, Any]:
-    """Who was a member, and what this node was."""
-    return {"removed": await gateway.call(RemovedNodes()), "former": await gateway.call(FormerStores())}
-
-
-async def _leaving(local: str, user: str) -> dict[str, Any]:
-    """The plan for this node; a node that was taken out already has none, and leaves without asking. Where the cluster
-    cannot be asked, also whether the others answer, and so may be alive."""
-    try:
-        found: dict[str, Any] = {"plan": await gateway.call(RemovalPlan(node=local)), "name": local}
-    except QuireError:
-        return {"plan": None, "name": local}
-    if found["plan"]["obstacle"]:
-        alone = Plan(LeaveCluster(force=True, user=user), user)
-        found["separation"] = await gateway.call(alone, timeout_s=UNDO_TIMEOUT_S)
-    return found
-
-
-def _check_typed(request: Any, name: str) -> None:
-    if request.POST.get("confirm", "").strip() != name:
-        sentence = gettext("Type the node's name, {name}, to confirm.").format(name=name)
-        raise InvalidInput(sentence, fields={"confirm": sentence})
+def _undo_join_form(*fields: Field) -> Act:
+    return dialogs.form("membership/_undo_join.html", _("Undo join"), _("Undo join"), *fields, dangerous=True)

@@ -1,54 +1,58 @@
-"""Another name for a node or for the cluster: the dialog, the plan while it is typed, and then the task's window.
-
-What has to change with the name is the daemon's to know (`cluster/workflow/rename.py`). The way back is another rename.
-"""
+"""Rename a node or the cluster. The dialog shows the daemon's plan (`cluster/workflow/rename.py`) while typing."""
 
 from __future__ import annotations
 
 from typing import Any
 
 from django.http import HttpResponse
+from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods
 
 from cluster.control.plan_requests import Plan, Rename
-from cluster.errors import Conflict, InvalidInput, QuireError
+from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.permission import ROOT
+from datacenter.membership import dialogs
 from datacenter.pages import fragment, needs
 from datacenter.session.page import page
-from datacenter.tasks.views import task_window
+from datacenter.sheets.sheet import Field, Values
 
 PLAN_TIMEOUT_S = 35.0
+NAME = Field("name", _("New name"), required=True)
 
 
 @require_http_methods(["GET", "POST"])
 @page
 @needs(ROOT)
 async def rename(request: Any, name: str = "") -> HttpResponse:
-    """`name` is the node's name now; empty: the cluster's dialog. What stands in the way is said in the dialog."""
+    """`name` is the node's current name, or empty for the cluster."""
+    user = request.quire_user.username
+    title = gettext("Rename {name}").format(name=name) if name else _("Rename cluster")
+    act = dialogs.form("membership/_rename.html", title, _("Rename"), NAME)
+    if request.method == "GET" and "name" not in request.GET:
+        return await dialogs.show_form(request, act, node=name)
     if request.method == "GET":
-        typed = request.GET.get("name", "").strip()
-        if not typed:
-            return fragment(request, "membership/_rename.html", node=name)
-        return fragment(request, "membership/_rename_plan.html", **await _foretold(request, name, typed))
-    try:
-        wish = Rename(request.POST.get("name", "").strip(), name, request.quire_user.username)
-        plan = await _plan(wish)
-        if plan["obstacle"]:
-            raise Conflict(plan["obstacle"])
-        begun = await gateway.call(wish)
-    except QuireError as error:
-        return fragment(request, "_errors.html", status=422, error=error)
-    return await task_window(request, begun["upid"], replaces_dialog=True)
+        typed = request.GET["name"].strip()
+        plan = await _preview(Rename(typed, name, user)) if typed else None
+        return fragment(request, "membership/_rename_plan.html", plan=plan)
+
+    async def renaming(values: Values) -> Rename:
+        wanted = Rename(values["name"], name, user)
+        if obstacle := (await _plan(wanted))["obstacle"]:
+            raise dialogs.invalid("name", obstacle)
+        return wanted
+
+    return await dialogs.start_task(request, act, renaming)
 
 
-async def _foretold(request: Any, node: str, typed: str) -> dict[str, Any]:
+async def _preview(wanted: Rename) -> Values:
     try:
-        return {"plan": await _plan(Rename(typed, node, request.quire_user.username))}
+        return await _plan(wanted)
     except InvalidInput as error:
-        return {"plan": {"obstacle": next(iter(error.fields.values()), error.message)}}
+        return {"obstacle": next(iter(error.fields.values()), error.message)}
 
 
-async def _plan(wish: Rename) -> dict[str, Any]:
-    plan: dict[str, Any] = await gateway.call(Plan(wish, wish.user), timeout_s=PLAN_TIMEOUT_S)
+async def _plan(wanted: Rename) -> Values:
+    plan: Values = await gateway.call(Plan(wanted, wanted.user), timeout_s=PLAN_TIMEOUT_S)
     return plan

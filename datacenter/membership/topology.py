@@ -58,7 +58,7 @@ class Line:
 
     @property
     def name(self) -> str:
-        return str(self.link) if self.link < WITNESS_LINK else gettext("Witness")
+        return str(self.link) if self.link < WITNESS_LINK else "QDevice"
 
     @property
     def middle(self) -> tuple[int, int]:
@@ -71,6 +71,10 @@ class Drawing:
     lines: tuple[Line, ...]
     summary: str
     small: bool
+
+    @property
+    def shows_healthy_links(self) -> bool:
+        return sum(bool(spot.name) for spot in self.spots) <= EACH_PAIR_MAX
 
     @property
     def notable(self) -> list[Line]:
@@ -91,7 +95,7 @@ def seen(cluster: ClusterState) -> Drawing:
     links = (
         gettext("No link is down.")
         if not troubled
-        else ngettext("{number} link is not well.", "{number} links are not well.", troubled).format(number=troubled)
+        else ngettext("{number} link has failed.", "{number} links have failed.", troubled).format(number=troubled)
     )
     return Drawing(
         spots,
@@ -102,9 +106,9 @@ def seen(cluster: ClusterState) -> Drawing:
 
 
 def _witness_spot(witness: WitnessState) -> Spot:
-    level, word = ("good", gettext("witness")) if witness.connected else ("bad", gettext("witness, gone"))
-    level, word = ("plain", gettext("witness, resting")) if witness.resting else (level, word)
-    sentence = gettext("Witness {host}: {votes} of {configured} votes counted here.").format(
+    level, word = ("good", "QDevice") if witness.connected else ("bad", gettext("QDevice, offline"))
+    level, word = ("plain", gettext("QDevice, inactive")) if witness.resting else (level, word)
+    sentence = gettext("QDevice {host}: {votes} of {configured} votes.").format(
         host=witness.host, votes=witness.votes, configured=witness.configured_votes
     )
     return Spot("", _short(witness.host), *WITNESS_PLACE, level, word, witness.votes, sentence)
@@ -116,10 +120,10 @@ def _witness_lines(witness: WitnessState, nodes: list[NodeState], places: list[t
         if witness.resting or node.name not in seen or not node.online:
             continue
         if not seen[node.name].connected:
-            sentence = gettext("{node} is not connected to the witness.").format(node=node.name)
+            sentence = gettext("{node} is not connected to the QDevice.").format(node=node.name)
             yield Line(*place, *WITNESS_PLACE, WITNESS_LINK, "bad", gettext("not connected"), sentence)
         elif len(nodes) <= EACH_PAIR_MAX:
-            sentence = gettext("{node} and the witness are connected.").format(node=node.name)
+            sentence = gettext("{node} is connected to the QDevice.").format(node=node.name)
             yield Line(*place, *WITNESS_PLACE, WITNESS_LINK, "good", "", sentence)
 
 
@@ -139,7 +143,7 @@ def supposed(cluster: ClusterState, answer: Mapping[str, Any]) -> Drawing:
     places = _places(len(nodes))
     fate = {name: _fate(side) for side in answer["sides"] for name in side["nodes"]}
     spots = tuple(
-        _spot(node, *place, *fate.get(node.name, ("plain", gettext("off"))))
+        _spot(node, *place, *fate.get(node.name, ("plain", gettext("offline"))))
         for node, place in zip(nodes, places, strict=True)
     )
     at = {spot.name: spot for spot in spots}
@@ -149,9 +153,9 @@ def supposed(cluster: ClusterState, answer: Mapping[str, Any]) -> Drawing:
 
 def _fate(side: Mapping[str, Any]) -> tuple[str, str]:
     if side["quorate"] is None:
-        return "unknown", gettext("not foretold")
+        return "unknown", gettext("unpredictable")
     if side["quorate"] and side["writable"]:
-        return "good", gettext("goes on")
+        return "good", gettext("quorate")
     return ("warning", gettext("quorate, read-only")) if side["quorate"] else ("bad", gettext("read-only"))
 
 
@@ -174,7 +178,7 @@ def _lines_supposed(side: Mapping[str, Any], at: Mapping[str, Spot]) -> Iterator
                     0,
                     level,
                     "",
-                    gettext("{one} and {other} see each other.").format(one=one, other=other),
+                    gettext("{one} and {other} are connected.").format(one=one, other=other),
                 )
 
 
@@ -197,21 +201,25 @@ def _lines_seen(nodes: list[NodeState], places: list[tuple[int, int]]) -> Iterat
 def _between(one: NodeState, other: NodeState, link: int, heard: Heard) -> tuple[str, str, str]:
     there = heard.get((one.node_id, other.node_id, link))
     back = heard.get((other.node_id, one.node_id, link))
-    pair = gettext("{name} and {name2} on link {link}").format(name=one.name, name2=other.name, link=link)
+    pair = {"one": one.name, "other": other.name, "link": link}
     if there is None and back is None:
-        return "unknown", gettext("unknown"), gettext("Nothing is known yet between {pair}.").format(pair=pair)
+        return (
+            "unknown",
+            gettext("unknown"),
+            gettext("No data for link {link} between {one} and {other}.").format(**pair),
+        )
     if there is False and back is False:
-        return "bad", gettext("down"), gettext("Down between {pair}.").format(pair=pair)
+        return "bad", gettext("down"), gettext("Link {link} between {one} and {other} is down.").format(**pair)
     if there is False or back is False:
         deaf, loud = (one, other) if there is False else (other, one)
         return (
             "warning",
-            gettext("one way"),
-            gettext("On link {link} {name} does not hear {name2}; the other way works.").format(
+            gettext("one-way"),
+            gettext("On link {link}, {name} receives nothing from {name2}; the other direction works.").format(
                 link=link, name=deaf.name, name2=loud.name
             ),
         )
-    return "good", gettext("up"), gettext("Up between {pair}.").format(pair=pair)
+    return "good", gettext("up"), gettext("Link {link} between {one} and {other} is up.").format(**pair)
 
 
 def _state(node: NodeState) -> tuple[str, str]:

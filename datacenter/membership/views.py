@@ -6,14 +6,19 @@ from typing import Any
 
 from django.http import HttpResponse
 from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods, require_POST
 
+from cluster.control.before_join_requests import FormerStores
 from cluster.control.import_requests import PlanImport
-from cluster.control.requests import DecodeInvitation, Interfaces, JoinInfo
+from cluster.control.requests import DecodeInvitation, Interfaces, JoinInfo, RemovedNodes
 from cluster.errors import InvalidInput, QuireError
 from cluster.model import LINKS_MAX
 from datacenter import gateway
-from datacenter.api.permission import AUDIT, ROOT
+from datacenter.api.call import Call
+from datacenter.api.permission import AUDIT, ROOT, permitted
+from datacenter.language.sentences import said
+from datacenter.membership import dialogs
 from datacenter.membership.addresses import choices
 from datacenter.membership.forms import read_create, read_join
 from datacenter.membership.invitation import join_information
@@ -29,7 +34,17 @@ INVITATION_CHARS_MAX = 8192  # the daemon has a closer bound; this keeps a paste
 @page
 @needs(AUDIT)
 async def cluster_page(request: Any) -> HttpResponse:
-    return await show(request, "membership/cluster.html", await load_picture(), holds_no_secret=True)
+    context = await page_context(request)
+    return await show(request, "membership/cluster.html", await load_picture(), holds_no_secret=True, **context)
+
+
+async def page_context(request: Any) -> dict[str, Any]:
+    """What the page shows beside the cluster state."""
+    return {
+        "is_root": await permitted(Call.of(request), ROOT),
+        "removed": await gateway.call(RemovedNodes()),
+        "former": await gateway.call(FormerStores()),
+    }
 
 
 @require_http_methods(["GET", "POST"])
@@ -38,7 +53,9 @@ async def cluster_page(request: Any) -> HttpResponse:
 async def create(request: Any) -> HttpResponse:
     """The dialog, and what it sends. Errors go back to the fields; success is the task's window in its place."""
     if request.method == "GET":
-        return fragment(request, "membership/_create.html", **await _link_choices())
+        return dialogs.custom_form(
+            request, "membership/_create.html", _("Create Cluster"), _("Create"), **await _link_choices()
+        )
     try:
         started = await gateway.call(read_create(request.POST, request.quire_user.username))
     except QuireError as error:
@@ -52,7 +69,8 @@ async def create(request: Any) -> HttpResponse:
 async def join_info(request: Any) -> HttpResponse:
     """What to carry to the node that is to join."""
     information = join_information(await gateway.call(JoinInfo()))
-    return fragment(request, "membership/_join_information.html", information=information)
+    is_root = await permitted(Call.of(request), ROOT)
+    return fragment(request, "membership/_join_information.html", information=information, is_root=is_root)
 
 
 @require_http_methods(["GET", "POST"])
@@ -62,7 +80,8 @@ async def join(request: Any) -> HttpResponse:
     """The dialog, and what it sends; as for `create`."""
     if request.method == "GET":
         content = await gateway.call(PlanImport(request.quire_user.username), timeout_s=IMPORT_TIMEOUT_S)
-        return fragment(request, "membership/_join.html", content=content, **await _link_choices())
+        context = {"content": content, **await _link_choices()}
+        return dialogs.custom_form(request, "membership/_join.html", _("Join Cluster"), _("Join"), **context)
     try:
         invitation = await _decoded(request) if request.POST.get("mode") != "manual" else None
         started = await gateway.call(read_join(request.POST, invitation, request.quire_user.username))
@@ -81,7 +100,7 @@ async def decode(request: Any) -> HttpResponse:
             invitation = await _decoded(request)
             found |= {"invitation": invitation, "changes_password": True, **await _link_choices()}
     except InvalidInput as error:
-        found["problem"] = error.fields.get("invitation", error.message)
+        found["problem"] = said(error.fields.get("invitation", error.message))
     return fragment(request, "membership/_invitation.html", **found)
 
 
@@ -89,13 +108,9 @@ async def _decoded(request: Any) -> dict[str, Any]:
     """Raises InvalidInput for the field `invitation`."""
     text = request.POST.get("invitation", "").strip()
     if not text:
-        raise InvalidInput(
-            gettext("nothing was pasted"), fields={"invitation": gettext("Paste the join information here.")}
-        )
+        raise dialogs.invalid("invitation", gettext("Paste the join information here."))
     if len(text) > INVITATION_CHARS_MAX:
-        raise InvalidInput(
-            gettext("too long"), fields={"invitation": gettext("This is too long to be join information.")}
-        )
+        raise dialogs.invalid("invitation", gettext("This text is too long to be join information."))
     decoded: dict[str, Any] = await gateway.call(DecodeInvitation(text=text))
     return decoded
 

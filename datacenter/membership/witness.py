@@ -1,8 +1,4 @@
-"""The cluster's witness in the browser: the dialogs to set it up and remove it.
-
-What may be is the daemon's to say; the work itself is a task, whose window takes the dialog's place. How the witness
-stands is put in words by `witness_words.py`.
-"""
+"""The dialogs that set up and remove the QDevice. `witness_words.py` describes its state."""
 
 from __future__ import annotations
 
@@ -10,53 +6,58 @@ from typing import Any
 
 from django.http import HttpResponse
 from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods
 
 from cluster.control.witness_requests import RemoveWitness, SetUpWitness
-from cluster.errors import InvalidInput, QuireError
-from datacenter import gateway
 from datacenter.api.permission import ROOT
-from datacenter.pages import fragment, load_picture, needs
+from datacenter.membership import dialogs
+from datacenter.pages import load_picture, needs
 from datacenter.session.page import page
-from datacenter.tasks.views import task_window
+from datacenter.sheets.sheet import Field, Values
 
-LINE_CHARS_MAX = 2000
+TOKEN_CHARS_MAX = 2000
+TOKEN = Field("invitation", _("Setup token"), "area", hint=_("Valid for one hour and for one cluster."))
+FORCE = Field(
+    "force",
+    _("Set up despite the odd node count"),
+    "check",
+    hint=_("The QDevice then becomes a single point of failure."),
+)
 
 
 @require_http_methods(["GET", "POST"])
 @page
 @needs(ROOT)
 async def set_up(request: Any) -> HttpResponse:
-    """The dialog, and what it sends."""
     cluster = (await load_picture()).cluster
+    fields = (TOKEN, FORCE) if len(cluster.nodes) % 2 else (TOKEN,)
+    act = dialogs.form("membership/_set_up_witness.html", _("Set up QDevice"), _("Set up"), *fields)
     if request.method == "GET":
-        return fragment(request, "membership/_set_up_witness.html", cluster=cluster, odd=len(cluster.nodes) % 2)
-    try:
-        line = request.POST.get("invitation", "").strip()
-        if not line or len(line) > LINE_CHARS_MAX:
-            sentence = gettext("Paste the line that the program on the witness printed.")
-            raise InvalidInput(sentence, fields={"invitation": sentence})
-        force, user = request.POST.get("force") == "1", request.quire_user.username
-        begun = await gateway.call(SetUpWitness(invitation=line, force=force, user=user))
-    except QuireError as error:
-        return fragment(request, "_errors.html", status=422, error=error)
-    return await task_window(request, begun["upid"], replaces_dialog=True)
+        return await dialogs.show_form(request, act, cluster=cluster)
+
+    async def setting_up(values: Values) -> SetUpWitness:
+        token = values["invitation"].strip()
+        if not token or len(token) > TOKEN_CHARS_MAX:
+            raise dialogs.invalid("invitation", gettext("Paste the line that script/witness printed."))
+        return SetUpWitness(invitation=token, force=values.get("force") == "1", user=request.quire_user.username)
+
+    return await dialogs.start_task(request, act, setting_up)
 
 
 @require_http_methods(["GET", "POST"])
 @page
 @needs(ROOT)
 async def remove(request: Any) -> HttpResponse:
-    """As `set_up`; the witness's host is typed to confirm."""
     cluster = (await load_picture()).cluster
     host = cluster.witness.host if cluster.witness is not None else ""
+    template, confirmation = "membership/_remove_witness.html", dialogs.confirmation(host)
+    act = dialogs.form(template, _("Remove QDevice"), _("Remove"), confirmation, dangerous=True)
     if request.method == "GET":
-        return fragment(request, "membership/_remove_witness.html", cluster=cluster, host=host)
-    try:
-        if request.POST.get("confirm", "").strip() != host:
-            sentence = gettext("Type {host} to confirm.").format(host=host)
-            raise InvalidInput(sentence, fields={"confirm": sentence})
-        begun = await gateway.call(RemoveWitness(user=request.quire_user.username))
-    except QuireError as error:
-        return fragment(request, "_errors.html", status=422, error=error)
-    return await task_window(request, begun["upid"], replaces_dialog=True)
+        return await dialogs.show_form(request, act, cluster=cluster)
+
+    async def removing(values: Values) -> RemoveWitness:
+        dialogs.check_confirmation(values, host)
+        return RemoveWitness(user=request.quire_user.username)
+
+    return await dialogs.start_task(request, act, removing)

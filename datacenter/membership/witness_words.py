@@ -9,14 +9,15 @@ from cluster.model import ClusterState, WitnessState
 from datacenter.language.sentences import said
 
 ALGORITHMS = {
-    "ffsplit": gettext_noop("of halves alike, one is chosen (ffsplit)"),
-    "lms": gettext_noop("the last one standing goes on (lms)"),
+    "ffsplit": gettext_noop("Fifty-fifty split (ffsplit)"),
+    "lms": gettext_noop("Last man standing (lms)"),
 }
 # As corosync-qdevice says how its connection stands.
 STATES = {
+    "": gettext_noop("Not running"),
     "Connected": gettext_noop("Connected"),
     "Connecting": gettext_noop("Connecting"),
-    "Connect failed": gettext_noop("Cannot connect"),
+    "Connect failed": gettext_noop("Connection failed"),
     "Disconnected": gettext_noop("Disconnected"),
 }
 
@@ -25,20 +26,20 @@ def standing(cluster: ClusterState) -> Health:
     """The one thing to know about the witness."""
     witness = cluster.witness
     if witness is None or not witness.host:
-        return Health("plain", gettext("No witness"), said(witness.advice) if witness is not None else "")
+        return Health("plain", gettext("Not configured"), said(witness.advice) if witness is not None else "")
     host = witness.host
     if witness.resting:
-        sentence = gettext("The number of nodes is odd, so {host} has no vote; with an even number it has one again.")
-        return Health("plain", gettext("Resting"), sentence.format(host=host))
+        sentence = gettext("{host} has no vote while the node count is odd.")
+        return Health("plain", gettext("Inactive"), sentence.format(host=host))
     apart = [name for name, seen in witness.seen if not seen.connected]
     if not witness.connected:
-        sentence = gettext("{host} does not answer any node.").format(host=host)
-        return Health("bad", gettext("Not connected"), f"{sentence} {_votes(witness)}")
+        sentence = gettext("No node can reach {host}.").format(host=host)
+        return Health("bad", gettext("Disconnected"), f"{sentence} {_votes(witness)}")
     if apart:
         sentence = gettext("Not connected: {nodes}.").format(nodes=", ".join(apart))
-        return Health("warning", gettext("Partly connected"), f"{sentence} {_votes(witness)}")
+        return Health("warning", gettext("Degraded"), f"{sentence} {_votes(witness)}")
     if plain := [name for name, seen in witness.seen if seen.tls is False]:
-        sentence = gettext("{nodes} speaks to {host} without TLS: others may read and answer in its place.")
+        sentence = gettext("The connection from {nodes} to {host} does not use TLS and could be intercepted.")
         return Health("warning", gettext("Not encrypted"), sentence.format(nodes=", ".join(plain), host=host))
     return Health("good", gettext("Connected"), f"{_votes(witness)} {said(witness.advice)}".strip())
 
@@ -51,6 +52,6 @@ def tls_active(witness: WitnessState) -> bool | None:
 
 def _votes(witness: WitnessState) -> str:
     if not witness.votes:
-        return gettext("Its vote does not count on this side.")
-    sentence = ngettext("This side has its {number} vote.", "This side has its {number} votes.", witness.votes)
+        return gettext("It does not vote for this partition.")
+    sentence = ngettext("It provides {number} vote.", "It provides {number} votes.", witness.votes)
     return sentence.format(number=witness.votes)

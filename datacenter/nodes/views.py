@@ -1,4 +1,4 @@
-"""A node's pages: what is known of it and how it does, and what it tells of its host on the tabs beside."""
+"""A node's pages: its summary, its sections and its menu. `live.py` pushes the same fragments."""
 
 from __future__ import annotations
 
@@ -7,55 +7,61 @@ from typing import Any
 
 import msgspec
 from django.http import HttpResponse
+from django.urls import reverse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
 from cluster.errors import Busy, NotFound, PeerError, QuireError
+from cluster.model import ClusterState, NodeState
 from datacenter.api import internal_call
-from datacenter.api.permission import perm
-from datacenter.nodes.tabs import TABS, NodeTab, listed, named
+from datacenter.guest_forms.create import may_create
+from datacenter.machines import inventory, table
+from datacenter.nodes import actions, sections
+from datacenter.nodes.actions import NODE_AUDIT
 from datacenter.pages import fragment, load_picture, needs, show
+from datacenter.sections import Section, SectionMenu
 from datacenter.session.page import page
-
-FRAMES = (_("hour"), _("day"), _("week"), _("month"), _("year"))
-CHARTS = (
-    ("cpu", "CPU"), ("load", _("Load")), ("memory", _("Memory")), ("swap", _("Swap")), ("network", _("Network")),
-    ("disk", _("Root disk")), ("pressure", _("Pressure: share of time something waited")),
-)  # fmt: skip
+from datacenter.sheets.own import Own
 
 
 @require_GET
 @page
-@needs(perm("/nodes/{name}", "Sys.Audit"))
+@needs(NODE_AUDIT)
 async def node_page(request: Any, name: str) -> HttpResponse:
     picture = await load_picture()
-    node = picture.cluster.node(name)
-    if node is None:
-        raise NotFound(gettext("There is no node {name} in this cluster.").format(name=name[:63]))
-    more: dict[str, Any] = {"node_tabs": TABS, "frames": FRAMES, "charts": CHARTS}
-    return await show(request, "nodes/summary.html", picture, holds_no_secret=True, node=node, **more)
+    context = await head_context(request, picture.cluster, name)
+    context["guests"] = await guest_counts(request, picture.cluster, name)
+    context["guest_table"] = await table.context(request, picture, node=name)
+    return await show(request, "nodes/summary.html", picture, holds_no_secret=True, section_menu=_menu(name), **context)
 
 
 @require_GET
 @page
-@needs(perm("/nodes/{name}", "Sys.Audit"))
-async def node_tab(request: Any, name: str, tab: str) -> HttpResponse:
-    """What the node itself says; a node that cannot be asked is said so in its place."""
-    picture, shown = await load_picture(), named(tab)
-    node = picture.cluster.node(name)
-    if node is None or shown is None:
-        raise NotFound(gettext("There is no page {tab} of a node {name} here.").format(tab=tab[:63], name=name[:63]))
-    context: dict[str, Any] = {"node": node, "node_tabs": TABS, "shown_tab": shown, "now_s": time.time()}
-    context |= await _asked(request, shown, name)
-    if request.GET.get("part"):
-        return fragment(request, "nodes/_tab_content.html", **context)
-    return await show(request, "nodes/tab.html", picture, **context)
+@needs(NODE_AUDIT)
+async def node_section(request: Any, name: str, tab: str) -> HttpResponse:
+    picture, section = await load_picture(), sections.named(tab)
+    if section is None:
+        raise NotFound(gettext("This page does not exist."))
+    context = await head_context(request, picture.cluster, name)
+    context |= await section_context(request, section, context["node"])
+    return await show(request, "nodes/section.html", picture, section_menu=_menu(name), **context)
 
 
 @require_GET
 @page
-@needs(perm("/nodes/{name}", "Sys.Audit"))
+@needs(NODE_AUDIT)
+async def node_menu(request: Any, name: str) -> HttpResponse:
+    """The items of the node's context menu, in the tree and in tables."""
+    cluster, own = (await load_picture()).cluster, await Own.of(request)
+    node = actions.find_node(cluster, name)
+    context = {"actions": actions.menu(cluster, node, own), "may_create": may_create(own), "preset": {"node": name}}
+    return fragment(request, "nodes/_menu.html", node=node, **context)
+
+
+@require_GET
+@page
+@needs(NODE_AUDIT)
 async def host_checks(request: Any, name: str) -> HttpResponse:
     """The content of the summary's panel. It loads separately, so that a slow node does not delay the page."""
     try:
@@ -68,11 +74,36 @@ async def host_checks(request: Any, name: str) -> HttpResponse:
     return fragment(request, "nodes/_check_results.html", findings=by_severity, now_s=time.time())
 
 
-async def _asked(request: Any, tab: NodeTab, name: str) -> dict[str, Any]:
-    found: dict[str, Any] = {"problem": "", "lines": None, "rows": []}
+async def head_context(request: Any, cluster: ClusterState, name: str) -> dict[str, Any]:
+    """Raises NotFound."""
+    node = actions.find_node(cluster, name)
+    return {"node": node, "actions": actions.menu(cluster, node, await Own.of(request))}
+
+
+async def guest_counts(request: Any, cluster: ClusterState, name: str) -> dict[str, int]:
+    """Of the node's guests that the user may see, without templates."""
+    visible = await inventory.guests(request.quire_user.username, cluster)
+    guests = [guest for guest in visible if guest.node == name and not guest.template]
+    return {
+        "total": len(guests),
+        "running": sum(guest.status == "running" for guest in guests),
+        "vms": sum(guest.type == "qemu" for guest in guests),
+        "containers": sum(guest.type == "lxc" for guest in guests),
+    }
+
+
+async def section_context(request: Any, section: sections.NodeSection, node: NodeState) -> dict[str, Any]:
+    """If the node cannot be reached, the error takes the place of the content."""
+    path, parameters = f"/nodes/{{node}}/{section.path}", {"node": node.name, **section.parameters}
     try:
-        answer = await internal_call.ask(request, "GET", f"/nodes/{{node}}/{tab.path}", {"node": name, **tab.given})
+        result = msgspec.to_builtins(await internal_call.ask(request, "GET", path, parameters))
     except QuireError as error:
-        return found | {"problem": error.message}
-    plain = msgspec.to_builtins(answer)
-    return found | ({"rows": listed(tab, plain)} if tab.columns else {"lines": plain[1:-1] or None})  # without cursors
+        return {"section": section, "problem": error.message}
+    return {"section": section, **sections.content(section, result, node.version)}
+
+
+def _menu(name: str) -> SectionMenu:
+    others = [
+        Section(each.label, reverse("node-tab", args=[name, each.name]), each.group) for each in sections.SECTIONS
+    ]
+    return SectionMenu(name, [Section(_("Summary"), reverse("node", args=[name])), *others])

@@ -17,7 +17,7 @@ from datacenter.api.permission import AUDIT, permitted
 from datacenter.guest_forms.create import may_create
 from datacenter.machines import listed
 from datacenter.machines.actions import ACTIONS
-from datacenter.nodes.tabs import TABS
+from datacenter.nodes.sections import SECTIONS
 from datacenter.pages import load_picture
 from datacenter.sheets.own import Own
 from datacenter.shell import resources, tree
@@ -49,7 +49,7 @@ async def index(request: Any) -> dict[str, Any]:
 
     entries = []
     if await permitted(Call.of(request), AUDIT):
-        sections = [Command(gettext(tab.label), f"/{tab.name}") for tab in TABS]
+        sections = [Command(gettext(section.label), f"/{section.name}") for section in SECTIONS]
         entries += [entry(node, gettext("Node"), sections) for node in tree.node_items(cluster)]
     for row in await listed.machines(request):
         guest = tree.Item(

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from django.urls import reverse
-from django.utils.translation import gettext
+from django.utils.translation import gettext, gettext_noop
 
 from cluster.model import ClusterState, NodeState
 from datacenter.templatetags.quire import state as node_state
@@ -92,7 +92,7 @@ def node_items(cluster: ClusterState) -> list[Item]:
 
 
 def _node_item(node: NodeState) -> Item:
-    state = node_state(node)
+    state = gettext_noop("maintenance") if node.online and node.maintenance else node_state(node)
     return Item("node", node.name, node.name, state, gettext(state), address="" if node.local else node.address)
 
 

@@ -10,5 +10,4 @@ urlpatterns = [
     path("datacenter/palette", views.palette, name="palette"),
     path("datacenter/palette/index", views.palette_index, name="palette-index"),
     path("menus/create", views.create_menu, name="create-menu"),
-    path("menus/nodes/<str:name>", views.node_menu, name="node-menu"),
 ]

@@ -1,4 +1,4 @@
-"""Parts of the shell that load on demand: the command palette and its index, the Create menu and a node's menu."""
+"""Parts of the shell that load on demand: the command palette and its index, and the Create menu."""
 
 from __future__ import annotations
 
@@ -35,10 +35,3 @@ async def palette_index(request: Any) -> HttpResponse:
 async def create_menu(request: Any) -> HttpResponse:
     own = await Own.of(request)
     return fragment(request, "shell/_create_menu.html", may_create=may_create(own), entries=create.entries(own))
-
-
-@require_GET
-@page
-async def node_menu(request: Any, name: str) -> HttpResponse:
-    own = await Own.of(request)
-    return fragment(request, "shell/_node_menu.html", name=name, preset={"node": name}, may_create=may_create(own))

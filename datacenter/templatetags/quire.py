@@ -153,12 +153,6 @@ def reading(node: NodeState, name: str) -> float | None:
 
 
 @register.filter
-def sample_json(node: NodeState) -> str:
-    """The last sample for `charts.js`, which draws it at the right edge."""
-    return json.dumps({"time": node.sample.time_s, "values": node.sample.values}) if node.sample else ""
-
-
-@register.filter
 def link_address(node: NodeState, number: int) -> str:
     return next((link.address for link in node.links if link.number == number), "")
 
@@ -168,16 +162,6 @@ def link_priority(cluster: ClusterState, number: int) -> int | None:
     """What corosync.conf says of a link, for all nodes alike."""
     links = (link for node in cluster.nodes for link in node.links if link.number == number)
     return next((link.priority for link in links if link.priority is not None), None)
-
-
-@register.filter
-def pips(quorum: Quorum) -> list[str]:
-    """One word per expected vote, for the row of votes: present or absent, and which one makes the quorum."""
-    return [
-        ("pip-present" if number <= quorum.total_votes else "pip-absent")
-        + (" pip-needed" if number == quorum.quorum else "")
-        for number in range(1, quorum.expected_votes + 1)
-    ]
 
 
 @register.filter

@@ -12,14 +12,9 @@ from django import template
 from django.utils.html import format_html
 from django.utils.translation import gettext
 
-from cluster.core.health import Health
-from cluster.model import ClusterState, NodeState, WitnessState
 from datacenter.assets import address_of
 from datacenter.assets import page_scripts as names_of_scripts
 from datacenter.language.words import as_json as script_words_json
-from datacenter.membership import heat_map, link_cells
-from datacenter.membership.topology import Drawing, seen
-from datacenter.membership.witness_words import ALGORITHMS, STATES, standing, tls_active
 
 register = template.Library()
 
@@ -108,53 +103,3 @@ def copyable(text: str | None) -> str:
     if not text:
         return "–"
     return format_html('<button type="button" class="copy-self" data-copy-self tabindex="-1">{}</button>', text)
-
-
-@register.simple_tag
-def link_row(cluster: ClusterState, node: NodeState, number: int) -> list[link_cells.LinkCell]:
-    """What a node measures on one of its links, towards each node."""
-    return link_cells.row(cluster, node, number)
-
-
-@register.simple_tag
-def link_columns(cluster: ClusterState) -> list[str]:
-    """The peers that have a column of their own."""
-    return link_cells.columns(cluster)
-
-
-@register.simple_tag
-def shows_each_peer(cluster: ClusterState) -> bool:
-    return link_cells.shows_each_peer(cluster)
-
-
-@register.simple_tag
-def heat_maps(cluster: ClusterState) -> list[heat_map.HeatMap]:
-    """The latencies of a large cluster, a map per link."""
-    return heat_map.maps(cluster)
-
-
-@register.simple_tag
-def topology(cluster: ClusterState) -> Drawing:
-    """The drawing of who sees whom now."""
-    return seen(cluster)
-
-
-@register.simple_tag
-def witness_standing(cluster: ClusterState) -> Health:
-    """How the cluster's witness stands."""
-    return standing(cluster)
-
-
-@register.filter
-def witness_tls(witness: WitnessState) -> bool | None:
-    return tls_active(witness)
-
-
-@register.filter
-def witness_state(state: str) -> str:
-    return gettext(STATES[state]) if state in STATES else state
-
-
-@register.filter
-def witness_algorithm(name: str) -> str:
-    return gettext(ALGORITHMS[name]) if name in ALGORITHMS else name

@@ -71,7 +71,7 @@ function warnOfTwice(row, rows) {
   const slot = row.querySelector("[data-error-for-link]");
   const twice = (of) => of(row).value && rows.some((other) => other !== row && of(other).value === of(row).value);
   slot.textContent = twice(numberOf)
-    ? t("Link {number} is given more than once.").replace("{number}", numberOf(row).value)
+    ? t("Link {number} is used more than once.").replace("{number}", numberOf(row).value)
     : twice(addressOf)
       ? t("{address} is used for more than one link.").replace("{address}", addressOf(row).value)
       : "";

@@ -29,11 +29,18 @@ def opened(here: Visit, visitor: Visitor, node: str) -> Page:
     return signed_in(visitor(), here[node].url, here.password)
 
 
+def from_menu(page: Page, item: str, node: str = "") -> Locator:
+    """Open a dialog from the Cluster page's More menu, or from the menu in a node's row."""
+    owner = page.locator(f"#node-row-{node}" if node else "#cluster-information")
+    owner.get_by_role("button", name=f"Actions for {node}" if node else "More").click()
+    return pages.open_dialog(page, item)
+
+
 def confirm(shown: Locator, name: str, button: str) -> None:
     """A wrong name is refused in the dialog; then the right one."""
     shown.get_by_label(re.compile("to confirm")).fill("someone-else")
     shown.get_by_role("button", name=button, exact=True).click()
-    expect(shown.locator(".field-error", has_text=f"Type the node's name, {name}")).to_be_visible()
+    expect(shown.locator(".field-error", has_text=f"The text must match {name}")).to_be_visible()
     shown.get_by_label(re.compile("to confirm")).fill(name)
     shown.get_by_role("button", name=button, exact=True).click()
 
@@ -89,13 +96,13 @@ def join_token(page: Page) -> str:
     """Made on a member's page → the text that holds it."""
     dialog = pages.open_dialog(page, "Join Information")
     dialog.get_by_label("Name", exact=True).fill("rack 4")
-    dialog.get_by_role("button", name="Make join token").click()
+    dialog.get_by_role("button", name="Create token").click()
     made = dialog.locator(".token-made")
-    expect(made).to_contain_text("Whoever has this may add one node")
+    expect(made).to_contain_text("Anyone with this token can add 1 node")
     expect(made.get_by_role("img", name="QR code of the join information")).to_be_visible()
-    expect(made.get_by_label("In its cloud-init")).to_have_value(re.compile("^#cloud-config"))
-    text = made.get_by_label("Join information with the token").input_value()
-    expect(made.get_by_label("On the command line of the new node")).to_have_value(f"pvecm join {text}")
+    expect(made.get_by_label("cloud-init user data")).to_have_value(re.compile("^#cloud-config"))
+    text = made.get_by_label("Join information with token").input_value()
+    expect(made.get_by_label("Command for the new node")).to_have_value(f"pvecm join {text}")
     look(page, "join-token", ".token-made")
     close(page)
     return text
@@ -103,18 +110,18 @@ def join_token(page: Page) -> str:
 
 def checked_first(dialog: Locator) -> None:
     """Both sides look at each other over both links before anything is sent."""
-    dialog.get_by_role("button", name="Check first").click()
+    dialog.get_by_role("button", name="Run preflight checks").click()
     expect(dialog.locator(".finding").first).to_be_visible(timeout=SOON_MS)
-    expect(dialog.locator(".findings-head")).not_to_contain_text("Looking", timeout=SOON_MS)
+    expect(dialog.locator(".findings-head")).not_to_contain_text("Checking", timeout=SOON_MS)
     for code in ("peer", "unique-name", "unique-address", "unique-id", "udp", "tcp", "mtu", "engine-version"):
         expect(dialog.locator(f".finding[data-code={code}]").first).to_have_class("finding finding-ok")
 
 
 def compared(page: Page, names: list[str]) -> None:
-    dialog = pages.open_dialog(page, "Compare Nodes")
+    dialog = pages.open_dialog(page, "Compare nodes")
     for name in names:
         expect(dialog.locator(".findings")).to_contain_text(f"{name} responded.", timeout=SOON_MS)
-    expect(dialog.locator(".findings-head")).not_to_contain_text("Looking", timeout=SOON_MS)
+    expect(dialog.locator(".findings-head")).not_to_contain_text("Checking", timeout=SOON_MS)
     dialog.get_by_role("button", name="Close").last.click()
 
 

@@ -6,7 +6,7 @@ from playwright.sync_api import expect
 
 from demo.visitor import eventually
 from tests.browser.conftest import Visitor
-from tests.browser.test_real_machine import at, opened, send
+from tests.browser.test_real_machine import at, send
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
@@ -21,9 +21,10 @@ def test_the_advice_is_followed_by_a_click(visitor: Visitor) -> None:
                 alpha.task_end(alpha.post("/nodes/alpha/qemu", vmid=vmid, memory=tenths * tenth_mib, start=1)) == "OK"
             )
         eventually("there is advice", lambda: alpha.get("/nodes/alpha/placement")["advice"], 60)
-        page = at(visitor, visit, "alpha", "/datacenter/machines/maintenance")
-        expect(page.locator("#shown")).to_contain_text("Memory is short: moving 101 to beta frees")
-        dialog = opened(page, "Migrate")
+        page = at(visitor, visit, "alpha", "/nodes/alpha")
+        expect(page.locator(".node-notice")).to_contain_text("Memory is low. Migrating VM 101 to beta would free")
+        page.locator(".node-notice").get_by_role("button", name="Migrate").click()
+        dialog = page.locator("dialog[open]:not(.htmx-added)")
         expect(dialog).to_contain_text("Expected downtime")
         send(dialog)
         expect(page.locator('#tree-machines-beta [data-vmid="101"]')).to_contain_text("Running")

@@ -16,6 +16,7 @@ from playwright.sync_api import Locator, expect
 from tests.browser.conftest import Visitor
 from tests.browser.keyed import DIALOGS, Keyed, enter
 from tests.browser.site import Site, go_again, signed_in
+from tests.browser.walk import navigate
 from tests.datacenter.fake_daemon import FINGERPRINT, PASSWORD
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(180)]
@@ -29,26 +30,27 @@ def test_the_dialogs_that_change_the_cluster(site: Site, visitor: Visitor) -> No
     go_again(page)
     invitation(keyed)
     site.do("refuse", request="Rename", field="name", sentence="There is one of that name.")
-    job(site, keyed, "Rename the cluster", {"name": "taken"}, {"name": "works"}, "Rename")
-    job(site, keyed, "Rename beta", {"name": "gamma"}, {"name": "delta"}, "Rename")
-    job(site, keyed, "Remove beta", {"confirm": "bet"}, {"confirm": "beta"})
-    job(site, keyed, "Leave the cluster", {"confirm": ""}, {"confirm": "alpha"})
-    job(site, keyed, "Change Links", {}, {"link0-beta": "10.0.0.77"})
-    expected = keyed.page.get_by_role("button", name="Expected Votes")
+    job(site, keyed, "Rename cluster", {"name": "taken"}, {"name": "works"}, "Rename")
+    navigate(page, site.url, "/nodes/beta")
+    job(site, keyed, "Rename$", {"name": "gamma"}, {"name": "delta"}, "Rename")
+    job(site, keyed, "Remove from cluster", {"confirm": "bet"}, {"confirm": "beta"})
+    navigate(page, site.url, "/datacenter/cluster")
+    job(site, keyed, "Leave Cluster", {"confirm": ""}, {"confirm": "alpha"})
+    job(site, keyed, "Edit links", {}, {"link0-beta": "10.0.0.77"})
+    expected = keyed.page.get_by_role("button", name="Set expected votes", include_hidden=True)
     refused(keyed, expected, {"expected": "many"})
     keyed.fill({"expected": "1", "sure": "1", "minutes": "5"})
     assert keyed.send() == 200
-    expect(keyed.dialog).to_contain_text("is expected now")
-    keyed.escape(expected)
+    keyed.closed(expected)
     site.do("run_corosync")
-    job(site, keyed, "Set Up Witness", {"invitation": ""}, {"invitation": "quire-witness:e30"})
+    job(site, keyed, "Set up QDevice", {"invitation": ""}, {"invitation": "quire-witness:e30"})
     site.do("run_corosync", witness="10.0.0.9")
-    job(site, keyed, "Remove Witness", {"confirm": "10.0.0.8"}, {"confirm": "10.0.0.9"})
+    job(site, keyed, "Remove QDevice", {"confirm": "10.0.0.8"}, {"confirm": "10.0.0.9"})
     site.do("remember_join")
     go_again(page)
-    job(site, keyed, "Undo the join", {"confirm": "beta"}, {"confirm": "alpha"})
+    job(site, keyed, "Undo join", {"confirm": "beta"}, {"confirm": "alpha"})
     assert keyed.problems == [], "\n".join(keyed.problems)
-    assert set(DIALOGS["cluster"].values()) - keyed.walked == {"join-title"}
+    assert set(DIALOGS["cluster"].values()) <= keyed.walked
 
 
 def test_a_cluster_is_joined_after_a_wrong_text_and_a_wrong_password(site: Site, visitor: Visitor) -> None:
@@ -64,12 +66,12 @@ def test_a_cluster_is_joined_after_a_wrong_text_and_a_wrong_password(site: Site,
     assert keyed.send() == 200
     followed(site, keyed)
     assert keyed.problems == [], "\n".join(keyed.problems)
-    assert keyed.walked == {"join-title", "task-title"}
+    assert keyed.walked == {"act-title", "task-title"}
 
 
 def job(site: Site, keyed: Keyed, button: str, wrong: dict[str, str], right: dict[str, str], name: str = "") -> None:
     """Refused, closed, refused again, mended and seen to its end in the window of its task."""
-    opener = keyed.page.get_by_role("button", name=re.compile(f"^{button}")).first
+    opener = keyed.page.get_by_role("button", name=re.compile(f"^{button}"), include_hidden=True).first
     if name:
         site.do("refuse", request=name, field="name", sentence="There is one of that name.")
     refused(keyed, opener, wrong)

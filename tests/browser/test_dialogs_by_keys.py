@@ -19,6 +19,7 @@ from playwright.sync_api import Browser, Page, Route, expect
 from datacenter.account import sheets as account
 from datacenter.alerts import views as alerts
 from datacenter.machines import views as machines
+from datacenter.nodes.actions import ACTIONS
 from datacenter.options import views as options
 from datacenter.permissions import views as permissions
 from datacenter.storage import views as storage
@@ -38,9 +39,9 @@ ELSEWHERE = {title for walk in ("cluster", "file") for title in DIALOGS[walk].va
 REFUSED_ONLY = {"/account/sessions/end-all", "/account/me/password"}  # they would end the walk
 # The list changes by itself a moment after these: they are opened and left.
 TURNS = {f"/datacenter/machines/removed/{name}" for name in ("restore", "purge")}
-# These take other nodes: `test_real_machine.py` and `test_balance.py` send them.
-TURNS |= {"/datacenter/machines/maintenance/begin"}
-OF_A_NODE = {f"/datacenter/machines/{name}" for name in ("maintenance/end", "maintenance/migrate", "foreign/adopt")}
+# These would stop or migrate the guests: `test_real_machine.py` and tests/datacenter/test_node_pages.py send them.
+TURNS |= {f"/nodes/*/actions/{name}" for name in ACTIONS}
+OF_A_NODE = {"/datacenter/machines/foreign/adopt"}
 # These take a file, or a host with a network of its own: `test_real_machine.py` sends them.
 UPLOAD, OF_A_BRIDGE = (
     "/datacenter/images/library/upload",
@@ -148,7 +149,8 @@ def one_of_a_list(keyed: Keyed, address: str) -> str:
     page = keyed.page
     opener = page.locator(f'{OPENERS}[hx-get="{address}"]').first
     keyed.open(opener, address)
-    if keyed.title() in ELSEWHERE:
+    changes_membership = address.startswith("/datacenter/cluster/") and keyed.title() == "act-title"
+    if keyed.title() in ELSEWHERE or changes_membership:
         keyed.escape(opener)
         return "elsewhere"
     if address == UPLOAD:

@@ -69,9 +69,12 @@ def test_sections_the_drawer_and_the_menu(page: Page, site: Site) -> None:
 
 def test_what_has_the_focus_keeps_it_while_the_page_changes_around_it(page: Page, site: Site) -> None:
     site.do("form", count=3)
-    nodes = page.locator("#cluster-information dd").nth(2)
+    nodes = page.locator("#cluster-nodes .count")
     expect(nodes).to_have_text("3")
-    for button in (page.get_by_role("button", name="Join Information"), page.get_by_role("button", name="Rename beta")):
+    for button in (
+        page.get_by_role("button", name="Join Information"),
+        page.get_by_role("button", name="Actions for beta"),
+    ):
         site.do("form", count=3)
         expect(nodes).to_have_text("3")
         button.focus()

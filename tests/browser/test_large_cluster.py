@@ -32,6 +32,14 @@ def page(node: Services, visitor: Visitor) -> Page:
     return signed_in(visitor(), node.url)
 
 
+def test_twelve_nodes_fit_on_a_laptop_screen_below_one_row_of_tiles(page: Page) -> None:
+    page.set_viewport_size({"width": 1440, "height": 900})
+    expect(page.locator("#cluster-nodes tbody tr").nth(11)).to_be_in_viewport(ratio=1)
+    tops = page.locator("#cluster-status .stat").evaluate_all("all => all.map((each) => each.offsetTop)")
+    assert len(tops) == 4 and len(set(tops)) == 1
+    assert page.locator("#cluster-nodes .table-scroll").evaluate("box => box.scrollWidth <= box.clientWidth")
+
+
 @pytest.mark.parametrize("width", [1440, 360])
 def test_a_click_on_a_square_of_the_map_shows_the_past_of_that_pair(page: Page, width: int) -> None:
     page.set_viewport_size({"width": width, "height": 900})

@@ -29,6 +29,7 @@ from tests.browser.life import (
     close,
     compared,
     confirm,
+    from_menu,
     is_below,
     join_token,
     look,
@@ -101,7 +102,7 @@ def test_a_node_that_has_content_is_shown_what_becomes_of_it_and_brings_it_along
     )
     look(gamma, "join-plan", ".plan-list")
 
-    dialog.get_by_label("Bring it along into the cluster").uncheck()
+    dialog.get_by_label("Import into the cluster").uncheck()
     dialog.get_by_role("button", name="Join ‘office’").click()
     expect(dialog.locator(".task-step")).to_contain_text("whose IDs could conflict", timeout=SOON_MS)
     close(gamma)
@@ -123,10 +124,10 @@ def test_a_node_that_has_content_is_shown_what_becomes_of_it_and_brings_it_along
     close(gamma)
     pages.expect_nodes(alpha, NAMES, SOON_S)
     pages.expect_state(alpha, "gamma", "online", SOON_S)
-    copies = gamma.get_by_role("region", name="Copies of This Node's Store")
-    expect(copies).to_contain_text("from before it joined office", timeout=SOON_MS)
-    expect(copies.get_by_role("button", name="Undo the join")).to_be_visible()
-    look(gamma, "join-copies", "[aria-labelledby=copies-title]")
+    copies = gamma.get_by_role("region", name="Configuration backups")
+    expect(copies).to_contain_text("before joining office", timeout=SOON_MS)
+    expect(copies.get_by_role("button", name="Undo join")).to_be_visible()
+    look(gamma, "join-copies", "#store-backups")
 
     for path, said in (("storage.cfg", "dir: fast-gamma"), (ITS_GUEST, "scsi0: fast-gamma:vm-100-disk-0")):
         alpha.goto(f"{office['alpha'].url}/datacenter/config?path={path}")
@@ -140,58 +141,58 @@ def test_a_change_of_addresses_that_nobody_confirms_goes_back_while_the_page_cou
 ) -> None:
     alpha, beta = opened(office.visit, visitor, "alpha"), opened(office.visit, visitor, "beta")
     former = used(office)
-    dialog = pages.open_dialog(alpha, "Change Links")
+    dialog = pages.open_dialog(alpha, "Edit links")
     for name in NAMES:
         network, _, last = office.lab.address(name, 1).rpartition(".")
         moved = f"{network}.{int(last) + MOVED}"
         office[name].command("ip", "addr", "add", f"{moved}/24", "dev", "link1")
         dialog.locator(f"input[name=link1-{name}]").fill(moved)
-    waits = dialog.get_by_label("Seconds until it goes back, unless it is confirmed")
+    waits = dialog.get_by_label("Revert unless confirmed within")
     waits.fill("2")
-    dialog.get_by_role("button", name="Change", exact=True).click()
-    expect(dialog.get_by_text(re.compile("The time until an unconfirmed change is back is from")).first).to_be_visible()
+    dialog.get_by_role("button", name="Apply", exact=True).click()
+    expect(dialog.get_by_text(re.compile("The confirmation timeout must be from")).first).to_be_visible()
     waits.fill(str(CONFIRM_S))
     look(alpha, "links-dialog", "#change-links-confirm")
-    dialog.get_by_role("button", name="Change", exact=True).click()
+    dialog.get_by_role("button", name="Apply", exact=True).click()
 
     trial = alpha.locator("#link-trial")
-    expect(trial).to_contain_text("A change of the links is on trial.", timeout=SOON_MS)
-    expect(trial.locator("button", has_text="Keep it")).to_be_attached()
+    expect(trial).to_contain_text("Link change pending confirmation.", timeout=SOON_MS)
+    expect(trial.locator("button", has_text="Confirm")).to_be_attached()
     counted = trial.locator("time[data-left]")
     expect(counted).to_have_text(re.compile(r"^\d+ s$"))
     before = counted.inner_text()
     expect(counted).not_to_have_text(before)
-    expect(beta.locator("#link-trial")).to_contain_text("root@pam began it.")
+    expect(beta.locator("#link-trial")).to_contain_text("The change by root@pam")
     look(beta, "links-trial", "#link-trial")
 
     expect(dialog.locator(".task-step")).to_contain_text("went back", timeout=SOON_MS)
     close(alpha)
     for page in (alpha, beta):
         back = page.locator("#link-trial")
-        expect(back).to_contain_text("The former links are in use again.", timeout=SOON_MS)
-        expect(back).to_contain_text("The change that root@pam began was not kept")
-        expect(page.get_by_role("button", name="Change Links")).to_be_enabled()
+        expect(back).to_contain_text("Link change reverted.", timeout=SOON_MS)
+        expect(back).to_contain_text("The change by root@pam was reverted")
+        expect(page.get_by_role("button", name="Edit links")).to_be_enabled()
     look(alpha, "links-back", "#link-trial")
     assert used(office) == former
 
 
 def test_a_link_is_taken_out_of_corosync_and_added_again_and_kept(office: Office, visitor: Visitor) -> None:
     page, former = opened(office.visit, visitor, "alpha"), used(office)
-    dialog = pages.open_dialog(page, "Change Links")
+    dialog = pages.open_dialog(page, "Edit links")
     dialog.locator("input[name=link1-remove]").check()
-    dialog.get_by_label("Confirm by itself").check()
-    dialog.get_by_role("button", name="Change", exact=True).click()
+    dialog.get_by_label("Confirm automatically").check()
+    dialog.get_by_role("button", name="Apply", exact=True).click()
     pages.await_task(page, SOON_S)
     assert used(office) == {}
 
     expect(page.locator("#cluster-links caption", has_text="Link 1")).to_have_count(0, timeout=SOON_MS)
-    dialog = pages.open_dialog(page, "Change Links")
+    dialog = pages.open_dialog(page, "Edit links")
     for name in NAMES:
         dialog.locator(f"input[name=link1-{name}]").fill(office.lab.address(name, 1))
-    dialog.get_by_role("button", name="Change", exact=True).click()
+    dialog.get_by_role("button", name="Apply", exact=True).click()
     expect(dialog.get_by_role("list", name="Log")).to_contain_text("Confirm the change within", timeout=SOON_MS)
     close(page)
-    page.locator("#link-trial").get_by_role("button", name="Keep it").click()
+    page.locator("#link-trial").get_by_role("button", name="Confirm").click()
     expect(page.locator("#link-trial")).to_be_hidden(timeout=SOON_MS)
     expect(page.locator("#cluster-links caption", has_text="Link 1")).to_be_visible(timeout=SOON_MS)
     assert used(office) == former
@@ -200,29 +201,29 @@ def test_a_link_is_taken_out_of_corosync_and_added_again_and_kept(office: Office
 def test_a_node_and_the_cluster_are_called_otherwise_and_back_again(office: Office, visitor: Visitor) -> None:
     page = opened(office.visit, visitor, "alpha")
     for former, name in (("beta", "betty"), ("betty", "beta")):
-        dialog = pages.open_dialog(page, f"Rename {former}")
+        dialog = from_menu(page, "Rename", former)
         dialog.get_by_label("New name").fill("gamma")
         expect(dialog).to_contain_text("is part of the cluster already")
         dialog.get_by_label("New name").fill(name)
-        expect(dialog).to_contain_text(f"Call the node {former} {name}")
+        expect(dialog).to_contain_text(f"Rename the node {former} to {name}")
         dialog.get_by_role("button", name="Rename", exact=True).click()
         pages.await_task(page, SOON_S)
         pages.expect_nodes(page, ["alpha", name, "gamma"], SOON_S)
         pages.expect_state(page, name, "online", SOON_S)
         eventually("corosync calls it so", lambda name=name: name in office["gamma"].command(*LISTED).stdout, SOON_S)
     for name in ("bureau", "office"):
-        dialog = pages.open_dialog(page, "Rename the cluster")
+        dialog = from_menu(page, "Rename cluster")
         dialog.get_by_label("New name").fill(name)
-        expect(dialog).to_contain_text(f"Call the cluster {name}")
+        expect(dialog).to_contain_text(f"Rename the cluster to {name}")
         dialog.get_by_role("button", name="Rename", exact=True).click()
         pages.await_task(page, SOON_S)
-        expect(page.locator("#cluster-information dd").first).to_contain_text(name, timeout=SOON_MS)
+        expect(page.locator("#cluster-name")).to_contain_text(name, timeout=SOON_MS)
     whole(office, NAMES)
 
 
 def test_a_live_node_is_removed_by_its_plan_and_the_removal_is_taken_back(office: Office, visitor: Visitor) -> None:
     page = opened(office.visit, visitor, "alpha")
-    dialog = pages.open_dialog(page, "Remove gamma")
+    dialog = from_menu(page, "Remove from cluster", "gamma")
     expect(dialog.locator(".plan-votes")).to_contain_text("3 of 3")
     expect(dialog.locator(".plan-order")).to_contain_text("it disconnects cleanly")
     expect(dialog.locator(".plan-references")).to_contain_text("guest 101")
@@ -234,9 +235,9 @@ def test_a_live_node_is_removed_by_its_plan_and_the_removal_is_taken_back(office
     said = opened(office.visit, visitor, "gamma")
     expect(said.locator("body")).to_contain_text("was removed from the cluster office", timeout=SOON_MS)
 
-    gone = page.get_by_role("region", name="Former Nodes")
+    gone = page.get_by_role("region", name="Removed nodes")
     gone.get_by_role("button", name="Undo removal").click()
-    expect(page.locator("#cluster-gone")).to_contain_text("gamma is a member again")
+    expect(page.locator("#cluster-notice")).to_contain_text("gamma is a member again")
     pages.expect_nodes(page, NAMES, SOON_S)
     pages.expect_state(page, "gamma", "online", SOON_S)
     whole(office, NAMES)
@@ -253,29 +254,28 @@ def test_votes_are_lowered_for_a_minute_and_a_node_that_lost_its_cluster_is_sepa
         pages.expect_state(page, name, "offline", SOON_S)
     expect(page.locator("#read-only")).to_contain_text("beta", timeout=SOON_MS)
 
-    dialog = pages.open_dialog(page, "Expected Votes")
+    dialog = from_menu(page, "Set expected votes")
     expect(dialog).to_contain_text("3 votes are configured and 1 present; 2 are needed now.")
     expect(dialog).to_contain_text("With 1 expected, 1 would be needed: this partition would be quorate.")
     expect(dialog).to_contain_text("a majority of the configured votes")
-    expect(dialog.locator(".note", has_text="beta, 1 vote:")).to_contain_text("answers at none of its addresses.")
+    expect(dialog.locator(".note", has_text="beta, 1 vote:")).to_contain_text("does not respond at any address.")
     alive = dialog.locator(".note", has_text="gamma, 1 vote:")
-    expect(alive).to_contain_text(f"answers at {office.lab.management_address('gamma')}, so it is not off.")
+    expect(alive).to_contain_text(f"responds at {office.lab.management_address('gamma')}, so it is not powered off.")
     look(page, "expected-dialog")
-    dialog.get_by_label("For how many minutes").fill("1")
-    lower = dialog.get_by_role("button", name="Expect fewer votes")
+    dialog.get_by_label("Duration (minutes)").fill("1")
+    lower = dialog.get_by_role("button", name="Apply")
     lower.click()
-    expect(dialog.get_by_text("Say that you know that they are off.").first).to_be_visible()
-    dialog.get_by_label("I know that the nodes that are not here are switched off").check()
+    expect(dialog.get_by_text("Confirm that the missing nodes are powered off.").first).to_be_visible()
+    dialog.get_by_label("The missing nodes are powered off").check()
     lower.click()
-    expect(dialog.locator(".form-errors")).to_contain_text("may go on by itself, and then both sides act")
-    dialog.get_by_label("Do it although a node answers").check()
+    expect(dialog.locator(".form-errors")).to_contain_text("causes a split brain")
+    dialog.get_by_label("Continue even though a missing node responds").check()
     lower.click()
-    expect(dialog).to_contain_text("1 vote is expected now; 3 are configured.")
-    close(page)
+    expect(dialog).to_have_count(0)
     for path in EVERY_PAGE:
         page.goto(office["alpha"].url + path)
         banner = page.get_by_role("region", name="Expected votes are lowered")
-        expect(banner).to_contain_text("Expected votes are lowered on this node: 1 instead of 3. root@pam did it.")
+        expect(banner).to_contain_text("root@pam lowered the expected votes on this node from 3 to 1.")
     look(page, "expected-banner")
     assert "Quorate:          Yes" in office["alpha"].command("corosync-quorumtool", "-s").stdout
 
@@ -290,15 +290,15 @@ def test_votes_are_lowered_for_a_minute_and_a_node_that_lost_its_cluster_is_sepa
 def separate(office: Office, page: Page) -> None:
     """gamma, which hears nobody over its links, becomes a node on its own: alpha answers, so it takes a second yes."""
     pages.expect_state(page, "alpha", "offline", SOON_S)
-    dialog = pages.open_dialog(page, "Leave the cluster")
-    expect(dialog).to_contain_text("Separated, this node keeps its copy of the configuration")
-    expect(dialog).to_contain_text("What names gamma stays as it is: nothing is archived or taken out.")
+    dialog = from_menu(page, "Leave Cluster")
+    expect(dialog).to_contain_text("After a forced leave, the other nodes still list this node")
+    expect(dialog).to_contain_text("References to gamma in the cluster configuration are not changed.")
     answers = f"alpha answers at {office.lab.management_address('alpha')}"
     expect(dialog.locator(".note-bad").last).to_contain_text(answers)
     expect(dialog.locator(".note-bad").last).to_contain_text("so not all the other nodes are down")
     look(page, "separate-dialog")
-    dialog.get_by_label("Leave without asking the cluster").check()
-    dialog.get_by_label("Separate this node even if another one is alive").check()
+    dialog.get_by_label("Leave without updating the cluster").check()
+    dialog.get_by_label("Leave even if another node is alive").check()
     confirm(dialog, "gamma", "Leave")
     alone(office.visit, "gamma")
 
@@ -310,7 +310,7 @@ def test_a_separated_node_comes_back_by_a_token_and_is_itself_again_when_that_is
     office.power_on(["beta"])
     alpha = opened(office.visit, visitor, "alpha")
     pages.expect_state(alpha, "beta", "online", SOON_S)
-    dialog = pages.open_dialog(alpha, "Remove gamma")
+    dialog = from_menu(alpha, "Remove from cluster", "gamma")
     expect(dialog.locator(".plan-votes")).to_contain_text("2 of 3")
     look(alpha, "remove-plan")
     confirm(dialog, "gamma", "Remove")
@@ -335,18 +335,18 @@ def test_a_separated_node_comes_back_by_a_token_and_is_itself_again_when_that_is
     pages.expect_state(alpha, "gamma", "online", SOON_S)
     assert office.lab.address("gamma") in office["alpha"].command("corosync-cmapctl").stdout
     pages.open_dialog(alpha, "Join Information")
-    expect(pages.dialog(alpha).locator(".token-list")).to_contain_text("1 of 1 used by gamma")
+    expect(pages.dialog(alpha).locator(".token-list")).to_contain_text("1 of 1 used (gamma)")
     close(alpha)
     compared(alpha, NAMES)
 
     gamma = opened(office.visit, visitor, "gamma")
-    gamma.get_by_role("button", name="Undo the join").click()
-    confirm(pages.dialog(gamma), "gamma", "Undo the join")
+    gamma.get_by_role("button", name="Undo join").click()
+    confirm(pages.dialog(gamma), "gamma", "Undo join")
     alone(office.visit, "gamma")
     assert own(office) == before
     gamma = opened(office.visit, visitor, "gamma")
-    expect(gamma.get_by_role("region", name="Copies of This Node's Store")).to_be_visible()
-    look(gamma, "restored", "[aria-labelledby=copies-title]")
+    expect(gamma.get_by_role("region", name="Configuration backups")).to_be_visible()
+    look(gamma, "restored", "#store-backups")
     gamma.goto(f"{office['gamma'].url}/datacenter/config?path={ITS_GUEST}")
     expect(gamma.locator("pre.file-text")).to_contain_text("name: of-gamma")
     eventually("two are left", lambda: office["alpha"].sign_in().online() == {"alpha", "beta"}, SOON_S)
@@ -354,8 +354,8 @@ def test_a_separated_node_comes_back_by_a_token_and_is_itself_again_when_that_is
 
 def test_a_node_leaves_from_its_own_page_and_comes_back_under_its_name(office: Office, visitor: Visitor) -> None:
     page = opened(office.visit, visitor, "beta")
-    dialog = pages.open_dialog(page, "Leave the cluster")
-    expect(dialog).to_contain_text("without being installed again")
+    dialog = from_menu(page, "Leave Cluster")
+    expect(dialog).to_contain_text("no reinstallation is needed")
     expect(dialog.locator(".plan-references")).to_contain_text("pve-ssl.pem")
     confirm(dialog, "beta", "Leave")
     alone(office.visit, "beta")

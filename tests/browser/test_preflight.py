@@ -27,9 +27,9 @@ def row(dialog: Locator, code: str) -> Locator:
 def check(page: Page) -> Locator:
     """Press the button and wait for the end; → the dialog."""
     dialog = page.get_by_role("dialog")
-    dialog.get_by_role("button", name="Check first").click()
+    dialog.get_by_role("button", name="Run preflight checks").click()
     expect(dialog.locator(".finding").first).to_be_visible(timeout=CHECKED_MS)
-    expect(dialog.locator(".findings-head")).not_to_contain_text("Looking", timeout=CHECKED_MS)
+    expect(dialog.locator(".findings-head")).not_to_contain_text("Checking", timeout=CHECKED_MS)
     return dialog
 
 
@@ -50,8 +50,8 @@ def test_create_and_join_are_looked_at_first_and_all_nodes_compared_after(visito
         left = row(dialog, "leftovers")
         expect(left).to_contain_text("authkey")
         look(alpha, "create")
-        left.get_by_role("button", name="Move them to a backup").click()
-        expect(left).to_contain_text("Moved to the backup leftovers-")
+        left.get_by_role("button", name="Clean up").click()
+        expect(left).to_contain_text("Moved to the backup directory leftovers-")
         assert not key.exists()
         dialog = check(alpha)
         expect(row(dialog, "leftovers")).to_contain_text("No files from a previous cluster")
@@ -72,9 +72,9 @@ def test_create_and_join_are_looked_at_first_and_all_nodes_compared_after(visito
         pages.join(beta, pages.copy_join_information(alpha), "office", here.password)
         pages.expect_nodes(alpha, ["alpha", "beta"], 30)
 
-        dialog = pages.open_dialog(alpha, "Compare Nodes")
+        dialog = pages.open_dialog(alpha, "Compare nodes")
         for name in ("alpha", "beta"):
             expect(dialog.locator(".findings")).to_contain_text(f"{name} responded.", timeout=CHECKED_MS)
-        expect(dialog.locator(".findings-head")).not_to_contain_text("Looking", timeout=CHECKED_MS)
+        expect(dialog.locator(".findings-head")).not_to_contain_text("Checking", timeout=CHECKED_MS)
         look(alpha, "compare")
         expect(row(dialog, "alike")).to_be_visible()

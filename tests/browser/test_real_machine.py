@@ -11,6 +11,7 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 from playwright.sync_api import Locator, Page, Route, expect
 
+from demo import pages
 from demo.machines import COUNTER, LOCAL, Machine, lab_of, virt_install
 from demo.visitor import Visit, eventually
 from lab import guest
@@ -157,7 +158,7 @@ def test_a_machine_is_dragged_to_another_node_while_its_console_counts_and_that_
     for row in hosts.first.get("/cluster/resources", type="vm"):
         Machine(hosts[row["node"]], row["vmid"]).do("status/stop")
     Machine(hosts.first, 300).create(image=COUNTER, name="counter", vga="serial0")
-    page = at(visitor, hosts, "alpha", "/datacenter/machines/maintenance")
+    page = at(visitor, hosts, "alpha", "/nodes/beta")
     console = page.context.new_page()
     console.goto(f"{hosts.first.url}/consoles/300")
 
@@ -179,11 +180,14 @@ def test_a_machine_is_dragged_to_another_node_while_its_console_counts_and_that_
     send(dialog)
     counts_on("beta")
 
-    dialog = opened(page, "Empty node: beta ?")
+    dialog = opened(page, "Enter maintenance mode")
     expect(dialog).to_contain_text("300 counter → alpha")
-    send(dialog)
+    dialog.locator("[type=submit]").click()
+    pages.await_task(page, SOON_S)
     counts_on("alpha")
-    send(opened(page, "End Maintenance"))
+    expect(page.locator("#node-head-beta")).to_contain_text("Maintenance")
+    opened(page, "Exit maintenance mode").locator("[type=submit]").click()
+    pages.await_task(page, SOON_S)
     counts_on("beta")
 
 

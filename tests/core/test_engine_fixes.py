@@ -22,7 +22,7 @@ def node(corosync: str, package: str = "", name: str = "alpha") -> NodeFacts:
 )  # fmt: skip
 def test_t60_an_engine_with_the_fixes_is_in_order(corosync: str, package: str) -> None:
     (found,) = about_engine_fixes([node(corosync, package)])
-    assert (found.code, found.severity, found.sentence[-5:]) == ("engine-fixes", "ok", "here.")
+    assert (found.code, found.severity, found.sentence[-5:]) == ("engine-fixes", "ok", "node.")
 
 
 @pytest.mark.parametrize(

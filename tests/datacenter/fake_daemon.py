@@ -27,6 +27,7 @@ from cluster.control import guest_requests as guest_ask
 from cluster.control import import_requests as importing
 from cluster.control import job_requests as job_ask
 from cluster.control import link_requests as paths_ask
+from cluster.control import migration_requests as moving
 from cluster.control import node_requests as node_ask
 from cluster.control import plan_requests as planning
 from cluster.control import requests as ask
@@ -224,6 +225,12 @@ class FakeDaemon:
             guest_ask.GuestInventory: lambda request: self.guests,
             node_ask.LocateNode: lambda request: {"name": request.node, "local": request.node == "alpha"},
             looking.CheckHost: lambda request: as_plain(check_simulated(request.node)),
+            guest_ask.StartGuests: lambda request: {"upid": self.begin("startall", ("Start",), lambda: None)},
+            guest_ask.EndGuests: lambda request: {"upid": self.begin("stopall", ("Shut down",), lambda: None)},
+            **dict.fromkeys(
+                (moving.MigrateGuests, moving.BeginMaintenance, moving.EndMaintenance),
+                lambda request: {"upid": self.begin("migrateall", ("Migrate",), lambda: None)},
+            ),
             node_ask.HostServices: lambda request: [SERVICE],
             node_ask.HostJournal: lambda request: JOURNAL,
             ask.ClusterLog: lambda request: self.logged[: request.max],

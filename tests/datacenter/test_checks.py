@@ -17,7 +17,7 @@ LINK = {"link-number": "0", "link-address": "10.0.0.1", "link-priority": ""}
 async def test_create_is_looked_at_with_the_links_that_were_chosen(visitor: Visitor, daemon: FakeDaemon) -> None:
     shown = text(await visitor.post(CREATE, LINK))
     assert daemon.last(looking.CheckCreate) == looking.CheckCreate({0: "10.0.0.1"}, ROOT)
-    assert "Looking…" in shown and f'data-watch="check:{daemon.check["id"]}"' in shown
+    assert "Checking…" in shown and f'data-watch="check:{daemon.check["id"]}"' in shown
 
 
 async def test_join_is_looked_at_with_the_pasted_information(visitor: Visitor, daemon: FakeDaemon) -> None:
@@ -36,23 +36,25 @@ async def test_a_finding_has_its_reason_its_code_and_its_button(visitor: Visitor
     other = Change(8, "check", {**daemon.check, "id": "other", "findings": []}, 1.0)
     picture = picture_of(daemon.status())
     shown = " ".join(render.difference(picture, picture, [other, Change(9, "check", daemon.check, 1.0)]).messages)
-    for words in ("1 thing stands in the way.", "A key is left.", "This is why. Do that.", "key-present",
-                  "Move them to a backup", "Choose another address", 'hx-swap-oob=true'):  # fmt: skip
+    for words in ("1 error", "A key is left.", "This is why. Do that.", "key-present",
+                  "Clean up", "Choose another address", 'hx-swap-oob=true'):  # fmt: skip
         assert words in shown
     assert 'id="check-other"' in shown, "checks of two people at once are both told"
     assert shown.count("This is why.") == 2, "what is in order needs no reason"
 
 
 async def test_leftovers_are_moved_by_the_button(visitor: Visitor, daemon: FakeDaemon) -> None:
-    assert "Moved to the backup leftovers-1." in text(await visitor.post("/datacenter/cluster/leftovers/remove", {}))
+    assert "Moved to the backup directory leftovers-1." in text(
+        await visitor.post("/datacenter/cluster/leftovers/remove", {})
+    )
     daemon.refusals[looking.RemoveLeftovers] = Conflict("These files are in use.")
     assert "These files are in use." in text(await visitor.post("/datacenter/cluster/leftovers/remove", {}))
 
 
 async def test_all_nodes_are_compared_in_a_dialog(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form()
-    assert "Compare Nodes" in text(await visitor.htmx("/datacenter/cluster"))
-    assert "Compare All Nodes" in text(await visitor.htmx("/datacenter/cluster/compare"))
+    assert "Compare nodes" in text(await visitor.htmx("/datacenter/cluster"))
+    assert "Compares membership" in text(await visitor.htmx("/datacenter/cluster/compare"))
 
 
 async def test_a_check_that_cannot_begin_says_why_in_its_place(visitor: Visitor, daemon: FakeDaemon) -> None:

@@ -32,7 +32,7 @@ async def test_every_page_says_what_is_wrong_and_where(visitor: Visitor, daemon:
     daemon.form(3)
     assert bar(text(await visitor.get(path))) == ""
     daemon.show(replace(daemon.cluster, configuration_fault=FAULT))
-    assert bar(text(await visitor.get(path))) == f"corosync.conf has to be mended. {FAULT} Look at it"
+    assert bar(text(await visitor.get(path))) == f"Invalid corosync.conf. {FAULT} Open file"
 
 
 @pytest.mark.parametrize("name", ["office", ""])

@@ -49,7 +49,7 @@ def test_a_large_cluster_has_a_map_per_link_with_a_square_per_direction() -> Non
         ("n2", "n1", "down"),
         ("n1", "n2", "7.00 ms"),
     ]
-    assert found.sentence == "Link 0: 2 of the pairs are at 5 ms or more, or down."
+    assert found.sentence == "Slow or failed connections on link 0: 2."
     assert set(dict(found.marks)) == {"warm", "down"}  # never by colour alone
 
 
@@ -74,7 +74,7 @@ def test_the_chart_has_both_directions_gaps_and_the_lines_it_reaches() -> None:
     assert found.there.count("M") == 2 and found.back.count("M") == 1
     assert found.down == ((150.0, 300.0),)
     assert [words for _, words, _ in found.lines] == ["5 ms", "10 ms"]
-    assert found.sentence == "Between 4.00 ms and 8.00 ms, 4.80 ms on average. Down in 1 of the steps."
+    assert found.sentence == "Minimum 4.00 ms, maximum 8.00 ms, average 4.80 ms. Intervals with the link down: 1."
     assert [words for _, words, _ in chart([row(0, 300)], [row(0, 300)]).lines] == ["0.25 ms"]
 
 

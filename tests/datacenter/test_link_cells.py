@@ -26,8 +26,8 @@ def test_a_row_shows_itself_what_is_up_and_what_is_down() -> None:
     row = cells(cluster(UP, LinkState(3, 0, False, None, 300, 900, 0.9, 2, 1, 1397)))
     assert [(cell.level, cell.word) for cell in row] == [("plain", "–"), ("good", "0.21 ms"), ("bad", "down")]
     assert row[1].sentence == (
-        "alpha hears beta on link 0: average 0.22 ms, longest 0.90 ms, loss 0.0 %, 0 sends tried again, down 0 times, "
-        "MTU 1397."
+        "Link 0 from alpha to beta is up. Average: 0.22 ms, maximum: 0.90 ms, loss: 0.0 %, retransmits: 0, outages: 0, "
+        "MTU: 1397."
     )
     assert row[2].sentence.startswith("alpha does not hear gamma on link 0")
 
@@ -53,5 +53,5 @@ def test_a_large_cluster_has_one_cell_per_row_which_names_what_is_down() -> None
     nodes = tuple(node_state(f"n{n}", n, 1e9, 1) for n in range(1, 13))
     large = ClusterState("n1", "office", 2, (replace(nodes[0], link_states=states), *nodes[1:]))
     (cell,) = cells(large, "n1")
-    assert (cell.level, cell.word) == ("bad", "10 of 11 up, slowest 1.20 ms; down: n7")
-    assert link_cells.columns(large) == ["all its peers"]
+    assert (cell.level, cell.word) == ("bad", "10 of 11 up, max. 1.20 ms; down: n7")
+    assert link_cells.columns(large) == ["All peers"]

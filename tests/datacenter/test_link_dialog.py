@@ -52,10 +52,10 @@ async def test_a_refusal_is_at_its_link_and_nothing_typed_asks_nothing(visitor: 
 
 async def test_what_is_on_trial_is_shown_and_kept_or_taken_back(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(3)
-    assert "Keep it" not in text(await visitor.get("/datacenter/cluster"))
+    assert ">Confirm<" not in text(await visitor.get("/datacenter/cluster"))
     daemon.cluster = replace(daemon.cluster, link_trial=LinkTrialState("alice@pam", 1e9))
     page = text(await visitor.get("/datacenter/cluster"))
-    assert "Keep it" in page and "alice@pam" in page
+    assert ">Confirm<" in page and "alice@pam" in page
     assert (await visitor.post(CONFIRM, {})).status_code == 204
     assert daemon.last(ConfirmLinks).user == "root@pam"
     assert (await visitor.post(CONFIRM, {"revert": "1"})).status_code == 204
@@ -78,8 +78,8 @@ async def test_what_went_back_is_told_and_another_change_may_begin(visitor: Visi
     daemon.form(3)
     daemon.cluster = replace(daemon.cluster, link_trial=LinkTrialState("alice@pam", 1e9, back_s=1e9))
     page = text(await visitor.get("/datacenter/cluster"))
-    assert "The former links are in use again." in page and "Keep it" not in page
-    assert "A change of the links is on trial" not in page, "Change Links is to be pressed"
+    assert "Link change reverted." in page and ">Confirm<" not in page
+    assert "pending confirmation" not in page, "Edit links is enabled"
 
 
 EXPECTED = "/datacenter/cluster/expected"
@@ -88,7 +88,7 @@ EXPECTED = "/datacenter/cluster/expected"
 async def test_expecting_fewer_votes_says_what_it_means_and_who_answers(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(3)
     page = text(await visitor.get(EXPECTED))
-    assert "stays read-only all the same" in page and "answers at 10.0.0.3, so it is not off" in page
+    assert "stays read-only all the same" in page and "responds at 10.0.0.3, so it is not powered off" in page
     assert 'name="force"' in page
 
 
@@ -105,4 +105,4 @@ async def test_lowered_votes_are_marked_on_every_page(visitor: Visitor, daemon: 
     daemon.form(3)
     daemon.cluster = replace(daemon.cluster, lowered=LoweredVotes(1, 3, 1e9, "root@pam"))
     for path in ("/", "/datacenter/summary", "/nodes/alpha"):
-        assert "Expected votes are lowered on this node: 1 instead of 3." in text(await visitor.get(path))
+        assert "lowered the expected votes on this node from 3 to 1." in text(await visitor.get(path))

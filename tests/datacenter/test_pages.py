@@ -55,10 +55,10 @@ async def test_a_member_may_only_invite(visitor: Visitor, daemon: FakeDaemon) ->
 async def test_the_cluster_page_shows_name_version_nodes_links_and_quorum(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(3)
     page = text(await visitor.get("/datacenter/cluster"))
-    for shown in ("office", "Config version", "Link 0", "Link 1", "10.1.0.3", "beta", "gamma", "1.18"):
+    for shown in ("office", "config version", "Link 0", "Link 1", "10.1.0.3", "beta", "gamma", "1.18"):
         assert shown in page
     assert "Link 2" not in page
-    assert "3 of 3 votes are present, 2 are needed. Quorum survives the loss of 1 vote." in page
+    assert "3 of 3 votes, 2 needed" in page and "can fail without losing quorum" in page
 
 
 async def test_a_lost_node_is_offline_and_its_old_figures_are_not_shown(visitor: Visitor, daemon: FakeDaemon) -> None:
@@ -77,8 +77,8 @@ async def test_without_quorum_the_page_says_what_is_missing_and_what_does_not_wo
     for name in ("beta", "gamma"):
         daemon.set_online(name, False)
     page = text(await visitor.get("/datacenter/cluster"))
-    assert "Not quorate" in page and "beta and gamma" in page
-    assert "The configuration is read-only here." in page
+    assert "No quorum" in page and "1 of 3 votes, 2 needed" in page and "beta and gamma" in page
+    assert "Read-only" in page
 
 
 async def test_an_engine_that_says_nothing_leaves_the_quorum_unknown(visitor: Visitor, daemon: FakeDaemon) -> None:
@@ -97,7 +97,7 @@ async def test_a_nodes_page_shows_its_links_figures_and_certificate(visitor: Vis
 
 async def test_a_node_that_is_not_there_is_not_found(visitor: Visitor) -> None:
     response = await visitor.get("/nodes/omega")
-    assert response.status_code == 404 and "There is no node omega" in text(response)
+    assert response.status_code == 404 and "Node omega does not exist." in text(response)
 
 
 async def test_an_address_that_is_not_there_is_not_found_whoever_asks(visitor: Visitor, stranger: Visitor) -> None:

@@ -38,11 +38,11 @@ async def test_every_page_says_why_and_what_to_do(visitor: Visitor, daemon: Fake
     without_quorum(daemon)
     words = bar(text(await visitor.get(path)))
     assert "1 of 3 votes are present, 2 are needed." in words
-    assert re.search(r"Missing: beta for \d+ s , gamma for \d+ s \.", words)
-    assert "Everything can be looked at" in words
-    assert "Start beta and gamma, or mend the links to them: with 1 more vote writing goes on by itself." in words
-    assert "only safe when it is certain that the missing nodes are switched off" in words
-    assert "If beta and gamma never come back, let this node leave the cluster and begin a new one" in words
+    assert re.search(r"Offline nodes: beta for \d+ s , gamma for \d+ s \.", words)
+    assert "You can still view everything" in words
+    assert "Start beta and gamma, or repair the links. Quorum needs 1 more vote." in words
+    assert "only if the missing nodes are powered off" in words
+    assert "If beta and gamma are permanently lost, leave the cluster and create a new one" in words
 
 
 @pytest.mark.parametrize("path", PAGES)
@@ -71,12 +71,12 @@ async def test_open_pages_are_told_when_it_begins_and_when_it_ends(daemon: FakeD
 def test_the_reason_is_told_where_votes_are_not_what_lacks() -> None:
     store = StoreState(False, "The disk failed: no space left.", Revision(1, 1), "")
     alone = read_only(ClusterState("alpha", store=store))
-    assert alone is not None and alone.arithmetic == "The disk failed: no space left." and "log" in alone.step
+    assert alone is not None and alone.reason == "The disk failed: no space left." and "log" in alone.step
     quorate = ClusterState("alpha", "office", 1, quorum=Quorum(True, 3, 3, 2), store=store)
     behind = read_only(quorate)
-    assert behind is not None and behind.level == "warning" and "catches up" in behind.step
+    assert behind is not None and behind.level == "warning" and "synchronizes" in behind.step
     deaf = read_only(replace(quorate, quorum=None, problem="corosync is not running."))
-    assert deaf is not None and deaf.arithmetic == "corosync is not running."
+    assert deaf is not None and deaf.reason == "corosync is not running."
     assert read_only(replace(quorate, store=replace(store, writable=True))) is None
     assert read_only(replace(quorate, store=None)) is None
 
@@ -84,11 +84,11 @@ def test_the_reason_is_told_where_votes_are_not_what_lacks() -> None:
 async def test_a_node_that_does_not_keep_up_is_named_on_the_cluster_page(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(3)
     page = text(await visitor.get("/datacenter/cluster"))
-    assert "not confirmed" not in page
+    assert "not acknowledged" not in page
     store = StoreState(True, "", Revision(1, 1), "", lagging=("gamma",))
     daemon.cluster = replace(daemon.cluster, store=store)
     page = text(await visitor.get("/datacenter/cluster"))
-    assert "gamma has not confirmed for more than 10 s what the others have written." in page
+    assert "gamma has not acknowledged configuration changes for over 10 s." in page
 
 
 def test_a_qdevices_vote_is_told_to_be_no_copy_of_the_store() -> None:
@@ -99,10 +99,10 @@ def test_a_qdevices_vote_is_told_to_be_no_copy_of_the_store() -> None:
     )
     witnessed = ClusterState("alpha", "office", 1, nodes, Quorum(True, 3, 2, 2, flags=("Qdevice",)), store=store)
     told = read_only(witnessed)
-    assert told is not None and told.headline == "The QDevice's vote does not let this node write: it is read-only."
-    assert "1 of the 2 votes needed" in told.arithmetic and "has no copy of the configuration" in told.arithmetic
-    assert "Start beta, or mend the links to them" in told.step
-    assert "If beta never comes back, remove it as gone for good on the Cluster page" in told.step
+    assert told is not None and told.headline == "This node is read-only despite the QDevice's vote."
+    assert "1 of the 2 votes needed" in told.reason and "has no copy of the configuration" in told.reason
+    assert "Start beta, or repair the links" in told.step
+    assert "If beta is permanently lost, remove it on the Cluster page" in told.step
 
 
 def test_votes_lowered_by_hand_are_told_apart_from_catching_up() -> None:
@@ -113,6 +113,6 @@ def test_votes_lowered_by_hand_are_told_apart_from_catching_up() -> None:
     forced = ClusterState("alpha", "office", 1, (here, *gone), Quorum(True, 1, 1, 1), store=store)
     told = read_only(forced)
     assert told is not None and told.level == "bad"
-    assert told.headline == "Lowered votes do not let this node write: it is read-only."
-    assert "the configuration counts 3" in told.arithmetic and "Start beta and gamma" in told.step
+    assert told.headline == "This node is read-only despite the lowered expected votes."
+    assert "has 3 configured votes" in told.reason and "Start beta and gamma" in told.step
     assert [node.name for node in told.missing] == ["beta", "gamma"]

@@ -12,7 +12,7 @@ NODE, CLUSTER = "/datacenter/cluster/nodes/beta/rename", "/datacenter/cluster/re
 async def test_the_plan_is_shown_while_the_name_is_typed_and_nothing_is_done(
     visitor: Visitor, daemon: FakeDaemon
 ) -> None:
-    assert "Rename beta" in text(await visitor.htmx(NODE)) and "Keys, content" in text(await visitor.htmx(CLUSTER))
+    assert "Rename beta" in text(await visitor.htmx(NODE)) and "Rename cluster" in text(await visitor.htmx(CLUSTER))
     assert "Do cluster.rename" in text(await visitor.htmx(f"{NODE}?name=delta"))
     daemon.obstacle = "beta is offline."
     assert daemon.obstacle in text(await visitor.htmx(f"{NODE}?name=delta"))

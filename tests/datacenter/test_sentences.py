@@ -47,7 +47,7 @@ LINES = ("a: 1\na: 2", "a: 1\na {", "a {\n}\na: 1", "a {\n}\na {", "a:", "a: 1}"
          "é: 1", "node {\nnode {", "quorum {", "a {\nb {\nc {\nd {\ne {\nf {\ng {")  # fmt: skip
 NAMES = ("alpha", "beta", "gamma", "delta", "epsilon", "zeta")
 STORE = StoreState(True, "", Revision(1, 1), "")
-READ_ONLY = replace(STORE, writable=False, reason="1 of the 2 votes needed to write are present. Not here: beta.")
+READ_ONLY = replace(STORE, writable=False, reason="1 of the 2 votes needed to write are present. Missing: beta.")
 
 
 def node(number: int, online: bool | None = True, **more: object) -> NodeState:
@@ -91,12 +91,12 @@ def states() -> Iterator[ClusterState]:
         yield state(replace(nodes[0], link_states=down[: count - 1]), *nodes[1:])
         for connected in (True, False):
             yield state(*nodes, witness=witnessed(connected))
-    trouble = "The disk with /var/lib/quire is full. Make room there."
+    trouble = "The disk with /var/lib/quire is full. Free up disk space."
     yield state(node(1), store=replace(READ_ONLY, trouble=trouble))
     yield replace(state(node(1)), quorum=None)
     yield ClusterState("alpha", store=STORE)
     yield state(node(1), encrypted=False)
-    for fault in (*damages(), "corosync.conf calls gamma by another name, gama. Correct it there."):
+    for fault in (*damages(), "corosync.conf lists gamma under a different name, gama. Correct the name in the file."):
         yield state(node(1), configuration_fault=fault)
 
 
@@ -217,7 +217,7 @@ def test_each_refusal_that_has_a_pattern_is_still_said() -> None:
 
 def test_what_a_store_says_while_it_starts_has_a_pattern() -> None:
     """A node that starts slowly keeps it as an event."""
-    assert is_known("The store cannot be written here. Waiting until a majority of the votes holds the latest state.")
+    assert is_known("The configuration became read-only. Waiting until a majority of the votes holds the latest state.")
 
 
 def test_the_kinds_of_alerts_have_a_pattern() -> None:

@@ -38,8 +38,8 @@ def test_every_pair_has_a_line_per_link_and_nothing_is_amiss():
 def test_a_view_that_only_one_end_has_is_shown_as_one_way():
     drawing = topology.seen(cluster(3, deaf={(1, 2, 0)}))
     (line,) = drawing.notable
-    assert (line.level, line.word) == ("warning", "one way")
-    assert line.sentence == "On link 0 n1 does not hear n2; the other way works."
+    assert (line.level, line.word) == ("warning", "one-way")
+    assert line.sentence == "On link 0, n1 receives nothing from n2; the other direction works."
 
 
 def test_a_link_that_neither_end_hears_is_down_and_one_nobody_told_of_is_unknown():
@@ -49,7 +49,7 @@ def test_a_link_that_neither_end_hears_is_down_and_one_nobody_told_of_is_unknown
 
 def test_in_a_large_cluster_only_what_is_not_well_is_drawn_between_nodes():
     drawing = topology.seen(cluster(16, deaf={(3, 9, 1)}))
-    assert [line.word for line in drawing.lines] == ["one way"]
+    assert [line.word for line in drawing.lines] == ["one-way"]
 
 
 @pytest.mark.parametrize("count", [1, 2, 3, 16, 32])

@@ -33,12 +33,12 @@ def witness(*seen: WitnessSeen, **other: Any) -> WitnessState:
 @pytest.mark.parametrize(
     ("state", "level", "says"),
     [
-        (witness(HERE, HERE), "good", "This side has its 1 vote."),
+        (witness(HERE, HERE), "good", "It provides 1 vote."),
         (witness(HERE, GONE), "warning", "Not connected: beta."),
-        (witness(HERE, PLAIN), "warning", "beta speaks to 10.0.0.9 without TLS"),
-        (witness(HERE, replace(HERE, tls=None)), "good", "This side has its 1 vote."),
-        (witness(GONE, GONE, votes=0), "bad", "10.0.0.9 does not answer any node. Its vote does not count"),
-        (witness(resting=True, votes=0), "plain", "The number of nodes is odd"),
+        (witness(HERE, PLAIN), "warning", "from beta to 10.0.0.9 does not use TLS"),
+        (witness(HERE, replace(HERE, tls=None)), "good", "It provides 1 vote."),
+        (witness(GONE, GONE, votes=0), "bad", "No node can reach 10.0.0.9. It does not vote"),
+        (witness(resting=True, votes=0), "plain", "while the node count is odd"),
         (WitnessState(advice="Two is an even number."), "plain", "Two is an even number."),
     ],
 )
@@ -61,13 +61,14 @@ async def test_the_page_shows_it_with_every_node_and_without_one_how_to_get_it(
     daemon.form(2)
     daemon.cluster = replace(daemon.cluster, witness=WitnessState(advice="Two is an even number."))
     page = text(await visitor.get("/datacenter/cluster"))
-    assert "Set Up Witness" in page and "Two is an even number." in page
+    assert "Set up QDevice" in page and "Recommended with an even node count" in page
+    assert "Two is an even number." in text(await visitor.get(SET_UP))
     daemon.cluster = replace(daemon.cluster, witness=witness(HERE, GONE))
     page = text(await visitor.get("/datacenter/cluster"))
-    assert "Remove Witness" in page and "Partly connected" in page and "1 of 1" in page and "Connecting" in page
-    assert re.search(r"TLS active</dt><dd>Yes<", page)
+    assert "Remove QDevice" in page and "Degraded" in page and "1 of 1" in page and "Connecting" in page
+    assert re.search(r"TLS</dt><dd>Yes<", page)
     daemon.cluster = replace(daemon.cluster, witness=witness(HERE, PLAIN))
-    assert re.search(r"TLS active</dt><dd>No<", text(await visitor.get("/datacenter/cluster")))
+    assert re.search(r"TLS</dt><dd>No<", text(await visitor.get("/datacenter/cluster")))
 
 
 async def test_what_is_pasted_is_what_the_daemon_is_asked(visitor: Visitor, daemon: FakeDaemon) -> None:
@@ -92,7 +93,7 @@ async def test_a_refusal_stands_at_the_field(visitor: Visitor, daemon: FakeDaemo
 async def test_removing_it_wants_its_host_typed(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.form(2)
     daemon.cluster = replace(daemon.cluster, witness=witness(HERE, HERE))
-    assert "neither of the two nodes is quorate when the other fails" in text(await visitor.get(REMOVE))
+    assert "loses quorum when either node fails" in text(await visitor.get(REMOVE))
     answer = await visitor.post(REMOVE, {"confirm": "yes"})
     assert answer.status_code == 422 and 'data-field="confirm"' in text(answer)
     assert not any(isinstance(one, RemoveWitness) for one in daemon.asked)
@@ -106,9 +107,9 @@ def test_the_drawing_has_it_apart_with_a_line_to_every_node(daemon: FakeDaemon) 
     assert (drawing.spots[-1].label, drawing.spots[-1].votes, drawing.spots[-1].name) == ("10.0.0.9", 1, "")
     lines = [line for line in drawing.lines if line.link == topology.WITNESS_LINK]
     assert [line.level for line in lines] == ["good", "bad"]
-    assert lines[1].name == "Witness" and "beta is not connected to the witness." in [one.sentence for one in lines]
+    assert lines[1].name == "QDevice" and "beta is not connected to the QDevice." in [one.sentence for one in lines]
     resting = topology.seen(replace(daemon.cluster, witness=witness(resting=True, votes=0)))
-    assert resting.spots[-1].word == "witness, resting"
+    assert resting.spots[-1].word == "QDevice, inactive"
     assert not [line for line in resting.lines if line.link == topology.WITNESS_LINK]
 
 

@@ -93,7 +93,7 @@ def test_a_member_with_an_unreadable_configuration_says_so_everywhere_and_stays_
 def test_a_misspelt_name_that_was_corrected_lets_the_node_back(office: Office) -> None:
     alpha, gamma = office["alpha"], office["gamma"]
     assert edit(alpha, "s/name: gamma/name: gama/") == ""
-    said = "corosync.conf calls gamma by another name, gama. Correct it there."
+    said = "corosync.conf lists gamma under a different name, gama. Correct the name in the file."
     for node in (alpha, gamma):
         eventually("it says so", lambda at=node: said in at.pvecm("status").stderr.replace("\n", " "), SOON_S)
     assert edit(gamma, "s/name: gama/name: gamma/") == "", "it can write as before"

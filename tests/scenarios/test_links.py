@@ -226,7 +226,7 @@ def test_a_machine_that_came_back_at_other_addresses_is_listed_there_and_comes_b
         gamma.command("ip", "address", "add", f"{address}/24", "dev", f"link{link}")
     whole.start(["gamma"])
     former = whole.lab.address("gamma", 0)
-    said = eventually("it says what it lacks", lambda: _noted(gamma, f"has no {former} any more"), 60)
+    said = eventually("it says what it lacks", lambda: _noted(gamma, f"no longer has {former}"), 60)
     assert f"it has {elsewhere[0]}" in said and f"--link0 gamma={elsewhere[0]} --link1 gamma={elsewhere[1]}" in said
 
     eventually("alpha has noticed that gamma is away", lambda: "gamma" not in whole["alpha"].online(), 60)

@@ -232,7 +232,7 @@ def misfortune(hall: Hall, tmp_path_factory: pytest.TempPathFactory) -> Iterator
         ("unique-id", "error", ["Node ID 2 is already used by beta."]),
         ("version", "warning", ["Mixed Quire versions:", "0.0.9 on gamma"]),
         ("engine-version", "error", ["Mixed corosync versions:", "2.4.5 on gamma"]),
-        ("space", "error", ["gamma has ", " MiB free for the store."]),
+        ("space", "error", ["gamma has ", " MiB free for the configuration store."]),
         ("cpu", "warning", ["Mixed CPU vendors:", "AuthenticOther on gamma"]),
         ("clock", "warning", ["The clock of ", " s behind this node's."]),
         ("time-source", None, ["chrony"]),  # whether that keeps it is the kernel's to say

@@ -63,7 +63,7 @@ def test_a_full_disk_is_told_at_once_and_over_when_there_is_room(
                 assert not load.acknowledged_by(name, full_at), f"{name} acknowledged what it cannot keep"
                 assert_refused_without_waiting(office, name)
                 assert ask(office[name], requests.StoreRead("corosync.conf"))["data"], "reading goes on"
-                assert "is full. Make room there" in standing(office, name)["trouble"]
+                assert "is full. Free up disk space" in standing(office, name)["trouble"]
                 assert not standing(office, name)["writable"]
                 finding = disk_finding(office, name)
                 assert finding["severity"] == "error" and "is full" in finding["sentence"]
@@ -105,7 +105,7 @@ def disk_finding(office: Office, name: str) -> dict[str, Any]:
 def assert_minority_names_the_full_disks(office: Office, name: str, victims: list[str]) -> None:
     def names_them() -> bool:
         store = standing(office, name)
-        return not store["writable"] and all(f"{victim} says: The disk" in store["reason"] for victim in victims)
+        return not store["writable"] and all(f"{victim} reports: The disk" in store["reason"] for victim in victims)
 
     eventually(f"{name} reports whose disks are full", names_them, FULL_S)
     with pytest.raises((StoreRefusal, NoQuorum, OutcomeUnknown)):

@@ -29,7 +29,7 @@ def test_a_disk_that_became_read_only_is_told_and_the_others_go_on(office: Offic
         await_write(load, "gamma")
         said = office.lab.output("gamma", ["mount", "-o", "remount,abort", OWN_STATE])
         try:
-            eventually("gamma says that its disk is read-only", lambda: "mount it for writing" in trouble(), TOLD_S)
+            eventually("gamma says that its disk is read-only", lambda: "remount the disk" in trouble(), TOLD_S)
         except AssertionError as error:
             error.add_note(f"gamma says {trouble()!r}, mount said {said!r}; {load}")
             raise

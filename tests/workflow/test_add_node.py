@@ -98,7 +98,7 @@ async def test_a_member_whose_store_is_just_starting_is_waited_for(world, alpha,
     async def starting():
         looked.append(world.clock.now_s)
         if len(looked) < 40:
-            return StoreState(False, "The store is starting.", Revision(0, 0), "")
+            return StoreState(False, "The configuration store is starting.", Revision(0, 0), "")
         return StoreState(True, "", Revision(1, 1), "")
 
     monkeypatch.setattr(world.alpha, "store_state", starting, raising=False)

@@ -93,7 +93,7 @@ async def test_whoever_is_alive_has_a_say_before_a_node_separates(three):
     assert "beta answers at 10.0.0.2" in sentence and "even if a node is alive" in sentence
     assert three.gamma.disk.snapshot() == before
     story = await do_leave(three, three.gamma, force=True, even_if_alive=True)
-    assert "goes on as if this node were only away" in story.text and "where alpha should be" in story.text
+    assert "goes on as if this node were only away" in story.text and "No response from alpha" in story.text
     assert await three.gamma.configured_cluster() == ""
 
 

@@ -128,5 +128,5 @@ def test_a_record_that_cannot_be_read_is_no_trial() -> None:
     assert link_trial.decode(link_trial.encode(trial)) == trial
     assert link_trial.decode(None) is None and link_trial.decode(b"{") is None
     link_trial.check_none(None)
-    with pytest.raises(Conflict, match="on trial already"):
+    with pytest.raises(Conflict, match="already pending"):
         link_trial.check_none(trial)

@@ -45,7 +45,7 @@ def test_a_machine_that_has_another_address_says_so_and_how_to_change_it() -> No
 
 def test_a_machine_with_no_address_in_the_cluster_s_network_names_none() -> None:
     said = lost_addresses(THREE, "gamma", {"192.168.1.9": "192.168.1.9/24"})
-    assert "no 10.0.0.3 any more" in said and "it has" not in said and "gamma=ADDRESS" in said
+    assert "no longer has 10.0.0.3" in said and "it has" not in said and "gamma=ADDRESS" in said
 
 
 def test_a_machine_that_has_its_addresses_says_nothing() -> None:

@@ -129,7 +129,7 @@ def test_what_is_no_name_is_refused_at_the_door(name: str) -> None:
 
 async def test_an_offline_node_is_not_renamed_behind_its_back(three: Any) -> None:
     three.gamma.engine_runs = False
-    assert "is offline" in await three.failed(give(three, "gamma", "delta"))
+    assert "must be online" in await three.failed(give(three, "gamma", "delta"))
 
 
 async def test_asking_for_the_plan_changes_nothing(three: Any) -> None:

@@ -87,7 +87,7 @@ class Checks:
             async with time_limit(CHECK_S):
                 await work(tell)
         except TimeoutError:
-            tell([Finding("check", "error", f"The check did not end within {CHECK_S:g} s.")])
+            tell([Finding("check", "error", f"The check timed out after {CHECK_S:g} s.")])
         except QuireError as error:
             tell([Finding("check", "error", error.message)])
         except Exception as error:

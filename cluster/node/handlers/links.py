@@ -69,7 +69,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     async def revert(request: RevertLinks) -> Any:
         if await node.link_changes.host.trial() is None:
-            raise NotFound("No change of the links is on trial.")
+            raise NotFound("No link change is pending.")
         await node.link_changes.host.go_back()
 
     async def trial(request: LinkTrial) -> Any:

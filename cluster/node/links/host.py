@@ -43,7 +43,7 @@ class NodeLinkHost(ChangingHost):
     async def confirm(self) -> None:
         data = self._local_store.tree.read(link_trial.PATH)
         if data is None:
-            raise NotFound("No change of the links is on trial.")
+            raise NotFound("No link change is pending.")
         if (trial := link_trial.decode(data)) is not None:
             link_trial.check_whole(trial, self._local_store.tree.read(CONFIGURATION) or b"")
         await self._commit([Expect(link_trial.PATH, digest_of(data)), Remove(link_trial.PATH)])

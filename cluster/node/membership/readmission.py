@@ -79,9 +79,8 @@ class Readmission:
             return ""
         said = ", ".join(f"{name} at {address}" for name, address in sorted(self._strangers.items()))
         return (
-            f"Another certificate than the cluster knows is shown by {said}: it has separated from the cluster or was "
-            "installed anew, and does not come back by itself. Remove it once there is quorum, or let this node "
-            "leave the cluster as well and join there."
+            f"An unknown certificate is presented by {said}: the node has separated from the cluster or was "
+            "reinstalled. Remove it once the cluster has quorum, or leave the cluster with this node too."
         )
 
     @property

@@ -40,7 +40,7 @@ def cluster_state(
         local_node=me.name,
         name=document.cluster_name if document is not None else "",
         config_version=document.config_version if document is not None else 0,
-        nodes=tuple(_node_state(node, me, board, trends(node.name)) for node in nodes),
+        nodes=tuple(_node_state(node, me, board, trends(node.name), replica) for node in nodes),
         quorum=view.quorum if view is not None and document is not None else None,
         ring=view.ring if view is not None and document is not None else None,
         settled=view is not None and view.settled,
@@ -72,11 +72,11 @@ def misnamed(me: Self, document: Document | None, board: Board, renamed: Callabl
             called.setdefault(node.node_id, card.announcement.name)
         name = called.get(node.node_id, node.name)
         if name != node.name and not renamed(node.name):
-            return f"corosync.conf calls {name} by another name, {node.name}. Correct it there."
+            return f"corosync.conf lists {name} under a different name, {node.name}. Correct the name in the file."
     return ""
 
 
-def _node_state(node: Node, me: Self, board: Board, trends: Trends) -> NodeState:
+def _node_state(node: Node, me: Self, board: Board, trends: Trends, replica: Replica) -> NodeState:
     card = board.card(node.node_id)
     said = card.announcement
     local = node.name == me.name
@@ -103,6 +103,7 @@ def _node_state(node: Node, me: Self, board: Board, trends: Trends) -> NodeState
         emulates=card.emulates,
         simulates=card.simulates,
         waiting=card.waiting,
+        maintenance=replica.machine.tree.find(f"nodes/{node.name}/maintenance") is not None,
     )
 
 
@@ -113,9 +114,9 @@ def store_state(replica: Replica, document: Document | None, board: Board, troub
     if reason and document is not None and replica.needed_votes > replica.present_votes:
         missing = [node for node in document.nodes() if node.node_id not in replica.members]
         if missing:
-            reason = f"{reason} Not here: {', '.join(node.name for node in missing)}."
+            reason = f"{reason} Missing: {', '.join(node.name for node in missing)}."
         troubled = [(node.name, board.card(node.node_id).trouble) for node in missing]
-        reason = " ".join([reason, *(f"{name} says: {trouble}" for name, trouble in troubled if trouble)])
+        reason = " ".join([reason, *(f"{name} reports: {trouble}" for name, trouble in troubled if trouble)])
     late = {one.node_id for one in replica.behind}
     lagging = tuple(node.name for node in document.nodes() if node.node_id in late) if document is not None else ()
     return StoreState(replica.writable, reason, Revision(point.epoch, point.index), point.hash.hex(), trouble, lagging)

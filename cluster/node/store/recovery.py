@@ -80,7 +80,7 @@ class Recovery:
         self._again_s = self._now_s() + self._delay_s
         if self._local_store.damage:
             self._tell(
-                f"This node's store cannot be trusted. {self._local_store.damage} It is set aside and filled anew."
+                f"This node's store cannot be trusted. {self._local_store.damage} It is quarantined and resynchronized."
             )
         else:
             self._tell_advice(self._local_store.replica.failed_errno)
@@ -122,12 +122,12 @@ class Recovery:
 
 def advice(number: int, reason: str, folder: str) -> str:
     """What happened to a disk, and what to do."""
-    goes_on = "This node goes on by itself then; meanwhile it is read-only and the others do without it."
+    goes_on = "The node then recovers automatically; until then it is read-only."
     if number == errno.ENOSPC:
-        return f"The disk with {folder} is full. Make room there. {goes_on}"
+        return f"The disk with {folder} is full. Free up disk space. {goes_on}"
     if number == errno.EROFS:
-        return f"The disk with {folder} is read-only. See why in the kernel's log, and mount it for writing. {goes_on}"
-    return f"The store in {folder} failed. {reason} See the kernel's log for the state of the disk. {goes_on}"
+        return f"The disk with {folder} is read-only. Check the kernel log, and remount the disk read-write. {goes_on}"
+    return f"The store in {folder} failed. {reason} Check the kernel log for disk errors. {goes_on}"
 
 
 def has_room(folder: str) -> bool:

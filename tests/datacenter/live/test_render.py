@@ -79,13 +79,12 @@ def test_a_node_that_goes_changes_its_state_wherever_it_is_shown() -> None:
 def test_a_change_of_the_cluster_replaces_what_depends_on_it() -> None:
     before = picture()
     fragments = told(before, "cluster", replace(before.cluster, config_version=3, store=None))
-    assert {"cluster-information", "cluster-quorum", "cluster-nodes"} <= set(pieces(fragments.messages))
+    assert {"cluster-status", "cluster-quorum", "cluster-nodes"} <= set(pieces(fragments.messages))
 
 
 def test_the_fragments_of_a_region_do_not_mark_what_is_inside_them() -> None:
     marked = pieces(told(picture(), "cluster", picture().cluster).messages)
-    inside = [one for one in marked if one.startswith("node-")]
-    assert all("-trend-" in one for one in inside)  # curves travel after their table
+    assert [one for one in marked if one.startswith("node-")] == []
 
 
 def test_every_message_ends_with_the_change_it_belongs_to() -> None:
@@ -140,7 +139,7 @@ def test_t43_log_lines_are_text() -> None:
 
 def test_no_fragment_begins_with_a_part_of_a_table() -> None:
     """Between other fragments a browser's parser would drop a lone cell or row."""
-    messages = render.everything(picture(tasks=(TASK,)), FLOW) + render.node_page(picture(), "n2")
+    messages = render.everything(picture(tasks=(TASK,)), FLOW)
     for change in ("cluster", "node"):
         value = picture().cluster if change == "cluster" else replace(picture().cluster.nodes[0], online=None)
         messages += told(picture(), change, value).messages
@@ -150,11 +149,6 @@ def test_no_fragment_begins_with_a_part_of_a_table() -> None:
         for tag in re.findall(r"</?(?:table|td|tr|th|tbody|thead)\b", message):
             depth += {"<table": 1, "</table": -1}.get(tag, 0)
             assert depth > 0 or tag == "</table", f"{tag} outside of a table"
-
-
-def test_a_node_page_is_rendered_for_its_node_or_not_at_all() -> None:
-    assert pieces(render.node_page(picture(), "n2")) == ["node-card-n2", "node-readings-n2"]
-    assert render.node_page(picture(), "omega") == ()
 
 
 def test_new_figures_of_a_machine_are_news_for_its_own_page_alone() -> None:
@@ -190,4 +184,4 @@ def test_whether_changes_arrive_is_told(flow: Flow, words: str) -> None:
 def test_quorum_without_votes_in_numbers_is_unknown() -> None:
     nothing = replace(picture().cluster, quorum=None)
     html = "".join(render.everything(replace(picture(), cluster=nothing), FLOW))
-    assert "Quorum unknown" in html
+    assert "The cluster engine is not responding." in html

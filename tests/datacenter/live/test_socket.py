@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable
+from dataclasses import replace
 from typing import Any
 from urllib.parse import quote
 
@@ -159,10 +160,15 @@ async def test_a_page_that_is_up_to_date_is_sent_nothing_it_has(daemon: FakeDaem
 async def test_a_nodes_page_hears_of_that_node(daemon: FakeDaemon, opened: Open) -> None:
     daemon.form(3)
     socket = await opened()
-    await socket.send_to(json.dumps({"node": "beta"}))
-    await hear(socket, 'id="node-card-beta"')
-    daemon.sample(5)
-    assert "node-readings-beta" in await hear(socket, "node-readings-")
+    await socket.send_json_to({"topics": ["node-summary/beta"]})
+    await hear(socket, 'id="node-details-beta"')
+    daemon.run_guests(3)
+    await hear(socket, "of 1 running")
+    await socket.send_json_to({"topics": ["node-head/beta"]})
+    await hear(socket, "Enter maintenance mode")
+    nodes = tuple(replace(node, maintenance=node.name == "beta") for node in daemon.cluster.nodes)
+    daemon.show(replace(daemon.cluster, nodes=nodes))
+    await hear(socket, "Exit maintenance mode")
 
 
 async def test_a_user_without_sys_audit_gets_guests_in_the_tree_but_no_nodes(daemon: FakeDaemon, opened: Open) -> None:

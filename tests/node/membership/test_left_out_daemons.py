@@ -43,7 +43,7 @@ def test_a_misspelt_name_is_told_on_every_node_and_keeps_nobody_out(nodes: list[
     alpha, _, gamma = nodes
     before = conf.parse(read(alpha, CONFIGURATION))
     edit(alpha, written(before, "gamma", "gama"))
-    fault = "corosync.conf calls gamma by another name, gama. Correct it there."
+    fault = "corosync.conf lists gamma under a different name, gama. Correct the name in the file."
     for node in nodes:
         wait_until(lambda at=node: state(at)["configuration_fault"] == fault, SOON_S, f"{node.name} says so")
     assert one_store(nodes) and state(gamma)["problem"] == ""

@@ -100,8 +100,8 @@ async def test_what_a_look_at_the_disk_says_replaces_the_first_errors_word(
     monkeypatch.setattr(recovery, "probe", refused)
     watch = watching(local_store, clock)
     await watch.look()
-    assert "mount it for writing" not in watch.trouble
+    assert "remount the disk" not in watch.trouble
     clock.now_s += TRY_FIRST_S
     await watch.look()
-    assert "mount it for writing" in watch.trouble
+    assert "remount the disk" in watch.trouble
     assert local_store.tries == 0

@@ -1,0 +1,61 @@
+"""What the membership dialogs share: the standard dialog, typed confirmation, and the task window that follows."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from django.http import HttpResponse
+from django.utils.translation import gettext
+
+from cluster.control.request import Request
+from cluster.errors import InvalidInput, QuireError
+from datacenter import gateway
+from datacenter.pages import fragment
+from datacenter.sheets import forms, views
+from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.tasks.views import task_window
+
+
+def form(template: str, title: str, submit: str, *fields: Field, dangerous: bool = False) -> Act:
+    """A dialog that the view submits itself. `template` extends sheets/_dialog.html."""
+    return Act("form", submit, title, "POST", "", fields, dangerous=dangerous, template=template)
+
+
+def custom_form(request: Any, template: str, title: str, submit: str, **context: Any) -> HttpResponse:
+    """The standard dialog around fields that the template lays out and focuses itself."""
+    return fragment(request, template, act=form(template, title, submit), url=request.path, has_focus=True, **context)
+
+
+async def show_form(request: Any, act: Act, **values: Any) -> HttpResponse:
+    """The template finds `values` under that name."""
+    return await views.standalone(request, act, values=values)
+
+
+async def start_task(request: Any, act: Act, build: Callable[[Values], Awaitable[Request]]) -> HttpResponse:
+    """`build` turns the input into a daemon request. Errors go to their fields; the task replaces the dialog."""
+    try:
+        started = await gateway.call(await build(forms.read(act, request.POST)))
+    except QuireError as error:
+        return views.refusal(request, act, error)
+    return await task_window(request, started["upid"], replaces_dialog=True)
+
+
+def confirmation(name: str) -> Field:
+    return Field("confirm", gettext("Type {name} to confirm").format(name=name))
+
+
+def check_confirmation(values: Values, name: str) -> None:
+    if values.get("confirm") != name:
+        raise invalid("confirm", gettext("The text must match {name}.").format(name=name))
+
+
+def invalid(field: str, message: str) -> InvalidInput:
+    return InvalidInput(message, fields={field: message})
+
+
+def whole_number(values: Values, field: str, least: int, most: int) -> int:
+    text = str(values.get(field, "")).strip()
+    if text.isascii() and text.isdecimal() and len(text) <= 10 and least <= int(text) <= most:
+        return int(text)
+    raise invalid(field, gettext("Enter a whole number from {least} to {most}.").format(least=least, most=most))

@@ -1,0 +1,254 @@
+"""A node's actions: maintenance mode, bulk actions and memory balancing, with their dialogs and menu entries."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Any
+
+from django.http import HttpResponse
+from django.urls import reverse
+from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
+from django.views.decorators.http import require_GET, require_http_methods
+
+from cluster.errors import NotFound, QuireError
+from cluster.model import ClusterState, NodeState
+from datacenter.api import internal_call
+from datacenter.api.migration import MAINTENANCE, PLACEMENT
+from datacenter.api.permission import perm
+from datacenter.pages import fragment, load_picture, needs
+from datacenter.session.page import page
+from datacenter.sheets import forms, views
+from datacenter.sheets.own import Own
+from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.tasks.views import task_window
+
+NODE_AUDIT = perm("/nodes/{name}", "Sys.Audit")
+WORKERS = Field("max-workers", _("Parallel migrations"), "number", optional=True, placeholder=_("auto"), advanced=True)
+TIMEOUT = Field("minutes", _("Timeout (minutes)"), "number", value=60, optional=True, advanced=True)
+
+
+def _may_drain(own: Own, _node: Values) -> bool:
+    return own.holds("Sys.Modify", "/nodes") and own.holds("VM.Migrate", "/vms")
+
+
+def _may_power(own: Own, _node: Values) -> bool:
+    return own.somewhere("VM.PowerMgmt", "/vms") or own.somewhere("VM.PowerMgmt", "/pool")
+
+
+def _may_migrate(own: Own, _node: Values) -> bool:
+    return own.somewhere("VM.Migrate", "/vms") or own.somewhere("VM.Migrate", "/pool")
+
+
+async def _targets(_request: Any, values: Values) -> Values:
+    nodes = (await load_picture()).cluster.nodes
+    names = sorted(node.name for node in nodes if node.online and not node.maintenance and node.name != values["node"])
+    return {"targets": tuple((name, name) for name in names)}
+
+
+async def _balancing(request: Any, values: Values) -> Values:
+    return {"automatic": (await internal_call.ask(request, "GET", PLACEMENT, {"node": values["node"]}))["automatic"]}
+
+
+ENTER_MAINTENANCE = Act(
+    "enter-maintenance",
+    _("Enter maintenance mode"),
+    _("Enter maintenance mode"),
+    "POST",
+    MAINTENANCE,
+    (
+        Field("stopped", _("Also migrate stopped guests and templates"), "check"),
+        Field("restart", _("Also migrate running containers (restarts them)"), "check"),
+        WORKERS,
+        TIMEOUT,
+    ),
+    lead=_("Running VMs are live-migrated to other nodes, and the node accepts no migrations."),
+    plan="maintenance-plan",
+    icon="wrench",
+    may=_may_drain,
+    why=_("Requires Sys.Modify on /nodes and VM.Migrate on /vms."),
+)
+# The same request again, for the guests that are still on a node in maintenance mode.
+DRAIN = replace(
+    ENTER_MAINTENANCE,
+    name="drain",
+    label=_("Migrate remaining guests"),
+    title=_("Migrate remaining guests"),
+    submit=_("Migrate"),
+    lead="",
+    icon="migrate",
+)
+EXIT_MAINTENANCE = Act(
+    "exit-maintenance",
+    _("Exit maintenance mode"),
+    _("Exit maintenance mode"),
+    "DELETE",
+    MAINTENANCE,
+    (Field("bring-back", _("Migrate the guests back"), "check", value=True), WORKERS, TIMEOUT),
+    icon="wrench",
+    may=_may_drain,
+    why=ENTER_MAINTENANCE.why,
+)
+BULK_START = Act(
+    "bulk-start",
+    _("Bulk start"),
+    _("Bulk start"),
+    "POST",
+    "/nodes/{node}/startall",
+    (Field("force", _("Include guests without “Start at boot”"), "check", value=True),),
+    lead=_("Starts the node's guests in their startup order."),
+    submit=_("Start"),
+    icon="play",
+    may=_may_power,
+    why=_("Requires VM.PowerMgmt."),
+)
+BULK_SHUTDOWN = Act(
+    "bulk-shutdown",
+    _("Bulk shutdown"),
+    _("Bulk shutdown"),
+    "POST",
+    "/nodes/{node}/stopall",
+    (
+        Field("timeout", _("Timeout (seconds)"), "number", value=180, optional=True),
+        Field("force-stop", _("Force stop after the timeout"), "check", value=True),
+    ),
+    lead=_("Shuts down the node's guests in reverse startup order."),
+    submit=_("Shut down"),
+    icon="power",
+    dangerous=True,
+    may=_may_power,
+    why=BULK_START.why,
+)
+BULK_MIGRATE = Act(
+    "bulk-migrate",
+    _("Bulk migrate"),
+    _("Bulk migrate"),
+    "POST",
+    "/nodes/{node}/migrateall",
+    (Field("target", _("Target node"), "choice", choices="targets", required=True), WORKERS),
+    lead=_("Migrates all of the node's guests to one other node."),
+    submit=_("Migrate"),
+    icon="migrate",
+    fill=_targets,
+    may=_may_migrate,
+    why=_("Requires VM.Migrate."),
+)
+BALANCING = Act(
+    "balancing",
+    _("Memory balancing"),
+    _("Memory balancing"),
+    "PUT",
+    PLACEMENT,
+    (
+        Field(
+            "automatic",
+            _("Migrate automatically"),
+            "check",
+            hint=_("After five minutes above 80 percent memory usage, one VM migrates to a node that stays below 70."),
+        ),
+    ),
+    submit=_("Save"),
+    icon="memory",
+    fill=_balancing,
+    may=_may_drain,
+    why=ENTER_MAINTENANCE.why,
+)
+ACTIONS = {
+    act.name: act
+    for act in (ENTER_MAINTENANCE, DRAIN, EXIT_MAINTENANCE, BULK_START, BULK_SHUTDOWN, BULK_MIGRATE, BALANCING)
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """A button or menu item that opens the dialog at `url`. `disabled` is the reason why it cannot be used now."""
+
+    label: str
+    icon: str
+    url: str
+    disabled: str = ""
+    dangerous: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Menu:
+    maintenance: list[Entry]
+    bulk: list[Entry]
+    more: list[Entry]
+
+
+def menu(cluster: ClusterState, node: NodeState, own: Own) -> Menu:
+    """The actions that apply to the node."""
+
+    def entries(*acts: Act) -> list[Entry]:
+        offline = "" if node.online else gettext("The node is offline.")
+        return [
+            Entry(
+                gettext(act.label),
+                act.icon,
+                reverse("node-action", args=[node.name, act.name]),
+                offline if act.may(own, {}) else gettext(act.why),
+            )
+            for act in acts
+        ]
+
+    has_peers = len(cluster.nodes) > 1
+    maintenance = entries(EXIT_MAINTENANCE) if node.maintenance else entries(ENTER_MAINTENANCE) if has_peers else []
+    if not has_peers:
+        return Menu(maintenance, entries(BULK_START, BULK_SHUTDOWN), _membership(cluster, node, own))
+    bulk = entries(BULK_START, BULK_SHUTDOWN, BULK_MIGRATE, *([DRAIN] if node.maintenance else []))
+    return Menu(maintenance, bulk, entries(BALANCING) + _membership(cluster, node, own))
+
+
+def _membership(cluster: ClusterState, node: NodeState, own: Own) -> list[Entry]:
+    if not cluster.in_cluster:
+        return []
+    disabled = "" if own.is_root else gettext("Requires root@pam.")
+    rename = Entry(gettext("Rename"), "edit", reverse("rename-node", args=[node.name]), disabled)
+    if node.local:
+        return [rename, Entry(gettext("Leave Cluster"), "trash", reverse("leave"), disabled, dangerous=True)]
+    url = reverse("remove-node", args=[node.name])
+    return [rename, Entry(gettext("Remove from cluster"), "trash", url, disabled, dangerous=True)]
+
+
+def find_node(cluster: ClusterState, name: str) -> NodeState:
+    """Raises NotFound."""
+    node = cluster.node(name)
+    if node is None:
+        raise NotFound(gettext("Node {name} does not exist.").format(name=name[:63]))
+    return node
+
+
+@require_http_methods(["GET", "POST"])
+@page
+@needs(NODE_AUDIT)
+async def dialog(request: Any, name: str, act: str) -> HttpResponse:
+    """The dialog of one action. The API checks the permissions; a task opens its window."""
+    action = ACTIONS.get(act)
+    if action is None:
+        raise NotFound(gettext("This action does not exist."))
+    find_node((await load_picture()).cluster, name)
+    if request.method == "GET":
+        titled = replace(action, title=f"{gettext(action.title)}: {name}", template="nodes/_dialog.html")
+        return await views.standalone(request, titled, values={"node": name})
+    try:
+        result = await internal_call.ask(
+            request, action.method, action.path, forms.read(action, request.POST) | {"node": name}
+        )
+    except QuireError as error:
+        return views.refusal(request, action, error)
+    if result is None:
+        return fragment(request, "sheets/_closed.html")
+    return await task_window(request, result, replaces_dialog=True)
+
+
+@require_GET
+@page
+async def maintenance_plan(request: Any) -> HttpResponse:
+    """Where each guest would migrate to, with the options that the dialog currently has."""
+    options = {name: int(name in request.GET) for name in ("stopped", "restart")}
+    try:
+        rows = await internal_call.ask(request, "GET", MAINTENANCE, {"node": request.GET.get("node", ""), **options})
+    except QuireError as error:
+        return fragment(request, "nodes/_maintenance_plan.html", problem=error.message)
+    return fragment(request, "nodes/_maintenance_plan.html", rows=rows)
