@@ -71,7 +71,7 @@ def measure(here: Pair, page: Page) -> Iterator[Reading]:
 
 
 def _search(page: Page) -> Reading:
-    box = page.get_by_label("Search guests")
+    box = page.get_by_role("searchbox", name="Search guests")
     for text in SEARCHES:
         box.press_sequentially(text, delay=120)
         for _ in text:

@@ -82,7 +82,7 @@ const CELLS = {
     const [word, detail] = cell.children;
     setText(word, labels[guest.status]);
     setAttribute(word, "class", `guest-level-${STATUS_LEVELS[guest.status] ?? "plain"}`);
-    setText(detail, guest.lock ?? uptime(guest));
+    setText(detail, guest.lock ?? (cell.parentElement.querySelector("[data-column=uptime]").hidden ? uptime(guest) : ""));
     setAttribute(cell, "title", guest.lock && `${labels.locked} (${guest.lock})`);
   },
   node: (cell, guest) => setTruncated(cell, guest.node),

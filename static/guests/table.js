@@ -5,7 +5,7 @@ import { createRow, fillRow, setAttribute, setText } from "./row.js";
 import { watchGuests } from "./store.js";
 
 const OVERSCAN = 6; // rows above and below the viewport
-const NAME_REM = 9; // the least width of the name
+const NAME_REM = 8; // the least width of the name
 const CONTROLS_REM = 4.5; // the checkbox and the menu button
 const PHONE_COLUMNS = ["id", "status", "node", "ip"];
 const DESCENDING_FIRST = ["cpu", "memory", "uptime", "cpus", "maxmem", "maxdisk"];

@@ -48,9 +48,9 @@ def test_a_desktop_shows_22_guests_and_a_phone_eight_and_all_are_reached_by_scro
 
 
 def test_search_filters_order_and_columns_survive_a_reload_and_the_back_button(page):
-    page.get_by_label("Search guests").fill("10.0.1.")
+    page.get_by_role("searchbox", name="Search guests").fill("10.0.1.")
     page.get_by_role("button", name="Filter").click()
-    page.get_by_label("Type").first.select_option("Container")
+    page.get_by_role("combobox", name="Type").select_option("Container")
     page.get_by_role("button", name="Columns").click()
     page.get_by_role("checkbox", name="Uptime").check()
     page.keyboard.press("Escape")
