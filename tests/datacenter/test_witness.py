@@ -52,7 +52,7 @@ async def test_how_each_node_is_connected_is_said_in_the_page_s_language(visitor
     daemon.form(2)
     daemon.cluster = replace(daemon.cluster, witness=witness(HERE, GONE))
     page = text(await visitor.get("/datacenter/cluster", Accept_Language="de"))
-    assert "Verbunden" in page and "Verbindet" in page and "Connect" not in page
+    assert "Verbunden" in page and "Wird verbunden" in page and "Connect" not in page
 
 
 async def test_the_page_shows_it_with_every_node_and_without_one_how_to_get_it(
