@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import asdict, dataclass, fields
+from functools import lru_cache
 from typing import Any, TypeVar
 
 FOLDER = "backups"
@@ -64,6 +65,7 @@ def path_of(guest_id: int) -> str:
     return f"{FOLDER}/{guest_id}.json"
 
 
+@lru_cache(maxsize=8192)  # lists read every guest's record after each change in the store
 def parse(data: bytes | None) -> Record:
     try:
         told = json.loads(data or b"{}")

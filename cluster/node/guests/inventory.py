@@ -7,7 +7,6 @@ from functools import cache
 from typing import Any
 
 from cluster.backup import coverage
-from cluster.guests.config import Values
 from cluster.guests.keys import Kind
 from cluster.node.guests import addresses, listing
 from cluster.node.guests.files import GuestFiles
@@ -25,7 +24,7 @@ class Inventory:
         self._files, self._jobs, self._ha_state = files, jobs, ha_state
         self._version: tuple[int, ...] = ()
         self._rows: list[Row] = []
-        self._configured: dict[int, tuple[Values, Row]] = {}
+        self._configured: dict[int, tuple[Mapping[str, str], Row]] = {}
 
     def all(self, now_s: float) -> list[Row]:
         """By ID. The rows are shared: do not change them."""
@@ -45,7 +44,7 @@ class Inventory:
         jobs = coverage.jobs_by_guest(job_file, guests)
         return [
             {
-                **self._from_config(guest.guest_id, Kind(guest.kind)),
+                **self._from_config(guest),
                 "node": guest.node,
                 "pool": guest.pool,
                 "adopted": guest.guest_id in adopted,
@@ -56,9 +55,10 @@ class Inventory:
             for guest in guests
         ]
 
-    def _from_config(self, guest_id: int, kind: Kind) -> Row:
-        values, cached = self._files.settings(guest_id), self._configured.get(guest_id)
+    def _from_config(self, guest: coverage.Guest) -> Row:
+        guest_id, values, cached = guest.guest_id, guest.values, self._configured.get(guest.guest_id)
         if cached is None or cached[0] is not values:
+            kind, values = Kind(guest.kind), dict(values)
             cpus, memory = listing.cores_and_memory(values)
             row = {
                 "vmid": guest_id,
@@ -72,7 +72,7 @@ class Inventory:
                 "maxdisk": listing.boot_disk_size(values),
                 "addresses": addresses.configured(values),
             }
-            cached = self._configured[guest_id] = (values, row)
+            cached = self._configured[guest_id] = (guest.values, row)
         return cached[1]
 
 

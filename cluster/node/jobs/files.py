@@ -51,9 +51,10 @@ class JobFiles:
 
     def guests(self, wanted: Callable[[int, str], bool] = lambda guest_id, node: True) -> list[Guest]:
         tree = self.store.tree
+        pools = _pools(tree.read(user_cfg.PATH) or b"")
         return [
             Guest(
-                guest_id, kind.value, node, _pools(tree.read(user_cfg.PATH) or b"").get(str(guest_id), ""),
+                guest_id, kind.value, node, pools.get(str(guest_id), ""),
                 self._guests.settings(guest_id), record.parse(tree.read(record.path_of(guest_id))),
             )
             for guest_id, (node, kind) in self._guests.ids().items()
