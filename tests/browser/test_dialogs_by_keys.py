@@ -27,6 +27,7 @@ from demo.browser import visitor_context
 from tests.browser.conftest import Visitor
 from tests.browser.furnished import CHARLIE, add_authenticator, administrator, furnish_accounts, furnished_node
 from tests.browser.keyed import DIALOGS, STANDING, Keyed, enter
+from tests.browser.menus import action
 from tests.browser.services import Services
 from tests.browser.site import await_live, go, signed_in
 from tests.browser.walk import OPENERS, PAGES, dialog_of, navigate
@@ -56,7 +57,7 @@ RIGHT = {
     "id": "there", "url": "http://127.0.0.1:9/", "server": "127.0.0.1", "mailfrom": "a@example.org",
     "mailto": "b@example.org", "until": "01012099 1200A", "threshold": "", "local": "1", "description": "a description",
     "comment": "a comment", "storage": "there", "export": "/srv", "poolid": "cellar", "vms": "",
-    "name": "there", "cores": "2", "memory": "512", "scsi0": "1", "ide2": "", "net0": "",
+    "name": "there",
     "firstname": "Carol", "lastname": "Example", "privs": "1",
 }  # fmt: skip
 
@@ -197,6 +198,41 @@ def test_chosen_machines_get_a_tag(node: Services, visitor: Visitor) -> None:
     assert keyed.send() < 400
     keyed.closed()
     expect(page.locator("tr", has=tick)).to_contain_text("cellar")
+    assert keyed.problems == []
+
+
+def test_a_vm_is_created_and_configured(node: Services, visitor: Visitor) -> None:
+    page, api = signed_in(visitor(), f"{node.url}/machines/102/hardware"), administrator(node)
+    keyed = Keyed(page)
+    keyed.open(action(page, "Create VM"), "create a VM")
+    keyed.dialog.get_by_label("Disk size").fill("1")
+    keyed.dialog.get_by_label("OS type").select_option("win11")
+    expect(keyed.dialog.get_by_label("Memory")).to_have_value("4096")
+    expect(keyed.dialog.get_by_label("Disk size")).to_have_value("1")  # a preset replaces nothing that was typed
+    expect(keyed.dialog.get_by_label("VirtIO drivers")).to_be_visible()
+    expect(keyed.dialog.get_by_label("SSH public key")).to_be_hidden()
+    keyed.escape()
+
+    keyed.open(action(page, "CD/DVD drive"), "add a drive")
+    assert keyed.send() == 200
+    keyed.open(action(page, "Network device"), "add a NIC")
+    advanced = keyed.dialog.get_by_text("Advanced")
+    advanced.click()
+    typed = keyed.fill({"tag": "20", "mtu": "jumbo"})
+    advanced.click()
+    assert keyed.send() == 422 and keyed.is_refused(typed)
+    expect(keyed.dialog.get_by_label("MTU")).to_be_focused()
+    keyed.correct({"mtu": "9000"})
+    assert keyed.send() == 200
+    expect(page.get_by_role("row", name="net0")).to_contain_text("VLAN 20")
+
+    go(page, f"{node.url}/machines/102/options")
+    keyed.open(action(page, "Edit: boot"), "boot order")
+    expect(keyed.dialog.locator("[data-order=ready]")).to_be_visible()
+    for key in ("Space", "Alt+ArrowDown", "Shift+Tab", "Shift+Tab", "Shift+Tab", "Space"):
+        page.keyboard.press(key)
+    assert keyed.send() == 200
+    assert api.get("/nodes/alpha/qemu/102/config")["boot"] == "order=net0;ide0"
     assert keyed.problems == []
 
 

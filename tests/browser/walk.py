@@ -33,7 +33,8 @@ NODE = ("", "/network", "/storage", "/time", "/services", "/journal", "/certific
 PAGES = [f"/datacenter/{name}" for name in DATACENTER] + [f"/nodes/alpha{tab}" for tab in NODE] + ["/account"]
 # Of a machine that `furnished.py` makes.
 MACHINE = [f"/machines/100{tab}" for tab in (
-    "", "/hardware", "/options", "/snapshots", "/backup", "/replication", "/history", "/tasks", "/permissions"
+    "", "/hardware", "/cloud-init", "/options", "/snapshots", "/backup", "/replication", "/history", "/tasks",
+    "/permissions",
 )]  # fmt: skip
 FIREWALL = [*(f"/datacenter/firewall{tab}" for tab in ("", "/nodes", "/sets")), "/machines/100/firewall"]
 AVAILABILITY = [*(f"/datacenter/availability{tab}" for tab in ("", "/rules", "/nodes")), "/machines/105/availability"]
