@@ -2,7 +2,7 @@
 // Pushed fragments always go through here; requests opt in with hx-swap="morph" or hx-swap-oob="morph".
 const BROWSER_STATE = new Set(["style", "open", "aria-sort"]); // set by the user or by scripts, never by an update
 const REQUEST_ATTRIBUTE = /^(hx-|href$|action$)/;
-const LOADS_ITSELF = /(^|,)\s*load\b/;
+const loadsItself = (element) => /(^|,)\s*load\b/.test(element.getAttribute("hx-trigger") ?? "");
 
 export function morph(element, update) {
   element.dispatchEvent(new CustomEvent("quire:before-morph", { bubbles: true, detail: { update } }));
@@ -15,8 +15,8 @@ export function morph(element, update) {
         if (old.nodeType !== Node.ELEMENT_NODE) return true;
         if (old !== element && old.hasAttribute("data-morph-skip")) return false;
         if (old.localName === "time" && old.dateTime === fresh.dateTime) return false; // times.js maintains its text
-        // htmx fires a load trigger only once for each element.
-        if (LOADS_ITSELF.test(fresh.getAttribute("hx-trigger") ?? "")) return !reloaded.set(old, fresh);
+        // These are replaced: htmx fires a load trigger only once, and would send a pending request with the new attributes.
+        if (loadsItself(old) || loadsItself(fresh)) return !reloaded.set(old, fresh);
         if (old.isEqualNode(fresh)) return false;
         if (old.classList.contains("htmx-request")) fresh.classList.add("htmx-request");
         return true;
@@ -53,4 +53,10 @@ htmx.defineExtension("quire-morph", {
     if (fragment.firstElementChild) morph(target, fragment.firstElementChild);
     return true;
   },
+});
+
+// htmx looks for extensions among the requesting element's ancestors, and an update may have removed that element.
+document.addEventListener("htmx:beforeSwap", ({ detail }) => {
+  const { elt } = detail.requestConfig;
+  if (!elt.isConnected) elt.setAttribute("hx-ext", "quire-morph");
 });

@@ -10,6 +10,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Visitor
+from tests.browser.on_its_way import OnItsWay
 from tests.browser.site import Site, signed_in
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
@@ -108,6 +109,23 @@ def test_every_click_arrives_while_updates_keep_coming(page: Page, site: Site) -
         site.do("run_guests", count=7 + turn)
         page.mouse.up()
         expect(toggle).to_have_attribute("aria-expanded", "true" if turn % 2 else "false")
+
+
+def test_a_list_is_refreshed_in_place_although_its_trigger_was_replaced_meanwhile(page: Page, site: Site) -> None:
+    page.locator("#sections").get_by_role("link", name="Cluster Log").click()
+    site.do("log_event", message="first entry")
+    expect(page.locator("#shown")).to_contain_text("first entry")
+    refresh = OnItsWay(page, "**/datacenter/log?*")
+    site.do("log_event", message="second entry")
+    refresh.await_made()
+    trigger = page.locator("#page-refresh").element_handle()
+    site.do("log_event", message="third entry")
+    page.wait_for_function("(trigger) => !trigger.isConnected", arg=trigger)
+    for entry in ("second entry", "third entry"):
+        refresh.await_made()
+        refresh.let_go()
+        expect(page.locator("#content")).to_contain_text(entry)
+        expect(page.locator("#shown")).to_have_count(1)
 
 
 def test_a_response_for_a_page_that_was_left_is_dropped(page: Page, site: Site) -> None:
