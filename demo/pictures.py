@@ -15,7 +15,7 @@ from demo.visitor import Visit, Visited, visit
 
 WIDTH, HEIGHT = 1440, 900
 SETTLED = "() => !document.querySelector('.htmx-request, .htmx-added, [data-asking]')"
-CHARTS = "#content .chart :is(canvas, svg)"
+CHARTS = "[data-charts] canvas"
 SPARKLINES_MS = 20_000  # the Guests list draws them from the samples that arrive while it is open
 
 
