@@ -37,8 +37,13 @@ async def start_task(request: Any, act: Act, build: Callable[[Values], Awaitable
     try:
         started = await gateway.call(await build(forms.read(act, request.POST)))
     except QuireError as error:
-        return views.refusal(request, act, error)
+        return refusal(request, error)
     return await task_window(request, started["upid"], replaces_dialog=True)
+
+
+def refusal(request: Any, error: QuireError) -> HttpResponse:
+    """The daemon's messages are whole sentences. They may begin with a node's name, which must keep its case."""
+    return fragment(request, "_errors.html", status=422, error=error)
 
 
 def confirmation(name: str) -> Field:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 from django.http import HttpResponse
@@ -11,18 +10,20 @@ from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods
 
 from cluster.control.link_requests import PlanExpected, SetExpected
+from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.api.permission import ROOT
 from datacenter.membership import dialogs
-from datacenter.pages import load_picture, needs
+from datacenter.pages import fragment, load_picture, needs
 from datacenter.session.page import page
+from datacenter.sheets import forms
 from datacenter.sheets.sheet import Act, Field, Values
 
 TIMEOUT_S = 20.0
 MINUTES_MAX = 24 * 60
 FIELDS = (
     Field("expected", _("Expected votes"), "number", beside=True),
-    Field("minutes", _("Duration (minutes)"), "number", value=10, beside=True, parameter="lasts-s"),
+    Field("minutes", _("Duration (minutes)"), "number", value=10, beside=True),
     Field("sure", _("The missing nodes are powered off"), "check"),
 )
 FORCE = Field("force", _("Continue even though a missing node responds"), "check")
@@ -34,7 +35,11 @@ FORCE = Field("force", _("Continue even though a missing node responds"), "check
 async def expected(request: Any) -> HttpResponse:
     """Proposes the number of votes that makes this partition quorate. On success a banner appears on every page."""
     if request.method == "POST":
-        return await dialogs.show_form(request, replace(_form(FORCE), run=_lower))
+        try:
+            await _lower(request, forms.read(_form(FORCE), request.POST))
+        except QuireError as error:
+            return dialogs.refusal(request, error)
+        return fragment(request, "sheets/_closed.html")
     cluster = (await load_picture()).cluster
     votes = max(1, cluster.quorum.total_votes if cluster.quorum is not None else 1)
     plan = await gateway.call(PlanExpected(expected=votes), timeout_s=TIMEOUT_S)

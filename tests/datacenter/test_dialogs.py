@@ -133,7 +133,7 @@ async def test_pasted_text_is_read_back_at_once(visitor: Visitor) -> None:
     shown = text(await visitor.post(f"{JOIN}/decode", {"invitation": f"  {invitation()}\n"}))
     assert "office" in shown and "10.0.0.9" in shown and "A0:<wbr>" in shown
     assert shown.count('name="link-address"') == 2 and shown.count("data-link-row") == 2
-    assert "peer's address: 10.1.0.9" in shown or "peer&#x27;s address: 10.1.0.9" in shown
+    assert "Peer address: 10.1.0.9" in shown or "peer&#x27;s address: 10.1.0.9" in shown
     assert re.search(r'<option value="10.1.0.1"[^>]*selected', shown), "the address in the peer's network is chosen"
     assert "Join ‘office’" in shown
 
@@ -161,7 +161,7 @@ async def test_joining_takes_address_and_fingerprint_from_the_pasted_text(visito
     asked = daemon.last(ask.JoinCluster)
     assert (asked.hostname, asked.fingerprint, asked.password) == ("10.0.0.9", FINGERPRINT, Secret(PASSWORD))
     assert asked.links == {0: "10.0.0.1", 1: "10.1.0.1"} and asked.user == ROOT
-    assert "On joining, this node gets a certificate" in text(response)
+    assert "When this node joins, it gets a new certificate" in text(response)
 
 
 async def test_every_link_of_the_invitation_needs_an_address(visitor: Visitor) -> None:

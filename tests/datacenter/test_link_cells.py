@@ -29,12 +29,12 @@ def test_a_row_shows_itself_what_is_up_and_what_is_down() -> None:
         "Link 0 from alpha to beta is up. Average: 0.22 ms, maximum: 0.90 ms, loss: 0.0 %, retransmits: 0, outages: 0, "
         "MTU: 1397."
     )
-    assert row[2].sentence.startswith("alpha does not hear gamma on link 0")
+    assert row[2].sentence.startswith("Link 0 from alpha to gamma is down.")
 
 
 def test_slow_and_lossy_links_are_a_warning() -> None:
     row = cells(cluster(replace(UP, latency_us=12_000), replace(UP, peer_id=3, loss=0.2)))
-    assert [(cell.level, cell.word) for cell in row[1:]] == [("warning", "12.0 ms"), ("warning", "0.21 ms, 20 % lost")]
+    assert [(cell.level, cell.word) for cell in row[1:]] == [("warning", "12.0 ms"), ("warning", "0.21 ms, 20 % loss")]
 
 
 def test_who_has_told_nothing_is_unknown() -> None:

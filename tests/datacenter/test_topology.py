@@ -76,8 +76,8 @@ def test_what_would_be_is_drawn_side_by_side(count):
     answer = supposed(state.nodes, WhatIf(off="n3", split="n1"))
     drawing = topology.supposed(state, answer)
     words = {spot.name: spot.word for spot in drawing.spots}
-    assert (words["n1"], words["n3"]) == ("read-only", "off")
-    assert words["n2"] == ("read-only" if count == 3 else "goes on")
+    assert (words["n1"], words["n3"]) == ("read-only", "offline")
+    assert words["n2"] == ("read-only" if count == 3 else "quorate")
 
 
 def test_only_what_is_drawn_makes_the_drawing_anew():

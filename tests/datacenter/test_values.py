@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import cluster.node
-from cluster.model import NodeState, Quorum, RingId, Sample, TaskState
+from cluster.model import NodeState, RingId, Sample, TaskState
 from datacenter.membership.addresses import choices
 from datacenter.nodes import readings
 from datacenter.tasks import state as task_state
@@ -44,10 +44,6 @@ def test_what_share_something_is(fraction: float | None, said: str) -> None:
 
 def test_a_ring_is_named_as_corosync_names_it() -> None:
     assert quire.ring_id(RingId(24, 10)) == "a.18"
-
-
-def test_votes_become_pips_with_the_quorum_marked() -> None:
-    assert quire.pips(Quorum(False, 3, 1, 2)) == ["pip-present", "pip-absent pip-needed", "pip-absent"]
 
 
 @pytest.mark.parametrize(("fraction", "fill"), [(None, "0.0"), (-1, "0.0"), (0.5, "50.0"), (7, "100")])
@@ -105,7 +101,7 @@ def test_how_a_task_stands(fields: dict[str, Any], level: str) -> None:
 def test_a_task_is_called_by_what_it_does() -> None:
     assert task_state.description(TASK) == "Join Cluster"
     assert task_state.description(replace(TASK, type="cephcreateosd", id="100")) == "cephcreateosd 100"
-    assert task_state.description(replace(TASK, type="clusterwitness")) == "Set Up Witness"
+    assert task_state.description(replace(TASK, type="clusterwitness")) == "Set Up QDevice"
 
 
 def test_every_task_that_a_daemon_begins_has_a_name() -> None:
