@@ -88,7 +88,7 @@ _DESCRIPTION = Field("description", _("Description"), hint=_("Example: work phon
 FACTORS = Sheet(
     "factors",
     _("Two-factor authentication"),
-    "check",
+    "lock",
     auth_methods.FACTOR_COLUMNS,
     _factors,
     (_("Two-factor authentication is off"), _("Add TOTP or a security key to protect your account.")),
@@ -152,7 +152,7 @@ async def _tokens(request: Any) -> list[dict[str, Any]]:
 TOKENS = Sheet(
     "tokens",
     _("API tokens"),
-    "file",
+    "invite",
     auth_methods.TOKEN_COLUMNS,
     _tokens,
     auth_methods.NO_TOKENS,

@@ -49,6 +49,8 @@ def _may(own: Own, _row: Values) -> bool:
 async def current(request: Any) -> list[dict[str, Any]]:
     rows = await internal_call.ask(request, "GET", "/cluster/alerts/current")
     words = {(0, 0): _("Pending"), (0, 1): _("Silenced"), (1, 0): _("Sent"), (1, 1): _("Sent, now silenced")}
+    if rows and not any(target["on"] for target in await targets(request)):
+        words = dict.fromkeys(words, _("No notification targets"))
     return [
         {
             **row,
@@ -209,7 +211,7 @@ _SILENCE = Act("add", _("Add silence"), _("Add silence"), "PUT", SETTING,
                icon="plus", fixed={"type": "silence"}, may=_may, why=WHY)  # fmt: skip
 
 CURRENT = Sheet(
-    "current", _("Active alerts"), "warning",
+    "current", _("Active alerts"), "check",
     (Column("alert", _("Alert"), "drawn"), Column("sentence", _("Message"), "said"), Column("node", _("Node")),
      Column("since", _("Since"), "moment"), Column("state", _("Notification"), "words")),
     current, (_("No active alerts"), _("New alerts appear here and are sent to the notification targets.")),
@@ -227,7 +229,7 @@ RULES = Sheet(
 TARGETS = Sheet(
     "targets",
     _("Notification targets"),
-    "invite",
+    "bell",
     (
         Column("id", _("Name"), "name"),
         Column("type_name", _("Type")),

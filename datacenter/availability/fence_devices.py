@@ -18,7 +18,7 @@ FIELDS = (
         hint=_("From the Debian package fence-agents."),
         required=True,
     ),
-    Field("ip", _("Address"), placeholder="192.0.2.21", beside=True),
+    Field("ip", _("Address"), beside=True),
     Field("ipport", _("Port"), "number", placeholder=_("default"), beside=True),
     Field("username", _("User name")),
     Field(

@@ -17,8 +17,8 @@ from datacenter.sheets.sheet import Choices, Column, Field, Sheet, Values
 # Proxmox VE's word: ours, and its level.
 STATES = {
     "started": (_("Running"), "good"), "starting": (_("Starting"), "running"), "stopping": (_("Stopping"), "running"),
-    "stopped": (_("Stopped"), "unknown"), "disabled": (_("Disabled"), "unknown"), "queued": (_("Queued"), "running"),
-    "ignored": (_("Ignored"), "unknown"), "not found": (_("Guest not found"), "warning"),
+    "stopped": (_("Stopped"), "plain"), "disabled": (_("Disabled"), "plain"), "queued": (_("Queued"), "running"),
+    "ignored": (_("Ignored"), "plain"), "not found": (_("Guest not found"), "warning"),
     "freeze": (_("Frozen"), "warning"), "fence": (_("Waiting for fencing"), "bad"),
     "recovery": (_("No eligible node"), "bad"), "error": (_("Error"), "bad"),
     **dict.fromkeys(("migrate", "relocate", "request_start_balance"), (_("Migrating"), "running")),
@@ -59,7 +59,11 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
                 "fate": {"template": "availability/_fate.html", **(told["fate"] or {})},
                 "wanted": dict(WANTED).get(settings[told["sid"]]["state"], ""),
             }
-            rows.append(settings[told["sid"]] | drawn | {"node": told["node"], "now": told["state"]})
+            rows.append(
+                settings[told["sid"]]
+                | drawn
+                | {"node": told["node"], "now": told["state"], "label": f"{vmid} {told['name']}"}
+            )
     return sorted(rows, key=lambda row: row["guest"]["vmid"])
 
 
@@ -87,7 +91,7 @@ async def _lamps(request: Any) -> list[dict[str, Any]]:
 
 async def _own_row(request: Any) -> list[dict[str, Any]]:
     """One also for a guest that is not protected."""
-    alone = status_cell("unknown", _("HA not enabled"))
+    alone = status_cell("plain", _("HA not enabled"))
     blank = {"sid": str(guest_of(request)["vmid"]), "standing": alone, "fate": {"template": "availability/_fate.html"}}
     return await _rows(request) or [blank]
 

@@ -16,7 +16,7 @@ from datacenter.sheets.sheet import Column, Field, Sheet
 
 STATES = {
     "online": (_("Online"), "good"), "maintenance": (_("Maintenance mode"), "warning"), "fence": (_("Fencing"), "bad"),
-    "unknown": (_("Offline"), "bad"), "gone": (_("Removed"), "unknown"),
+    "unknown": (_("Offline"), "bad"), "gone": (_("Removed"), "plain"),
 }  # fmt: skip
 SWITCH_S, START_S, WIDTH = 2, 2, 300  # what a fence device and a start usually take; of the time line's drawing
 

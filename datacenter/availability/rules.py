@@ -36,7 +36,7 @@ def _row(rule: dict[str, Any]) -> dict[str, Any]:
     if "errors" in rule:
         status = status_cell("warning", _("Conflict"), rule["errors"]["resources"])
     else:
-        status = status_cell("unknown", _("Disabled")) if rule.get("disable") else status_cell("good", _("Active"))
+        status = status_cell("plain", _("Disabled")) if rule.get("disable") else status_cell("good", _("Active"))
     of_nodes = _("Required nodes") if rule.get("strict") else _("Preferred nodes")
     return rule | {"kind": dict(AFFINITIES).get(rule.get("affinity", ""), of_nodes), "status": status}
 

@@ -29,7 +29,7 @@ STANDINGS = {
     "failed": (_("Backup failed"), "bad"), "drill-failed": (_("Restore test failed"), "bad"),
     "no-job": (_("No backup job"), "warning"), "no-backup": (_("No backup yet"), "warning"),
     "unproven": (_("Not verified"), "warning"), "proven": (_("Verified"), "good"), "saved": (_("Backed up"), "good"),
-    "excused": (_("Excluded"), "unknown"),
+    "excused": (_("Excluded"), "plain"),
 }  # fmt: skip
 OUTCOMES = {
     "answered": _("The guest responded."), "still": _("The guest booted and its screen stopped changing."),

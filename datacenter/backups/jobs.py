@@ -277,7 +277,7 @@ JOBS = Sheet(
 )
 DRILL = Sheet(
     "drill",
-    _("Restore test"),
+    _("Restore test schedule"),
     "restore",
     (Column("when", _("Schedule"), "drawn"), Column("window", _("Time limit (minutes)"))),
     _drill,
@@ -301,6 +301,7 @@ DRILL = Sheet(
                 _ENABLED,
             ),
             fill=_drill_filled,
+            lead=_("Restores each guest's latest backup to a temporary guest and boots it without a network."),
             submit=_("Save"),
             may=may,
             why=WHY,
@@ -308,5 +309,4 @@ DRILL = Sheet(
         ),
     ),
     _suggestions,
-    lead=_("Restores each guest's latest backup to a temporary guest and boots it without a network."),
 )

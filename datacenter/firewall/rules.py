@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
@@ -62,6 +63,7 @@ def _cells(rule: dict[str, Any]) -> dict[str, Any]:
     verdict = dict(ACTIONS).get(rule["action"], rule["action"])
     service = [rule[key].replace(",", ", ") for key in _SERVICE if key in rule]
     return {
+        "label": gettext("Rule {position}").format(position=rule["pos"]),
         "way": dict(WAYS)[rule["type"]],
         "rule": rule | {"template": "firewall/_rule.html", "verdict": verdict, "problem": problem(rule)},
         "match": rule | {"template": "firewall/_match.html", "service": service},

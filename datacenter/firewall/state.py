@@ -19,7 +19,7 @@ from datacenter.sheets.sheet import Act, Column, Field, Sheet
 LOG_ROWS = 100
 STATES = {
     "on": ("good", _("Active")),
-    "off": ("unknown", _("Disabled")),
+    "off": ("plain", _("Disabled")),
     "failed": ("bad", _("Not applied")),
     "pretended": ("info", _("Simulated (no filtering)")),
 }
@@ -114,7 +114,17 @@ def _options_sheet(path: str, more: tuple[Field, ...], lead: str) -> Sheet:
         _options,
         ("", ""),
         (),
-        (change("edit", _("Edit"), _("Edit firewall options"), f"PUT {path}/options", fields, fill=_filled),),
+        (
+            change(
+                "edit",
+                _("Edit"),
+                _("Edit firewall options"),
+                f"PUT {path}/options",
+                fields,
+                fill=_filled,
+                submit=_("Save"),
+            ),
+        ),
         lead=lead,
         notes=_notes,
         noted=_("Some settings are ignored:"),

@@ -32,7 +32,7 @@ def _given(values: dict[str, Any]) -> dict[str, Any]:
 PERMISSIONS = Sheet(
     "permissions",
     _("Permissions"),
-    "check",
+    "lock",
     (
         Column("ugid", _("Name"), "name"),
         Column("kind", _("Type"), "words"),

@@ -83,7 +83,7 @@ NO_TOKENS = (
 )
 
 TOKENS = Sheet(
-    "tokens", _("API tokens"), "file", TOKEN_COLUMNS, tokens, NO_TOKENS,
+    "tokens", _("API tokens"), "invite", TOKEN_COLUMNS, tokens, NO_TOKENS,
     (
         Act(
             "add", _("Add token"), _("Add API token"), "POST", _TOKEN,
@@ -135,7 +135,7 @@ FACTOR_ACTS = (
 )  # fmt: skip
 
 FACTORS = Sheet(
-    "two-factor", _("Two-factor authentication"), "check",
+    "two-factor", _("2FA"), "lock",
     (Column("userid", _("User"), "name"), *FACTOR_COLUMNS, Column("locked", _("Locked"), "flag")),
     factors,
     (_("No second factors"), _("Users set up two-factor authentication under My account.")),

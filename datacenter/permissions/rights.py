@@ -25,7 +25,8 @@ _GIVE = _("Requires Permissions.Modify on the path.")
 
 async def roles(request: Any) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = await internal_call.ask(request, "GET", "/access/roles")
-    return sorted(found, key=lambda one: (one["special"], one["roleid"]))
+    found.sort(key=lambda one: (one["special"], one["roleid"]))
+    return [role | {"list": {"template": "permissions/_privileges.html", "names": role["privs"]}} for role in found]
 
 
 async def _privileges(request: Any) -> dict[str, Choices]:
@@ -41,30 +42,59 @@ _PRIVILEGES = Field("privs", _("Privileges"), "several", choices="privileges")
 _ROLE = "/access/roles/{roleid}"
 
 ROLES = Sheet(
-    "roles", _("Roles"), "check",
-    (Column("roleid", _("Role"), "name"), Column("special", _("Built-in"), "flag"), Column("privs", _("Privileges"),
-    "tags")),
+    "roles",
+    _("Roles"),
+    "lock",
+    (
+        Column("roleid", _("Role"), "name"),
+        Column("special", _("Built-in"), "flag"),
+        Column("list", _("Privileges"), "drawn"),
+    ),
     roles,
     (_("No roles"), _("A role is a named set of privileges.")),
     (
         Act(
-            "add", _("Add role"), _("Add role"), "POST", "/access/roles", (Field("roleid", _("Name")), _PRIVILEGES),
-            may=_may_roles, why=_SYS, icon="plus",
+            "add",
+            _("Add role"),
+            _("Add role"),
+            "POST",
+            "/access/roles",
+            (Field("roleid", _("Name")), _PRIVILEGES),
+            may=_may_roles,
+            why=_SYS,
+            icon="plus",
         ),
     ),
     (
         Act(
-            "edit", _("Edit"), _("Edit role"), "PUT", _ROLE, (_PRIVILEGES,), ("roleid",),
-            applies=lambda row: not row["special"], may=_may_roles, why=_SYS,
+            "edit",
+            _("Edit"),
+            _("Edit role"),
+            "PUT",
+            _ROLE,
+            (_PRIVILEGES,),
+            ("roleid",),
+            applies=lambda row: not row["special"],
+            may=_may_roles,
+            why=_SYS,
         ),
         Act(
-            "remove", _("Remove"), _("Remove role"), "DELETE", _ROLE, (), ("roleid",), dangerous=True,
-            applies=lambda row: not row["special"], may=_may_roles, why=_SYS,
+            "remove",
+            _("Remove"),
+            _("Remove role"),
+            "DELETE",
+            _ROLE,
+            (),
+            ("roleid",),
+            dangerous=True,
+            applies=lambda row: not row["special"],
+            may=_may_roles,
+            why=_SYS,
             lead=_("A role that is in use cannot be removed."),
         ),
     ),
     _privileges,
-)  # fmt: skip
+)
 
 
 async def lists(request: Any) -> list[dict[str, Any]]:
@@ -114,7 +144,7 @@ async def _notes(request: Any, own: Own) -> list[str]:
 LISTS = Sheet(
     "acl",
     _("Permissions"),
-    "check",
+    "lock",
     (
         Column("path", _("Path"), "name"),
         Column("kind", _("Type"), "words"),

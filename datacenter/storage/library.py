@@ -116,6 +116,7 @@ DOWNLOAD = Act(
         _STORAGE,
     ),
     given=_wanted,
+    submit=_("Download"),
     may=_may_fetch,
     why=WHY,
     icon="download",

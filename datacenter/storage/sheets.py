@@ -31,7 +31,7 @@ CONTENT: Choices = (
 _NAME = Field("storage", _("Name"), hint=_("Letters, digits, dots and hyphens."), required=True)
 _CONTENT = Field("content", _("Content"), "several", choices=CONTENT, value="images,rootdir")
 _NODES = Field("nodes", _("Nodes"), "several", _("Select none to use the storage on all nodes."), choices="nodes")
-_DISABLE = Field("disable", _("Disabled"), "check")
+_DISABLE = Field("disable", _("Disabled"), "check", advanced=True)
 _SHARED = Field("shared", _("Shared"), "check", _("All nodes mount the same file system at this path."))
 _MOUNTED = Field(
     "is_mountpoint",
@@ -39,13 +39,13 @@ _MOUNTED = Field(
     "check",
     _("Keeps the storage offline while nothing is mounted, so that it cannot fill the root disk."),
 )
-_OPTIONS = Field("options", _("Mount options"), hint=_("Example: vers=4.2"), optional=True)
+_OPTIONS = Field("options", _("Mount options"), hint=_("Example: vers=4.2"), optional=True, advanced=True)
 _RETENTION = retention_fields(advanced=True)
 _FIXED = {
     "dir": (Field("path", _("Directory"), hint=_("An absolute path, the same on every node.")),),
     "nfs": (
-        Field("server", _("Server"), hint=_("Host name or IP address.")),
-        Field("export", _("Export"), hint=_("Example: /srv/nfs")),
+        Field("server", _("Server"), hint=_("Host name or IP address."), beside=True),
+        Field("export", _("Export"), hint=_("Example: /srv/nfs"), beside=True),
     ),
 }
 _FIELDS = {
@@ -66,17 +66,18 @@ async def storages(request: Any) -> list[dict[str, Any]]:
 
 
 def _row(storage: dict[str, Any], states: list[dict[str, Any]]) -> dict[str, Any]:
+    labels = [label for name, label in CONTENT if name in storage.get("content", "").split(",")]
+    path = f"{storage['server']}:{storage['export']}" if storage["type"] == "nfs" else storage.get("path", "")
     return {
         **storage,
         **retention_values(storage.get("prune-backups", "")),
         "uses": {
             "template": "storage/_content.html",
-            "labels": [label for name, label in CONTENT if name in storage.get("content", "").split(",")],
+            "labels": [_("All content types")] if len(labels) == len(CONTENT) else labels,
         },
-        "kind": KINDS.get(storage["type"], storage["type"]),
+        "kind": {"template": "storage/_type.html", "label": KINDS.get(storage["type"], storage["type"]), "path": path},
         "use": usage(states, shared=bool(storage.get("shared"))),
         "places": places(states),
-        "where": f"{storage['server']}:{storage['export']}" if storage["type"] == "nfs" else storage.get("path", ""),
     }
 
 
@@ -154,11 +155,10 @@ STORAGES = Sheet(
     "storage",
     columns=(
         Column("storage", _("Name"), "name"),
-        Column("kind", _("Type"), "words"),
+        Column("kind", _("Type"), "drawn"),
         Column("use", _("Usage"), "usage"),
         Column("places", _("Nodes"), "places"),
         Column("uses", _("Content"), "drawn"),
-        Column("where", _("Path"), "name"),
     ),
     rows=storages,
     empty=(_("No storage"), _("Add a directory or an NFS share.")),
