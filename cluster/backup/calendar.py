@@ -145,7 +145,7 @@ def _weekday(name: str) -> int:
     for number, full in enumerate(_WEEKDAYS):
         if name in (full, full[:3]):
             return number
-    raise _refusal(f"'{name}' is no weekday: write mon, tue, wed, thu, fri, sat or sun.")
+    raise _refusal(f"'{name}' is not a weekday. Use mon, tue, wed, thu, fri, sat or sun.")
 
 
 def _values(text: str, first: int, end: int) -> tuple[int, ...]:

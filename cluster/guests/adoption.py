@@ -24,10 +24,10 @@ CHANGEABLE = frozenset(
     ["cmode", "description", "migrate_downtime", "migrate_speed", "name", "onboot", "protection", "startup", "tags"]
 )
 _BEYOND_US = {
-    "devices/hostdev": "It has a device of the host.",
-    "devices/filesystem": "It has a folder of the host.",
-    "devices/tpm": "Its TPM would lose what it holds.",
-    "devices/graphics[@passwd]": "Its screen has a password, which others could read here.",
+    "devices/hostdev": "It uses a host device.",
+    "devices/filesystem": "It uses a host directory.",
+    "devices/tpm": "Its TPM state would be lost.",
+    "devices/graphics[@passwd]": "Its display has a password that other users could read.",
 }
 
 
@@ -37,9 +37,13 @@ def is_adopted(config: GuestConfig) -> bool:
 
 def check_native(config: GuestConfig) -> None:
     if is_adopted(config) and config.kind is Kind.CONTAINER:
-        raise Conflict("An adopted container stays as its LXC file describes it. Give it back to change that.")
+        raise Conflict(
+            "The configuration of an adopted container is managed in its LXC file. Release it to LXC to change it."
+        )
     if is_adopted(config):
-        raise Conflict("An adopted machine stays as libvirt has described it. Convert it first, or give it back.")
+        raise Conflict(
+            "An adopted VM keeps its libvirt configuration. Convert it to a native VM, or release it to libvirt."
+        )
 
 
 def obstacles(xml: str, live_xml: str) -> list[str]:
@@ -47,9 +51,9 @@ def obstacles(xml: str, live_xml: str) -> list[str]:
     domain = ET.fromstring(xml)
     found = [sentence for path, sentence in _BEYOND_US.items() if domain.find(path) is not None]
     if not all(_is_plain(key, disk) for key, disk in _disks(domain)):
-        found.append("It has a disk of a kind or with a name that a guest's file cannot hold.")
+        found.append("It has a disk with an unsupported type or name.")
     if any(each.get("type") not in ("bridge", "network", "user") for each in domain.iterfind("devices/interface")):
-        found.append("It has a network card that is on no bridge.")
+        found.append("It has a NIC that is not on a bridge.")
     if _drives(domain) != _drives(ET.fromstring(live_xml)):
         found.append("Its disks change at its next start.")
     return found

@@ -14,9 +14,9 @@ def screen_of(values: Values) -> str:
     """Raises Conflict when the machine has none."""
     vga = parse_properties(values.get("vga", ""), "type").get("type", "std")
     if vga.startswith("serial"):
-        raise Conflict(f"The machine's screen is its serial port {vga}: open its text console.")
+        raise Conflict(f"The VM uses serial port {vga} as its display. Open the serial console.")
     if vga == "none":
-        raise Conflict("The machine has no screen (vga: none).")
+        raise Conflict("The VM has no display (vga: none).")
     return SCREEN
 
 
@@ -28,5 +28,5 @@ def serial_of(values: Values, wanted: str = "") -> str:
     if wanted and wanted not in ports:
         raise InvalidInput(f"The machine has no {wanted}.", fields={"serial": f"one of {', '.join(ports) or 'none'}"})
     if not ports:
-        raise Conflict("The machine has no serial port to open: set serial0 to socket, and start it anew.")
+        raise Conflict("The VM has no serial port. Add one under Hardware and restart the VM.")
     return wanted or (vga if vga in ports else ports[0])

@@ -143,7 +143,7 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
     if problem := target.problem or target.lacks.get(migrant.config.kind):
         return Plan(target.name, hindrances=(Hindrance(problem),))
     if migrant.config.kind is Kind.CONTAINER and adoption.is_adopted(migrant.config):
-        return Plan(target.name, hindrances=(Hindrance("An adopted container stays on its node."),))
+        return Plan(target.name, hindrances=(Hindrance("An adopted container cannot be migrated."),))
     discs = {each: one.size for each, one in migrant.images.items() if is_iso(each) and each not in target.volumes}
     moved = Plan(target.name, tuple(_transfers(migrant, target, storages or {})), discs)
     needed = {*moved.room(), *(storage_of(each) for each in volumes_of(migrant.config) if source.shares(each))}
@@ -255,10 +255,10 @@ def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
     if not target.tags_nics and not is_true(config.main.get("template")) and vlans_of(config.main):
         yield Hindrance(f"{target.name} runs a release that cannot apply VLAN tags.", "Update that node first.")
     if lock := config.main.get("lock"):
-        way_out = "Resume it first." if lock == "suspended" else "Wait until that work has ended."
+        way_out = "Resume it first." if lock == "suspended" else "Wait for the running task to finish."
         yield Hindrance(f"{config.kind.title} is locked ({lock}).", way_out)
     for key in devices_of(config):
-        yield Hindrance(f"{key} is a device of this node.", "Take it out of the machine.")
+        yield Hindrance(f"{key} is a device of this node.", "Remove it from the VM.")
     cards = (value for key, value in config.main.items() if (series_of(key) or ("",))[0] == "net")
     for bridge in sorted({parse_properties(card).get("bridge", "") for card in cards}):
         if bridge and target.bridges is not None and bridge not in target.bridges:
@@ -271,17 +271,17 @@ def _of_volumes(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindra
         image = migrant.images.get(volume)
         if volume in adoption.own_files(migrant.config):
             if image is None:
-                yield Hindrance(f"{volume} is missing, or needs another file.", "Make it an image that stands alone.")
+                yield Hindrance(f"{volume} is missing, or needs another file.", "Convert it to a standalone image.")
         elif is_of_host(volume) and migrant.config.kind is Kind.CONTAINER:
             yield Hindrance(f"{volume} is a folder of this node.", "If all nodes have it, give it shared=1.")
         elif is_of_host(volume):
-            yield Hindrance(f"{volume} is a device of this node.", "Take it out of the machine and its snapshots.")
+            yield Hindrance(f"{volume} is a device of this node.", "Remove it from the VM and its snapshots.")
         elif source.shares(volume) or (not is_image(volume) and volume not in present):
             continue
         elif image is None:
-            yield Hindrance(f"{volume} cannot be read on {source.name}.", "Take it out of the machine.")
+            yield Hindrance(f"{volume} cannot be read on {source.name}.", "Remove it from the VM.")
         elif is_iso(volume) and target.volumes.get(volume, image.size) != image.size:
-            yield Hindrance(f"{volume} is another file on {target.name}.", "Take it out of the machine.")
+            yield Hindrance(f"{volume} is another file on {target.name}.", "Remove it from the VM.")
         elif not is_image(volume) and not is_iso(volume) and volume not in target.volumes:
             yield Hindrance(f"{target.name} does not have {volume}.", "Copy it there, or to a shared storage.")
 
@@ -294,18 +294,18 @@ def _of_transfers(migrant: Migrant, moved: Plan) -> Iterator[Hindrance]:
     for each in moved.transfers:
         volume, other = each.volume, each.image.other_guest or owner_of(each.volume) or migrant.guest_id
         if other != migrant.guest_id:
-            yield Hindrance(f"VM {other} needs {volume} too.", "Give each machine a copy of its own: move the disk.")
+            yield Hindrance(f"VM {other} needs {volume} too.", "Move the disk so that each VM has its own copy.")
         elif is_image(volume) and volume.count("/") > 1:
-            yield Hindrance(f"{volume} is linked to a template.", "Give each machine a copy of its own: move the disk.")
+            yield Hindrance(f"{volume} is linked to a template.", "Move the disk so that each VM has its own copy.")
         elif volume.endswith(".subvol"):
             yield Hindrance(f"{volume} is no raw image, and cannot be copied.")
         elif paths[each.image.path] > 1:
-            yield Hindrance(f"{volume} is in the machine under two names.", "Take it out of the machine.")
+            yield Hindrance(f"{volume} is attached to the VM under two names.", "Remove it from the VM.")
         elif each.mirrored and volume in in_snapshots:
-            cause = f"The snapshots in {volume} cannot be copied while the machine runs."
-            yield Hindrance(cause, "Shut it down for the move, or delete the snapshots.")
+            cause = f"The snapshots in {volume} cannot be copied while the VM is running."
+            yield Hindrance(cause, "Migrate it offline, or delete the snapshots.")
         elif each.to != volume and volume in with_memory:
-            cause = f"{volume} would get another name, and a snapshot with memory knows it by this one."
+            cause = f"{volume} would be renamed, but a snapshot with RAM refers to it."
             yield Hindrance(cause, "Keep the storage, or delete that snapshot.")
 
 
@@ -316,13 +316,13 @@ def _of_storages(migrant: Migrant, moved: Plan, target: Host, missing: tuple[str
     for name in sorted({storage_of(each.to) for each in moved.transfers} - set(missing)):
         if migrant.config.kind is Kind.CONTAINER:
             if "rootdir" not in target.storages[name].content:
-                yield Hindrance(f"The storage {name} is not for disks of containers.", way_out)
+                yield Hindrance(f"Storage {name} does not allow container volumes.", way_out)
         elif "images" not in target.storages[name].content:
-            yield Hindrance(f"The storage {name} is not for disks of machines.", way_out)
+            yield Hindrance(f"Storage {name} does not allow VM disks.", way_out)
     for name, size in moved.room().items():
         if name not in missing and (room := target.storages[name].room) is not None and size > room:
             cause = f"The disks take {size >> 20} MiB, and {name} has {room >> 20} MiB left on {target.name}."
-            yield Hindrance(cause, "Make room there, or choose another storage.")
+            yield Hindrance(cause, "Free up space there, or choose another storage.")
 
 
 def _of_processor(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindrance]:
@@ -332,19 +332,19 @@ def _of_processor(migrant: Migrant, source: Host, target: Host) -> Iterator[Hind
     live, here, there = migrant.running and source.kvm, source.processor, target.processor
     is_less = here.vendor != there.vendor or not here.flags <= there.flags
     if live and not target.kvm:
-        yield Hindrance(f"{target.name} has no KVM that works.", "Shut the machine down for the move.")
+        yield Hindrance(f"KVM is not available on {target.name}.", "Shut down the VM and migrate it offline.")
     elif target.kvm and (live and is_less if model in ("host", "max") else not there.has(model)):
         yield Hindrance(
-            f"The processor of {target.name} lacks what the CPU model {model} has here.",
-            f"Set the model {common_model([here, there])}, and reboot the machine.",
+            f"The CPU of {target.name} lacks features of the CPU type {model}.",
+            f"Set the CPU type to {common_model([here, there])} and reboot the VM.",
         )
 
 
 def _of_memory(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
     if migrant.running and migrant.memory > target.memory_free:
         needs, left = migrant.memory >> 20, max(target.memory_free, 0) >> 20
-        cause = f"The machine needs {needs} MiB of memory, and {target.name} has {left} MiB left."
-        yield Hindrance(cause, "Move or shut down a machine there.")
+        cause = f"The guest needs {needs} MiB of memory, and {target.name} has {left} MiB left."
+        yield Hindrance(cause, "Migrate or shut down a guest on that node.")
 
 
 def _of_iothreads(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindrance]:
@@ -356,7 +356,7 @@ def _warnings(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindranc
     if not migrant.live:
         return
     if target.qemu[:2] < source.qemu[:2]:
-        yield Hindrance(f"{target.name} has an older QEMU, which may refuse the machine.", "Update that node first.")
+        yield Hindrance(f"{target.name} has an older QEMU, which may reject the VM.", "Update that node first.")
     if source.kvm and source.processor.vendor != target.processor.vendor:
-        cause = f"{target.name} has a processor of another maker, which some systems do not survive."
-        yield Hindrance(cause, "Shut the machine down for the move.")
+        cause = f"{target.name} has a different CPU vendor, which can crash the guest."
+        yield Hindrance(cause, "Shut down the VM and migrate it offline.")

@@ -10,7 +10,7 @@ from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.base import Abilities, Adopted, Foreign, Happening, Run, Usage
 from cluster.hypervisor.migrator import Migrator
 
-REASON = "This node shares its host with others and runs no machines."
+REASON = "This node shares its host with other nodes and cannot run guests."
 
 
 class _Refusing:

@@ -14,7 +14,7 @@ from cluster.hypervisor.thaw_timer import FREEZE_S, FROZEN, THAW_S, THAWED
 from cluster.storage.worker_calls import ROOT
 
 PING_S = 3
-UNFROZEN = "The disks are taken as after a power cut."
+UNFROZEN = "The backup is only crash-consistent."
 SYSTEMD = Path("/run/systemd/system")
 APART = ("systemd-run", "--quiet", "--collect", "--scope")  # systemd kills what a dead daemon leaves in its service
 

@@ -16,7 +16,7 @@ from cluster.workflow.import_plan import STORAGE, Taken
 def check_ids(running: frozenset[int], theirs: Taken) -> None:
     """A running guest cannot be renumbered. Raises Conflict."""
     if ids := ", ".join(map(str, sorted(theirs.guests & running))):
-        raise Conflict(f"Shut these machines down first, for the cluster has their ids and they get others: {ids}.")
+        raise Conflict(f"Shut down these guests first, because their IDs are in use and will change: {ids}.")
 
 
 def essential_files(own: Mapping[str, bytes], node: str, running: frozenset[int], theirs: Taken) -> dict[str, bytes]:

@@ -56,7 +56,7 @@ async def console(request: Any, vmid: int, kind: str = "") -> HttpResponse:
         there = kinds_of(await internal_call.ask(request, "GET", "/nodes/{node}/qemu/{vmid}/config", asked))
     kind = kind or there[0]
     if kind not in KINDS:
-        raise NotFound(gettext("There is no such page."))
+        raise NotFound(gettext("Page not found."))
     context = {
         "machine": machine, "kind": kind, "keys": [(key, _words(key)) for key in KEYS[kind]],
         "kinds": [{"name": name, "label": KINDS[name]} for name in dict.fromkeys((*there, kind))],

@@ -6,7 +6,6 @@ from django.utils.translation import gettext_noop as _
 OF_CONFIGURATION = (
     # what holds meanwhile (`cluster/node/engine/configuration.py`, `status/cluster_state.py`, `membership/removed.py`)
     _("Invalid corosync.conf"),
-    _("corosync.conf damaged"),
     _("corosync.conf: {text}"),
     _("corosync.conf, line {n_line}: {text}"),
     _("Node {name} in corosync.conf: {text}"),

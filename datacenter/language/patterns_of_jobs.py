@@ -17,7 +17,7 @@ OF_JOBS: tuple[str, ...] = (
     _("A schedule has at most {n} characters."),
     _("A schedule needs a weekday, a date or a time, as in mon..fri 21:00."),
     _("A schedule is weekdays, a date and a time, in this order, as in sat *-1..7 15:00."),
-    _("'{word}' is no weekday: write mon, tue, wed, thu, fri, sat or sun."),
+    _("'{word}' is not a weekday. Use mon, tue, wed, thu, fri, sat or sun."),
     _("'{word}' does not fit here: this part of a schedule goes from {n_first} to {n_last}."),
     _("The range {word} ends before it begins."),
     _("{option} takes a whole number, 0 or more."),

@@ -16,7 +16,7 @@ OF_REPLICATION = (
     _("Both nodes see the same {text}. Mark that storage as shared."),
     _("The transfer was incomplete."),
     _("The replica of {file} is missing or damaged in {text}."),
-    _("The copy on {node} does not hold {who}."),
+    _("The replica on {node} does not include {who}."),
     _("The replica on {node} cannot be used."),
     _("The container would be frozen for more than {n} s. Move its volumes to XFS or Btrfs."),
     _("Replicating VM disks requires the package libnbd0."),

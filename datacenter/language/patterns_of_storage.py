@@ -21,6 +21,6 @@ OF_STORAGE = (
     # --- `cluster/hypervisor/`
     _("libvirt does not run on this node: install libvirt-daemon-system and qemu-system-x86."),
     _("libvirt does not answer on this node: {text}"),
-    _("This node shares its host with others and runs no machines."),
+    _("This node shares its host with other nodes and cannot run guests."),
 )
 # fmt: on

@@ -126,7 +126,7 @@ async def section_dialog(request: Any, vmid: int, name: str, act: str) -> HttpRe
     row, _guest = await listed.machine(request, vmid)
     sheet = next((each for tab in TABS_OF[row["type"]] for each in tab.sheets if each.name == name), None)
     if sheet is None:
-        raise NotFound(gettext("There is no such page."))
+        raise NotFound(gettext("Page not found."))
     return await views.dialog(request, sheet, act, _url(vmid, name), _about(row), DONE)
 
 

@@ -11,6 +11,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import NotFound
 from datacenter.availability import guests as availability
+from datacenter.availability import rules as ha_rules
 from datacenter.backups import of_guest as backups
 from datacenter.firewall import views as firewall
 from datacenter.guest_forms.sections import SECTIONS
@@ -57,7 +58,9 @@ def _sections(type_: str) -> tuple[GuestSection, ...]:
         GuestSection("snapshots", _("Snapshots"), PROTECT, (snapshots,), applies=lambda guest, own: not guest.template),
         GuestSection("backup", _("Backup"), PROTECT, backups.SHEETS),
         GuestSection("replication", _("Replication"), PROTECT, replication.SHEETS),
-        GuestSection("availability", _("High Availability"), PROTECT, (availability.OF_GUEST,), applies=_has_ha),
+        GuestSection(
+            "availability", _("High Availability"), PROTECT, (availability.OF_GUEST, ha_rules.OF_GUEST), applies=_has_ha
+        ),
         GuestSection("tasks", _("Tasks"), ACTIVITY, template="machines/_tasks.html", content=tasks.content),
         GuestSection("history", HISTORY.title, ACTIVITY, (HISTORY,), applies=lambda guest, own: own.holds("Sys.Audit")),
     )
@@ -76,5 +79,5 @@ def named(name: str, type_: str) -> GuestSection:
     """Raises NotFound."""
     found = next((each for each in TABS_OF[type_] if each.name == name), None)
     if found is None:
-        raise NotFound(gettext("There is no such page."))
+        raise NotFound(gettext("Page not found."))
     return found

@@ -326,7 +326,7 @@ class FakeNode:
             known.get(request.username) != request.password.reveal()
             and TICKETS.get(request.password.reveal()) != request.username
         ):
-            raise Unauthenticated("The user name or the password is not right.")
+            raise Unauthenticated("Incorrect user name or password.")
         ticket = next(ticket for ticket, user in TICKETS.items() if user == request.username)
         answer = {"username": request.username, "ticket": ticket, "CSRFPreventionToken": CSRF[request.username]}
         answer["cap"] = {"nodes": ALL}

@@ -98,7 +98,7 @@ def add_authenticator(page: Page) -> str:
     dialog.get_by_label("Your current password").fill(PASSWORD)
     dialog.get_by_label("Verification code").fill("000000")
     page.keyboard.press("Enter")
-    expect(dialog.get_by_text("Is not the code it shows now.")).to_be_visible()
+    expect(dialog.get_by_text("The verification code is incorrect.")).to_be_visible()
     dialog.get_by_label("Verification code").fill(pyotp.TOTP(secret).now())
     page.keyboard.press("Enter")
     expect(page.get_by_role("row", name="totp")).to_be_visible()

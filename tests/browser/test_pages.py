@@ -333,7 +333,7 @@ def test_when_the_session_cannot_go_on_by_itself_the_password_is_asked_for_once(
     expect(again).to_be_visible()
     again.get_by_label("Password").fill("wrong horse")
     again.get_by_role("button", name="Sign in", exact=True).click()
-    expect(again).to_contain_text("The user name or the password is not right.")
+    expect(again).to_contain_text("Incorrect user name or password.")
     again.get_by_label("Password").fill(PASSWORD)
     again.get_by_role("button", name="Sign in", exact=True).click()
     expect(again).to_have_count(0)

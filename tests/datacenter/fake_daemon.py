@@ -617,7 +617,7 @@ class FakeDaemon:
         password = request.password.reveal()
         renews = password.startswith("PVE:") and self._user_of(password) == request.username
         if not renews and (request.username, password) != (ROOT, PASSWORD):
-            raise Unauthenticated("The user name or the password is not right.")
+            raise Unauthenticated("Incorrect user name or password.")
         return self._ticket(request.username)
 
     def _check_csrf(self, request: ask.CheckCsrf) -> None:

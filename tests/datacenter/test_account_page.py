@@ -104,7 +104,7 @@ async def test_an_authenticator_is_proved_by_its_code_and_asked_for_at_sign_in(n
     assert "TOTP code" in page and 'name="next" value="/account"' in page
     half = {"username": ALICE, "ticket": field(first, "ticket"), "next": "/account"}
     wrong = await form("/session/second-step", **half, code="000000")
-    assert wrong.status_code == 401 and "The code is not right" in text(wrong) and field(wrong, "ticket")
+    assert wrong.status_code == 401 and "The code is incorrect" in text(wrong) and field(wrong, "ticket")
     right = await form("/session/second-step", **half, code=made.at(NOW_S))
     assert (right.status_code, right["Location"]) == (303, "/account") and right.cookies[cookie_of(node)].value
 

@@ -249,13 +249,13 @@ def test_lists_and_sentences_within_a_sentence_are_said_too() -> None:
 
 def test_what_no_pattern_fits_stays_and_what_follows_it_is_said() -> None:
     with translation.override("de"):
-        assert said("Something else happened. beta is gone.") == "Something else happened. beta ist fort."
+        assert said("Something else happened. beta is gone.") == "Something else happened. beta ist offline."
         assert said("") == "" and said("x " * 2000) == "x " * 2000
 
 
 def test_no_sentence_can_smuggle_a_hole_or_markup_into_another() -> None:
     with translation.override("de"):
-        assert said("{0.__class__} is gone.") == "{0.__class__} ist fort."
+        assert said("{0.__class__} is gone.") == "{0.__class__} ist offline."
         assert "<b>" in said("<b>x</b> is gone.")  # the template escapes it, as it does the English one
 
 

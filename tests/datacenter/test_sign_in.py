@@ -37,7 +37,7 @@ async def test_a_wrong_password_is_told_at_the_form_and_the_name_stays(stranger:
     response = await stranger.sign_in("wrong horse", username="alice", realm="pve", next="/nodes/alpha")
     page = text(response)
     assert response.status_code == 401
-    assert "The user name or the password is not right." in page
+    assert "Incorrect user name or password." in page
     assert 'value="alice"' in page and '<option value="pve" selected>' in page and 'value="/nodes/alpha"' in page
     assert "wrong horse" not in page and not response.cookies
 

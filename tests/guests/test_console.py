@@ -23,7 +23,7 @@ def test_the_text_console_is_the_port_that_is_the_screen_and_else_the_first() ->
 def test_a_port_of_the_host_cannot_be_opened() -> None:
     with pytest.raises(InvalidInput, match="no serial2"):
         serial_of({"serial0": "socket", "serial2": "/dev/ttyS0"}, "serial2")
-    with pytest.raises(Conflict, match="set serial0 to socket"):
+    with pytest.raises(Conflict, match="has no serial port"):
         serial_of({"serial0": "/dev/ttyS0"})
 
 

@@ -90,7 +90,7 @@ def test_a_machine_with_snapshots_moves_once_it_is_stopped_and_goes_back_to_them
     web.create().ask("then")
     web.do("snapshot", snapname="before", vmstate=1)
     web.ask("now")
-    with pytest.raises(Refused, match="Shut it down for the move"):
+    with pytest.raises(Refused, match="Migrate it offline"):
         web.migrate(hosts["beta"])
     web.do("status/stop")
     moved = web.migrate(hosts["beta"])

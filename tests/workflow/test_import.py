@@ -142,7 +142,7 @@ async def test_a_machine_runs_through_a_join_unless_it_gets_another_id(two: Any,
     two.beta.machines = frozenset({running})
     plan = plan_join(two.beta, two.alpha.address, FINGERPRINTS[two.alpha.address], Secret(PASSWORD), brings=True)
     told = await foretell_join(two.beta, plan, two.peer, "root@pam", two.clock)
-    assert told.obstacle == "" if joins else "Shut these machines down first" in told.obstacle
+    assert told.obstacle == "" if joins else "Shut down these guests first" in told.obstacle
 
 
 WEB, CONTAINER = "nodes/beta/qemu-server/100.conf", "nodes/beta/lxc/104.conf"
@@ -182,7 +182,7 @@ async def test_a_running_guest_whose_id_is_taken_prevents_the_join(two: Any, wis
     two.before_answer, two.beta.machines = hide, frozenset({100})
     before = two.without_version(two.alpha), two.beta.disk.store.files.copy()
     sentence = await two.failed(two.join(two.beta, two.alpha, **wish))
-    assert "Shut these machines down first" in sentence and "100" in sentence
+    assert "Shut down these guests first" in sentence and "100" in sentence
     assert (two.without_version(two.alpha), two.beta.disk.store.files) == before
 
 

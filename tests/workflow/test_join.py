@@ -172,7 +172,7 @@ async def test_a_wrong_fingerprint_ends_it_before_the_password_is_sent(created):
 
 async def test_a_wrong_password_ends_it(created):
     sentence = await created.failed(created.join(created.beta, created.alpha, password="wrong"))
-    assert "Sign in on 10.0.0.1 failed: The user name or the password is not right." in sentence
+    assert "Sign in on 10.0.0.1 failed: Incorrect user name or password." in sentence
     assert "as it was before" in sentence and unchanged(created)
 
 

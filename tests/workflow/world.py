@@ -143,7 +143,7 @@ class FakePeer:
     async def login(self, username: str, password: Secret) -> FakeSession:
         self._meet("/access/ticket", {})
         if (username, password) != ("root@pam", Secret(PASSWORD)):
-            raise PeerRefused("The user name or the password is not right.")
+            raise PeerRefused("Incorrect user name or password.")
         return FakeSession(self)
 
     async def call(self, method: str, path: str, params: Mapping[str, Any] | None = None) -> Any:

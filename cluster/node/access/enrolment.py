@@ -48,7 +48,9 @@ class Enrolment:
     def _authenticator(self, factors: SecondFactors, user: str, wanted: Any) -> Answer:
         entry = {**self._info(wanted.description), "entry": _address(given(wanted.totp))}
         if not second_factor.totp_is_right(entry, given(wanted.value), self._now_s()):
-            raise InvalidInput("The code does not belong to it.", fields={"value": "is not the code it shows now"})
+            raise InvalidInput(
+                "The verification code is incorrect.", fields={"value": "the verification code is incorrect"}
+            )
         factors.own(user).setdefault("totp", []).append(entry)
         return {"id": entry["id"]}
 

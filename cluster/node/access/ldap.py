@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 TIMEOUT_S = 5
 SHARED = "/etc/pve/"  # what lies there all nodes have; it is read from the store, not through the mount
 MODES = ("ldap", "ldaps", "ldap+starttls")
-SILENT = "No directory server of this realm can check the password now. Try again later, or ask an administrator."
+SILENT = "No directory server of this realm is available. Try again later, or ask an administrator."
 
 log = logging.getLogger(__name__)
 

@@ -104,7 +104,7 @@ class BoundedPool:
         try:
             return await within(asyncio.shield(future), CHECK_TIMEOUT_S)
         except TimeoutError:
-            raise Unavailable("The password check did not answer in time. Try again.") from None
+            raise Unavailable("The password check timed out. Try again.") from None
 
     def _ended(self, future: asyncio.Future[Any]) -> None:
         self._waiting -= 1

@@ -51,7 +51,7 @@ class RealmPasswords:
             raise InvalidInput("The password cannot be set here.", fields={"password": reason})
         password = normalize("NFC", password)
         if not is_acceptable(password) or not PASSWORD_LENGTH_MIN <= len(password) <= PASSWORD_LENGTH_MAX:
-            raise InvalidInput("The password does not do.", fields={"password": "must be 8 to 64 characters"})
+            raise InvalidInput("The password is invalid.", fields={"password": "must be 8 to 64 characters"})
         return await self._hashing.run(secret_hashes.new, password)
 
     async def _compare(self, user: str, password: str) -> bool:

@@ -30,7 +30,7 @@ from cluster.node.access import webauthn
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.tickets import TicketKeys
 
-REFUSED = "The code is not right, or was used before."
+REFUSED = "The code is incorrect or has already been used."
 LOCKED = "Too many wrong codes: this second factor is locked. Use a recovery code, or ask an administrator."
 CODE_LENGTH_MAX = 8192
 STEPS = (0, -1, 1)
@@ -146,15 +146,9 @@ def _old_keys(users: UserConfig, user: str, demand: Demand | None) -> list[str]:
 
 def _missing(user: str, kinds: list[str], demand: Demand | None, hosts: set[str]) -> str:
     if demand is not None and demand.kind == "oath":
-        return (
-            f"The realm {realm_of(user)} asks for the code of an authenticator, and {user} has none. "
-            "An administrator can add one."
-        )
+        return f"Realm {realm_of(user)} requires TOTP, which {user} has not set up. Ask an administrator to add it."
     if demand is not None:
-        return (
-            f"The realm {realm_of(user)} asks for a second factor that cannot be checked here. "
-            "An administrator can change the realm."
-        )
+        return f"Realm {realm_of(user)} requires an unsupported second factor. An administrator can change the realm."
     if hosts:
         return (
             f"The security keys of {user} work at {', '.join(sorted(hosts))}, and not at this address. Sign in there."

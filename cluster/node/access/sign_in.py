@@ -17,7 +17,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.access.throttle import Throttle
 from cluster.node.access.tickets import Ticket
 
-REFUSED = "The user name or the password is not right."
+REFUSED = "Incorrect user name or password."
 
 
 class Factors(Protocol):

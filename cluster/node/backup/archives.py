@@ -120,7 +120,7 @@ class Archives:
             return Storage(name, "dir", name, ("backup",), (), False, False, {"content-dirs": "backup=."})
         found = self._storages.here(name)
         if "backup" not in found.content:
-            reason = f"The storage {name} is not for backups."
+            reason = f"Storage {name} does not allow backups."
             raise InvalidInput(reason, fields={"storage": reason})
         return self._volumes.with_secrets(found)
 

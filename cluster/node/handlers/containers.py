@@ -193,5 +193,5 @@ def _check(node: Parts, values: Values, user: str, *, privileged: bool) -> None:
 
 def _check_storage(node: Parts, key: str, storage: str) -> None:
     if storage and "rootdir" not in node.storages.one(storage).content:
-        reason = f"The storage {storage} is not for disks of containers."
+        reason = f"Storage {storage} does not allow container volumes."
         raise InvalidInput(reason, fields={key: reason})

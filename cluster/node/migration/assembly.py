@@ -103,7 +103,7 @@ class Migration:
             await self.leftovers.clear(asked.guest_id)
         host, noted = await self.planning.surveyor.as_target(asked), self.maintenance.noted()
         if asked.guest_id and not host.lacks.get(Kind.MACHINE) and asked.guest_id in await self._hypervisor.running():
-            return replace(host, problem=f"{host.name} runs a machine of this id already.")  # a failure would end it
+            return replace(host, problem=f"{host.name} already runs a VM with this ID.")  # a failure would end it
         if asked.guest_id in self._files.ids():
             try:
                 await self._vlans.check(self._files.find(asked.guest_id).config)

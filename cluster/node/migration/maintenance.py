@@ -33,7 +33,7 @@ from cluster.node.peer_lines import OpenLine
 WORKERS = 2
 MOVE_S, STOP_S = 48 * 3600.0, 120.0
 
-NO_RESTART = Hindrance("A running container moves by a restart, which was not asked for.")
+NO_RESTART = Hindrance("A running container requires a restart migration.")
 
 Move = Callable[[], Awaitable[None]]
 

@@ -73,7 +73,7 @@ class Planning:
         if planned.hindrances:
             raise Conflict(" ".join(map(str, planned.hindrances)))
         if now.migrants[0].restarts and not wish.online:
-            raise Conflict("A running container moves by a restart, which was not asked for.")
+            raise Conflict("A running container requires a restart migration.")
         if run is not None and not wish.online:
             raise Conflict("can't migrate running VM without --online")
         return found, planned, run

@@ -35,7 +35,7 @@ async def this_host(name: str, hypervisor: Hypervisor, containers: ContainerHost
     }
     no_lxc = (await containers.abilities()).problem
     lacks = {
-        Kind.MACHINE: abilities.problem and f"{name} runs no machines. {abilities.problem}",
+        Kind.MACHINE: abilities.problem and f"{name} cannot run VMs. {abilities.problem}",
         Kind.CONTAINER: no_lxc and f"{name}: {no_lxc}",
     }
     host = Host(

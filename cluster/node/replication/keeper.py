@@ -131,7 +131,7 @@ class Keeper:
                 await propose(self._store, lambda: moves.moved(self._store.tree, guest_id, "", self._files.node))
                 return
             if lacking := sorted(needed - copy.disks.keys()):
-                raise Conflict(f"The copy on {self._files.node} does not hold {', '.join(lacking)}.")
+                raise Conflict(f"The replica on {self._files.node} does not include {', '.join(lacking)}.")
             for moved in await self._place(guest_id, copy, needed):
                 say(f"An image of an earlier time was in the way, and is now {moved}.")
             told: list[str] = []

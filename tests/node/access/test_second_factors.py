@@ -152,7 +152,7 @@ async def test_a_realm_that_asks_for_an_authenticator_lets_nobody_in_by_the_pass
     await node.write(domains.PATH, DEMANDED)
     await finish(node, await half(node), f"totp:{code()}")
     said = await refused(node, base.Login(BOB, PASSWORD), SecondFactorMissing)
-    assert said.startswith("The realm pve asks for the code of an authenticator, and bob@pve has none.")
+    assert said.startswith("Realm pve requires TOTP, which bob@pve has not set up.")
     assert "authenticator" not in await refused(node, base.Login(BOB, "a guess"), Unauthenticated)
     await refused(node, base.Login(BOB, PASSWORD, verify=True), SecondFactorMissing)
     await node.ask(ask.FactorAdd(ROOT, BOB, "recovery"))

@@ -87,7 +87,7 @@ async def test_what_the_machine_has_not_is_refused_with_what_to_do(place: Place)
     with pytest.raises(Conflict, match="open its text console"):
         await place.consoles.open(100, ALICE, text=False)
     await files.change(100, lambda config: config.main.pop("serial0"), "root@pam")
-    with pytest.raises(Conflict, match="set serial0 to socket"):
+    with pytest.raises(Conflict, match="has no serial port"):
         await place.consoles.open(100, ALICE, text=True)
 
 
