@@ -11,7 +11,6 @@ from cluster.errors import InvalidInput
 from cluster.guests import schema
 from cluster.guests.keys import Kind, series_of
 from datacenter.guest_forms.inputs import OTHER, Bound, Config, Input, bind, options_of
-from datacenter.sheets.forms import shown_values
 from datacenter.sheets.sheet import Field, Values
 
 Options = dict[str, str]
@@ -78,7 +77,7 @@ class Form:
         return f"{gettext(self.label)} ({self.shown_key(key)})" if self.series else gettext(self.label)
 
     def bind(self, kind: Kind, key: str, config: Config) -> list[Bound]:
-        return [bound for each in self.inputs if (bound := bind(each, kind, key, config))]
+        return list(bind(self.inputs, kind, key, config))
 
     def summary(self, kind: Kind, key: str, config: Config) -> Summary:
         inputs = _visible(self.bind(kind, key, config))
@@ -156,9 +155,9 @@ def _bare_device(setting: schema.Setting) -> str:
 
 
 def _visible(inputs: Sequence[Bound]) -> list[Bound]:
-    initial = {each.name: each.value for each in inputs}
-    shown = shown_values([each.field({}) for each in inputs], lambda one: initial[one.name])
-    return [each for each in inputs if each.name in shown]
+    conditions = {each.input.when[0] for each in inputs if each.input.when}
+    values = {each.name: each.value for each in inputs if each.name in conditions}
+    return [each for each in inputs if not each.input.when or values[each.input.when[0]] in each.input.when[1:]]
 
 
 def _edits(inputs: Sequence[Bound], submitted: Mapping[str, str]) -> dict[str, Options]:

@@ -6,7 +6,7 @@ The schema supplies the field's kind, choices, default and validation. An input 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from django.utils.translation import gettext
@@ -183,16 +183,19 @@ class Bound:
         return tuple((each, each) for each in item.choices if not each.startswith(self.setting.unsupported_values))
 
 
-def bind(given: Input, kind: Kind, device: str, config: Config) -> Bound | None:
-    """None if the input does not apply: Quire ignores it for this device, or it is an older name that is not in use."""
-    key, _dot, option = given.path.partition(".")
-    key = key or device
-    setting, stored = schema.find(kind, key), config.get(key, "")
-    if setting is not None and option:
-        setting, stored = setting.options.get(option), options_of(setting, stored).get(option, "")
-    if setting is None or setting.support is schema.Support.UNSUPPORTED or (given.legacy and not stored):
-        return None
-    return Bound(given, key, option, setting, stored, config)
+def bind(inputs: Iterable[Input], kind: Kind, device: str, config: Config) -> Iterator[Bound]:
+    """Skips an input that Quire ignores for this device, and an older name that is not in use."""
+    options: dict[str, dict[str, str]] = {}
+    for given in inputs:
+        key, _dot, option = given.path.partition(".")
+        key = key or device
+        setting, stored = schema.find(kind, key), config.get(key, "")
+        if setting is not None and option:
+            if key not in options:
+                options[key] = options_of(setting, stored)
+            setting, stored = setting.options.get(option), options[key].get(option, "")
+        if setting is not None and setting.support is not schema.Support.UNSUPPORTED and (stored or not given.legacy):
+            yield Bound(given, key, option, setting, stored, config)
 
 
 def options_of(setting: schema.Setting, text: str) -> dict[str, str]:
