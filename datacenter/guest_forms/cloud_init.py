@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.guest_forms import common
 from datacenter.guest_forms.common import single
-from datacenter.guest_forms.form import Form, Summary
+from datacenter.guest_forms.form import Form, Summary, no_headline
 from datacenter.guest_forms.inputs import Codec, Config, Input
 
 
@@ -39,7 +39,7 @@ IP_CONFIG = Form(
     _("IP config"),
     common.ip_inputs((("dhcp", "DHCP"),), (("dhcp", "DHCP"), ("auto", "SLAAC"))),
     series=("ipconfig",),
-    headline=lambda key, config: Summary(""),
+    headline=no_headline,
     optional=True,
 )
 FORMS = (
@@ -68,7 +68,7 @@ FORMS = (
             _snippet("meta", _("Metadata")),
             _snippet("vendor", _("Vendor data")),
         ),
-        headline=lambda key, config: Summary(""),
+        headline=no_headline,
     ),
     single("citype", _("Format"), legacy=True),
 )

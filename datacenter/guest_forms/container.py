@@ -10,7 +10,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.guests.properties import is_true, parse_properties
 from datacenter.guest_forms import common, volumes
 from datacenter.guest_forms.common import single
-from datacenter.guest_forms.form import Addition, Form, Summary
+from datacenter.guest_forms.form import Addition, Form, Summary, no_headline
 from datacenter.guest_forms.inputs import Codec, Config, Input
 from datacenter.guest_forms.labels import CONTAINER_OS_TYPES
 from datacenter.guest_forms.volumes import BACKUP, READ_ONLY, REPLICATE, SHARED, gib, size_field, storage_field
@@ -187,7 +187,7 @@ OPTIONS = (
             Input("features.fuse", "FUSE"),
             Input("features.force_rw_sys", _("Writable /sys")),
         ),
-        headline=lambda key, config: Summary(""),
+        headline=no_headline,
     ),
     single("timezone", _("Time zone"), placeholder=_("Unmanaged"), hint=_("Example: Europe/Berlin, or host")),
     single("entrypoint", _("Entrypoint")),

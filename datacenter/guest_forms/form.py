@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
 
 from cluster.errors import InvalidInput
 from cluster.guests import schema
@@ -40,6 +41,7 @@ class Form:
     # Takes the options before and the changed ones, and returns further changes that those imply.
     implies: Callable[[Options, Options], Options] = lambda before, changed: {}
     check: Callable[[Config], dict[str, str]] = lambda config: {}  # errors by field that involve several settings
+    empty: str = _("None")  # the headline if there is nothing to list
     optional: bool = False  # its numbered keys can be edited before they exist
     root_only: bool = False
     related: tuple[Form, ...] = ()  # further dialogs for the same device
@@ -91,7 +93,7 @@ class Form:
         inputs += [each for form in self.related for each in form.bind(kind, key, config)]
         listed = [_detail(each) for each in inputs if each.input.detail and not each.is_default]
         headline, *details = [text for text in (first.headline, *first.details, *listed) if text] or [""]
-        return Summary(headline or gettext("None"), tuple(details), first.is_default or not headline)
+        return Summary(headline or gettext(self.empty), tuple(details), first.is_default or not headline)
 
     def changes(self, kind: Kind, key: str, config: Config, submitted: Mapping[str, str]) -> dict[str, str]:
         """The new values of the keys that change; an empty one is to be deleted. Raises InvalidInput by field.
@@ -127,6 +129,11 @@ class Addition:
     @property
     def buses(self) -> tuple[str, ...]:
         return self.series or self.form.series
+
+
+def no_headline(_key: str, _config: Config) -> Summary:
+    """For a row that lists its values with their labels."""
+    return Summary("")
 
 
 def with_options(setting: schema.Setting, text: str, edits: Mapping[str, str]) -> str:

@@ -11,7 +11,7 @@ from cluster.guests.properties import is_true, parse_properties
 from datacenter.guest_forms import common
 from datacenter.guest_forms.boot import BOOT_ORDER
 from datacenter.guest_forms.common import single
-from datacenter.guest_forms.form import Form, Options
+from datacenter.guest_forms.form import Form, Options, no_headline
 from datacenter.guest_forms.inputs import Codec, Config, Input
 from datacenter.guest_forms.labels import VM_OS_TYPES
 
@@ -110,6 +110,8 @@ FORMS = (
             Input("migrate_speed", _("Rate limit (MiB/s)"), placeholder=_("Unlimited")),
             Input("migrate_downtime", _("Maximum downtime (s)")),
         ),
+        headline=no_headline,
+        empty=_("Default"),
     ),
     Form(
         "smbios1",

@@ -141,7 +141,7 @@ class Sheet:
     notes: Callable[[Any, Own], Awaitable[list[str]]] = _no_notes
     noted: str = ""
     sortable: bool = False  # by a click on a column's header
-    compact: bool = False  # on a phone, rows have no column labels
+    compact: bool = False  # a list of settings: one button in each row, and no column labels on a phone
     alone: bool = False  # the page's heading has its title and its acts
 
     def act(self, name: str) -> Act | None:

@@ -42,7 +42,7 @@ async def shown(request: Any, sheet: Sheet, own: Own, address: str, about: Value
 def _table_row(sheet: Sheet, own: Own, row: Values, id_: str) -> dict[str, Any]:
     acts = [offered(act, own, row) for act in sheet.of_row if act.applies(row)]
     buttons, menu = acts, []
-    if len(acts) > ROW_BUTTONS:
+    if len(acts) > (1 if sheet.compact else ROW_BUTTONS):
         usual = next((one for one in acts if not one["act"].dangerous and not one["act"].prominent), None)
         buttons = [one for one in acts if one["act"].prominent or one is usual]
         menu = [one for one in acts if not one["act"].prominent and one is not usual]

@@ -108,8 +108,8 @@ def first_line(here: Visit, browser: Browser) -> Readings:
 def _by_the_dialog(page: Page, machine: Machine) -> float:
     page.goto(f"{machine.node.url}/datacenter/machines")
     pages.await_live(page)
-    page.get_by_role("button", name="Create", exact=True).click()
-    page.get_by_role("button", name="Create VM").first.click()
+    page.locator("#create-button").click()
+    page.locator(":popover-open").get_by_role("button", name="Create VM").click()
     dialog = page.get_by_role("dialog")
     for label, value in {"Name": "bench", "Cores": "1", "Memory (MiB)": "32", "Disk size": "1"}.items():
         dialog.get_by_label(label).fill(value)

@@ -29,3 +29,11 @@ def action(within: Page | Locator, name: str | re.Pattern[str]) -> Locator:
     item = named.and_(named.page.locator(":visible, [popover] *")).first
     reveal(item)
     return item
+
+
+def create_item(page: Page, name: str) -> Locator:
+    """An item of the header's Create menu, which is loaded when it opens."""
+    page.locator("#create-button").click()
+    item = page.locator(":popover-open").get_by_role("button", name=name)
+    expect(item).to_be_visible()
+    return item

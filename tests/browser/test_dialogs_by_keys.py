@@ -27,7 +27,7 @@ from demo.browser import visitor_context
 from tests.browser.conftest import Visitor
 from tests.browser.furnished import CHARLIE, add_authenticator, administrator, furnish_accounts, furnished_node
 from tests.browser.keyed import DIALOGS, STANDING, Keyed, enter
-from tests.browser.menus import action
+from tests.browser.menus import action, create_item
 from tests.browser.services import Services
 from tests.browser.site import await_live, go, signed_in
 from tests.browser.walk import OPENERS, PAGES, dialog_of, navigate
@@ -204,7 +204,7 @@ def test_chosen_machines_get_a_tag(node: Services, visitor: Visitor) -> None:
 def test_a_vm_is_created_and_configured(node: Services, visitor: Visitor) -> None:
     page, api = signed_in(visitor(), f"{node.url}/machines/102/hardware"), administrator(node)
     keyed = Keyed(page)
-    keyed.open(action(page, "Create VM"), "create a VM")
+    keyed.open(create_item(page, "Create VM"), "create a VM")
     keyed.dialog.get_by_label("Disk size").fill("1")
     keyed.dialog.get_by_label("OS type").select_option("win11")
     expect(keyed.dialog.get_by_label("Memory")).to_have_value("4096")

@@ -16,7 +16,7 @@ from demo.machines import COUNTER, LOCAL, Machine, lab_of, virt_install
 from demo.visitor import Visit, eventually
 from lab import guest
 from tests.browser.conftest import Visitor
-from tests.browser.menus import action
+from tests.browser.menus import action, create_item
 from tests.browser.site import go, signed_in
 from tests.scenarios.conftest import hosts_with_libvirt
 
@@ -35,9 +35,13 @@ def at(visitor: Visitor, hosts: Visit, node: str, path: str) -> Page:
     return signed_in(visitor(viewport={"width": 1440, "height": 900}), hosts[node].url + path, hosts.password)
 
 
-def opened(page: Page, button: str, within: str = "#content") -> Locator:
-    dialog = page.locator("dialog[open]:not(.htmx-added)")
-    action(page.locator(within), re.compile(f"^{button}($|:)")).click()
+def opened(page: Page, button: str) -> Locator:
+    return opened_by(action(page.locator("#content"), re.compile(f"^{button}($|:)")))
+
+
+def opened_by(button: Locator) -> Locator:
+    dialog = button.page.locator("dialog[open]:not(.htmx-added)")
+    button.click()
     expect(dialog).to_be_visible()
     return dialog
 
@@ -64,7 +68,7 @@ def test_from_an_image_to_a_machine_that_is_broken_mended_cloned_removed_and_bro
     send(dialog)
     expect(other.locator("#shown")).to_contain_text("my_notes.raw")
 
-    dialog = opened(go(page, f"{alpha}/datacenter/machines"), "Create VM", within="body")
+    dialog = opened_by(create_item(go(page, f"{alpha}/datacenter/machines"), "Create VM"))
     dialog.get_by_label("Name").fill("web")
     dialog.get_by_label("Image", exact=True).select_option(label="my_notes.raw")
     dialog.get_by_label("Memory (MiB)").fill("32")
@@ -206,7 +210,7 @@ def test_a_machine_of_libvirt_is_adopted_looked_at_and_given_back(hosts: Visit, 
 
 def test_a_container_is_made_typed_into_given_a_volume_kept_and_moved(hosts: Visit, visitor: Visitor) -> None:
     page, alpha = at(visitor, hosts, "alpha", "/datacenter/machines"), hosts.first
-    dialog = opened(page, "Create Container", within="body")
+    dialog = opened_by(create_item(page, "Create Container"))
     dialog.get_by_label("Hostname").fill("small")
     dialog.get_by_label("Disk size").fill("1")
     dialog.get_by_label("Node", exact=True).select_option("alpha")
