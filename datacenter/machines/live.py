@@ -11,7 +11,7 @@ from datacenter.machines.feed import Feed
 RELOAD_S = 5.0  # IP addresses change without a change in the store
 
 
-@topic("guests", interval_s=0.5)
+@topic("guests", interval_s=1.0)
 async def guests(update: Update) -> list[str]:
     """Starts, stops and usage come with the cluster's state: only a change in the store needs the daemon."""
     state, picture, before = update.state, update.picture, update.before

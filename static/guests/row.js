@@ -17,7 +17,9 @@ const HA_ERROR = ["error", "fence", "recovery", "freeze"];
 const BACKUP_ICONS = { proven: ["check", "good"], failed: ["offline", "bad"], "drill-failed": ["offline", "bad"] };
 
 export function setText(element, text) {
-  if (element.textContent !== String(text)) element.textContent = text;
+  // Changing the text node costs less than replacing it, which makes the browser match :has() rules again.
+  if (!element.firstChild) element.textContent = text;
+  else if (element.firstChild.data !== String(text)) element.firstChild.data = text;
 }
 
 export function setAttribute(element, name, value) {
@@ -122,6 +124,10 @@ export function createRow(template, { vmid }) {
   row.dataset.contextMenu = row.querySelector("button").dataset.menuUrl = `/menus/guests/${vmid}`;
   row.querySelector("a").setAttribute("href", `/machines/${vmid}`);
   return row;
+}
+
+export function fillUsage(row, guest, labels) {
+  for (const cell of row.querySelectorAll(":is([data-column=cpu], [data-column=memory]):not([hidden])")) CELLS[cell.dataset.column](cell, guest, labels);
 }
 
 export function fillRow(row, guest, labels, selected) {

@@ -1,7 +1,7 @@
 // <guest-table>: the table of guests with its toolbar and bulk bar. All guests are in memory, and only the rows near the
 // viewport are on the page. Search, filters, order and columns live in the URL. See docs/decisions/0162-guest-list.md.
 import { FILTERS, byName, grouped, matcher, orderOf, sorted } from "./query.js";
-import { createRow, fillRow, setAttribute, setText } from "./row.js";
+import { createRow, fillRow, fillUsage, setAttribute, setText } from "./row.js";
 import { watchGuests } from "./store.js";
 
 const OVERSCAN = 6; // rows above and below the viewport
@@ -66,7 +66,10 @@ class GuestTable extends HTMLElement {
   #onGuests(guests, changed) {
     // An order by usage would move rows away from under the pointer every two seconds.
     const reorders = ["cpu", "memory"].includes(orderOf(this.#query).key) && !this.#isInUse();
-    if (!changed && !reorders) return this.#draw();
+    if (!changed && !reorders) {
+      for (const [vmid, row] of this.#rows) if (guests.has(vmid)) fillUsage(row, guests.get(vmid), this.#labels);
+      return;
+    }
     const { node } = this.dataset;
     this.#guests = sorted([...guests.values()].filter((guest) => !node || guest.node === node), this.#query);
     if (changed) this.#offerFilters();
