@@ -62,7 +62,8 @@ async def _lookup(request: Any, guest: Guest, name: str) -> Choices:
     path = "/nodes/{node}/storage/{storage}/content"
     found = (_rows(request, path, node=guest.node, storage=each["storage"], content="iso") for each in storages)
     volumes = sorted(each["volid"] for rows in await asyncio.gather(*found) for each in rows)
-    return tuple((volume, f"{volume.rpartition('/')[2]} ({volume.partition(':')[0]})") for volume in volumes)
+    images = ((volume, f"{volume.rpartition('/')[2]} ({volume.partition(':')[0]})") for volume in volumes)
+    return (*images, ("cdrom", gettext("Physical drive of the host")))
 
 
 async def _rows(request: Any, path: str, **parameters: str) -> list[dict[str, Any]]:

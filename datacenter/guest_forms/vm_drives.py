@@ -138,6 +138,7 @@ CD_DRIVE = Form(
             lookup="iso",
             codec=Codec(lambda text, config: "" if text == "none" else text, lambda value: value or "none"),
             placeholder=_("No media"),
+            hint=_("Download or upload ISO images under Datacenter → Images."),
             beside=False,
             detail="",
         ),
