@@ -101,7 +101,7 @@ async def test_a_change_is_rendered_once_for_each_language_that_a_page_is_in(dae
     try:
         for outlet in outlets:
             assert isinstance(await outlet.take(), Everything)
-        assert "Speicher" in "".join(feed.snapshot("de")) and "Memory" in "".join(feed.snapshot("en"))
+        assert "Arbeitsspeicher" in "".join(feed.snapshot("de")) and "Memory" in "".join(feed.snapshot("en"))
         before = feed.picture
         assert before is not None
         gone = Change(before.number + 1, "node", {**daemon.status()["cluster"]["nodes"][2], "online": False}, 1.0)
