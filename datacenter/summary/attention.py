@@ -69,7 +69,7 @@ def _of_health(cluster: ClusterState, guests: Sequence[Guest], now_s: float) -> 
     offline = iter([node for node in cluster.nodes if node.online is False])
     host_notes = {note.kind for note in cluster.host_notes}
     for reason in health(cluster, now_s).reasons:
-        key = reason.kind
+        key = f"{reason.kind}/{reason.short}"
         label, view = FIXES.get(reason.kind, CLUSTER)
         url = reverse(view)
         if reason.kind == "alert":

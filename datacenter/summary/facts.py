@@ -7,6 +7,7 @@ from typing import Any
 
 from cluster.control.job_requests import BackupJobs
 from cluster.control.storage_requests import StorageStates
+from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.machines import inventory
 from datacenter.machines.inventory import Guest
@@ -17,16 +18,26 @@ from datacenter.sheets.own import Own
 class Facts:
     """Configuration, which changes rarely. Usage comes from the cluster state.
 
-    `storages` maps each enabled (node, storage) to whether it is shared. `next_backup_s` is Unix time."""
+    `storages` maps each enabled (node, storage) to whether it is shared. `next_backup_s` is Unix time.
+    If the daemon refused a request, `problem` has its message and the rest is empty."""
 
     own: Own
     guests: list[Guest]
     storages: dict[tuple[str, str], bool]
     has_backup_job: bool
     next_backup_s: float | None
+    problem: str = ""
 
 
 async def load(request: Any) -> Facts:
+    """Never fails: the cluster's health matters most when its configuration cannot be read."""
+    try:
+        return await _load(request)
+    except QuireError as error:
+        return Facts(Own(request.quire_user.username), [], {}, False, None, problem=error.message)
+
+
+async def _load(request: Any) -> Facts:
     user = request.quire_user.username
     storages = await gateway.call(StorageStates(user))
     jobs = (await gateway.call(BackupJobs(user=user)))["jobs"]

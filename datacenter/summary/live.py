@@ -29,7 +29,7 @@ async def summary(update: Update) -> list[str]:
     await _refresh(update)
     values = context.build(update.picture.cluster, state["facts"], update.argument, state["preview"])
     fragments = [update.render(template, **values) for template in FRAGMENTS]
-    return [*fragments, update.render("summary/_checklist.html", steps=state["steps"]), *_map(update, values)]
+    return [*fragments, update.render("summary/_checklist.html", steps=state.get("steps")), *_map(update, values)]
 
 
 async def _refresh(update: Update) -> None:
@@ -41,10 +41,11 @@ async def _refresh(update: Update) -> None:
         return
     state["facts"] = await facts.load(update.request)
     state["preview"] = await context.load_preview(update.request, cluster, update.argument)
-    if state.get("steps") != []:  # a checklist that has gone does not return to an open page
+    failed = bool(state["facts"].problem)
+    if state.get("steps") != [] and not failed:  # a checklist that has gone does not return to an open page
         state["steps"] = await checklist.steps(update.request, cluster, state["facts"])
     now_s = time.monotonic()
-    state.update(stale=False, loaded_s=now_s, rested_s=now_s + min(REST_MAX_S, REST_PER_WORK * (now_s - began_s)))
+    state.update(stale=failed, loaded_s=now_s, rested_s=now_s + min(REST_MAX_S, REST_PER_WORK * (now_s - began_s)))
 
 
 def _map(update: Update, values: dict[str, Any]) -> list[str]:

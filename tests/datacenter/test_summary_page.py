@@ -9,6 +9,8 @@ from types import SimpleNamespace
 import pytest
 from django.test import RequestFactory
 
+from cluster.control.job_requests import BackupJobs
+from cluster.errors import Unavailable
 from cluster.model import AlertState, AvailabilityState, NodeState, Sample, StorageState
 from datacenter.charts import rows as chart_rows
 from datacenter.charts import sparklines
@@ -110,6 +112,15 @@ async def test_every_problem_is_listed_once_with_its_fix_and_the_worst_first(vis
     for (item, url), (sentence, fix) in zip(items[: len(expected)], expected, strict=True):
         assert sentence in item and url == fix
     assert "vm:100" not in listed and "Silenced." not in listed
+
+
+async def test_health_is_shown_when_the_configuration_cannot_be_read(visitor: Visitor, daemon: FakeDaemon):
+    daemon.form(3)
+    daemon.set_online("gamma", False)
+    daemon.refusals[BackupJobs] = Unavailable("The store is starting.")
+    page = text(await visitor.get(PAGE))
+    assert "gamma is offline." in page and "could not be loaded. The store is starting." in page
+    assert "No backup jobs" not in page
 
 
 async def test_the_map_previews_a_failure(visitor: Visitor, daemon: FakeDaemon):
