@@ -32,6 +32,8 @@ STYLES = "css/quire.css"  # names all style sheets, in their order
 IMPORT = re.compile(r'^@import "([^"]+)";$', re.MULTILINE)
 WHOLE = "vendor/quire.js"  # all modules as one script
 MADE, MADE_OF = (WHOLE, "vendor/quire.css"), "vendor/.quire"  # and the digest of what they were made of
+BUNDLED = ("js/*.js", "css/*.css", "guests/*")
+PAGE_BUNDLES = {"guests/table.js": "vendor/table.js", "guests/guests.css": "vendor/guests.css"}  # sent in their place
 BROTLI = "vendor/brotli"
 TYPES = {
     ".css": "text/css; charset=utf-8",
@@ -140,10 +142,14 @@ def page_scripts() -> tuple[str, ...]:
     return ("js/app.js", *(f"js/{name}" for name in ahead))
 
 
+def htmx_bundle(folder: Path) -> bytes:
+    return b"\n".join(path.read_bytes() for path in (*SCRIPTS, folder / IDIOMORPH))
+
+
 def _bundles(folder: Path, made: bool) -> dict[str, bytes]:
     styles = [folder / MADE[1]] if made else style_sheets()
     return {
-        "htmx.js": b"\n".join(path.read_bytes() for path in (*SCRIPTS, folder / IDIOMORPH)),
+        "htmx.js": htmx_bundle(folder),
         "quire.css": b"\n".join(path.read_bytes() for path in styles),
     }
 
@@ -153,13 +159,16 @@ def _files(folder: Path, made: bool) -> dict[str, bytes]:
     paths = (path for path in sorted(folder.rglob("*")) if path.suffix in TYPES)
     found = (path for path in paths if path.suffix != ".css" or path.parent.name != "css")
     names = {path.relative_to(folder).as_posix(): path for path in found}
+    for source, bundle in PAGE_BUNDLES.items():
+        if (path := names.pop(bundle, None)) and made:
+            names[source] = path
     return {name: path.read_bytes() for name, path in names.items() if name not in MADE or (made and name == WHOLE)}
 
 
 def _is_made_of_these(folder: Path) -> bool:
     """As script/setup reckons it: a file that changed since is sent as it is, until the set-up runs again."""
     digest = hashlib.sha256()
-    for path in [*sorted(folder.glob("js/*.js")), *sorted(folder.glob("css/*.css"))]:
+    for path in (path for pattern in BUNDLED for path in sorted(folder.glob(pattern))):
         digest.update(path.read_bytes())
     made_of = folder / MADE_OF
     return made_of.is_file() and made_of.read_text().split()[:1] == [digest.hexdigest()]

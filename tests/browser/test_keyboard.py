@@ -82,7 +82,7 @@ def test_what_has_the_focus_keeps_it_while_the_page_changes_around_it(page: Page
         expect(nodes).to_have_text("4")
         expect(button).to_be_focused()
         page.keyboard.press("Enter")
-        expect(page.get_by_role("dialog")).to_be_visible()
+        expect(page.locator("dialog[open], :popover-open")).to_be_visible()
         site.do("form", count=5)
         expect(nodes).to_have_text("5")
         page.keyboard.press("Escape")

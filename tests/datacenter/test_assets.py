@@ -13,7 +13,17 @@ from typing import Any
 import pytest
 from asgiref.testing import ApplicationCommunicator
 
-from datacenter.assets import BROTLI, WHOLE, StaticFiles, address_of, answer, library, page_scripts, style_sheets
+from datacenter.assets import (
+    BROTLI,
+    BUNDLED,
+    WHOLE,
+    StaticFiles,
+    address_of,
+    answer,
+    library,
+    page_scripts,
+    style_sheets,
+)
 from datacenter.headers import CONTENT_SECURITY_POLICY
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -85,18 +95,20 @@ def copied(tmp_path: Path, settings: Any) -> Iterator[Path]:
 
 def made_small(static: Path) -> None:
     """As script/setup leaves it."""
-    sources = [*sorted(static.glob("js/*.js")), *sorted(static.glob("css/*.css"))]
+    sources = [path for pattern in BUNDLED for path in sorted(static.glob(pattern))]
     digest = hashlib.sha256(b"".join(path.read_bytes() for path in sources)).hexdigest()
     (static / "vendor").mkdir(exist_ok=True)
     (static / "vendor" / ".quire").write_text(f"{digest}  -\n")
     (static / "vendor" / "quire.js").write_text("small()")
     (static / "vendor" / "quire.css").write_text("small{}")
+    (static / "vendor" / "table.js").write_text("table()")
 
 
 def test_what_was_made_small_of_these_files_is_sent_in_their_place(copied: Path) -> None:
     made_small(copied)
     assert page_scripts() == (WHOLE,)
     assert answer("GET", address_of("quire.css"), False)[2] == b"small{}"
+    assert answer("GET", address_of("guests/table.js"), False)[2] == b"table()"
 
 
 def test_brotli_is_sent_only_for_the_content_it_was_made_from(copied: Path) -> None:

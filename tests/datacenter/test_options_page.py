@@ -88,7 +88,7 @@ async def test_the_log_is_filtered_by_node_severity_and_words(node: Alone, root:
     bad = await root.page("/datacenter/log", severity="3")
     assert "the disk of Bob is full" in bad and "all is well" not in bad
     assert "all is well" not in await root.page("/datacenter/log", words="FULL disk")
-    assert "Nothing fits" in await root.page("/datacenter/log", node="beta")
+    assert "No matching log entries" in await root.page("/datacenter/log", node="beta")
 
 
 async def test_nobody_without_the_right_sees_anybody_elses_lines_or_tasks(node: Alone, root: Reader) -> None:

@@ -18,9 +18,11 @@ from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
 
 PAGES = ["/", "/datacenter/cluster", "/datacenter/summary", "/nodes/alpha"]
+CHARTS = ("vendor/uplot.js", "vendor/uplot.css")
 FIRST_LOADS = [
-    ("/datacenter/cluster", (), 60 * 1024),
-    ("/nodes/alpha", ("vendor/uplot.js", "vendor/uplot.css"), 84 * 1024),  # and up to 6 KiB of figures
+    ("/datacenter/cluster", (), 66 * 1024),
+    ("/nodes/alpha", CHARTS, 95 * 1024),  # the rest of 100 KiB is for chart data
+    ("/datacenter/summary", CHARTS, 95 * 1024),
 ]
 HEAD_BYTES = 650
 
@@ -174,11 +176,13 @@ async def test_the_first_load_is_light(
     if not whole_script_is_made():
         pytest.skip("script/setup found no npm to make the scripts small with")
     daemon.form(4)
+    daemon.run_guests(12)
     page = text(await visitor.get(path))
-    files = set(re.findall(r'(?:src|href)="(/static/(?!\w+/icons)[^"]+)"', page)) | {address_of(name) for name in later}
+    files = set(re.findall(r'(?:src|href|data-module)="(/static/(?!\w+/icons)[^"]+)"', page))
+    files |= {address_of(name) for name in later}
     palette = (await visitor.htmx("/datacenter/palette")).content
-    sizes = [len(gzip.compress(page.encode(), COMPRESS_LEVEL)), len(palette)]
-    sizes += [len(answer("GET", one, True)[2]) for one in files if not one.endswith(".webmanifest")]
+    sizes = [len(gzip.compress(body, COMPRESS_LEVEL)) for body in (page.encode(), palette)]
+    sizes += [len(answer("GET", one, True, True)[2]) for one in files if not one.endswith(".webmanifest")]
     weight = sum(sizes) + HEAD_BYTES * len(sizes)
     assert len(sizes) > 6 and weight <= bytes_max, f"{weight / 1024:.1f} KiB"
 

@@ -160,7 +160,7 @@ async def test_changes_that_do_not_arrive_pause_and_are_asked_for(following: Fol
     following.lost = True
     daemon.set_online("gamma", False)
     await following.until(lambda: not feed.flow.live)
-    assert "do not arrive" in feed.flow.reason
+    assert "Push updates are unavailable" in feed.flow.reason
     await following.until(lambda: feed.picture is not None and feed.picture.number == daemon.number)
     daemon.set_online("beta", False)
     await following.until(lambda: feed.picture is not None and feed.picture.number == daemon.number)
