@@ -23,7 +23,7 @@ BULK_BUTTONS = 4  # the other bulk actions are in a menu
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """`width` is in rem. Default columns have a `priority`: the highest number is hidden first if space is short."""
+    """`width` is the least, in rem. Default columns have a `priority`: the highest number is hidden first if space is short."""
 
     key: str
     label: str
@@ -34,14 +34,14 @@ class Column:
 COLUMNS = (
     Column("id", _("ID"), 3.25, 2),
     Column("type", _("Type"), 5.5),
-    Column("status", _("Status"), 7.5, 1),
-    Column("node", _("Node"), 5, 3),
-    Column("cpu", _("CPU"), 5.75, 4),
-    Column("memory", _("Memory"), 5.75, 5),
-    Column("ip", _("IP address"), 7.25, 6),
+    Column("status", _("Status"), 7.25, 1),
+    Column("node", _("Node"), 4.25, 3),
+    Column("cpu", _("CPU"), 5.5, 4),
+    Column("memory", _("Memory"), 5.5, 5),
+    Column("ip", _("IP address"), 6.25, 6),
     Column("uptime", _("Uptime"), 5),
-    Column("ha", _("HA"), 2.75, 8),
-    Column("backup", _("Last backup"), 7, 7),
+    Column("ha", _("HA"), 2.5, 8),
+    Column("backup", _("Last backup"), 6.75, 7),
     Column("tags", _("Tags"), 6, 9),
     Column("pool", _("Pool"), 6),
     Column("cpus", _("vCPUs"), 4.5),

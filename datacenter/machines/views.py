@@ -33,7 +33,6 @@ async def guests_page(request: Any) -> HttpResponse:
         picture,
         holds_no_secret=True,
         guest_table=await table.context(request, picture),
-        simulated=any(node.simulates for node in picture.cluster.nodes),
     )
 
 

@@ -6,6 +6,8 @@ import { watchGuests } from "./store.js";
 
 const OVERSCAN = 6; // rows above and below the viewport
 const NAME_REM = 8; // the least width of the name
+// These columns grow with their longest text: the text, the space around it and the greatest width, in rem.
+const GROWING = { name: [(guest) => guest.name, 2.5, 13], node: [(guest) => guest.node, 1, 8], ip: [(guest) => guest.addresses?.[0], 1, 8.5] };
 const CONTROLS_REM = 4.5; // the checkbox and the menu button
 const PHONE_COLUMNS = ["id", "status", "node", "ip"];
 const DESCENDING_FIRST = ["cpu", "memory", "uptime", "cpus", "maxmem", "maxdisk"];
@@ -13,6 +15,7 @@ const URL_DELAY_MS = 200; // browsers limit how often the URL may change
 const CLOCK_MS = 30000; // uptimes and ages of backups
 const phone = matchMedia("(max-width: 700px)");
 
+const ruler = document.createElement("canvas").getContext("2d");
 const keyOf = (item) => item.vmid ?? `group ${item.group}`;
 
 class GuestTable extends HTMLElement {
@@ -54,7 +57,6 @@ class GuestTable extends HTMLElement {
       unwatch();
     });
     this.#showQuery();
-    this.#layOut();
   }
 
   disconnectedCallback() {
@@ -76,6 +78,7 @@ class GuestTable extends HTMLElement {
     // A guest that stops matching stays in the list while the user is working with it.
     const active = Number(this.#activeRow()?.dataset.guest);
     this.#filter((guest) => this.#selected.has(guest.vmid) || guest.vmid === active);
+    if (changed && !this.#isInUse()) this.#layOut();
   }
 
   #isInUse() {
@@ -94,7 +97,8 @@ class GuestTable extends HTMLElement {
     this.#selected = new Set(this.#matching.map(keyOf).filter((vmid) => this.#selected.has(vmid)));
     this.#items = grouped(this.#matching, this.#query, this.#labels);
     const [shown, total] = [this.#matching.length, this.#guests.length];
-    setText(this.#one("[data-count]"), shown === total ? total : this.#labels.count.replace("{shown}", shown).replace("{total}", total));
+    setText(this.#one("[data-total]"), total);
+    setText(this.#one("[data-count]"), shown === total ? "" : this.#labels.count.replace("{shown}", shown).replace("{total}", total));
     this.#one("[data-scroll]").hidden = !shown;
     this.#one("[data-no-guests]").hidden = total > 0;
     this.#one("[data-no-match]").hidden = shown > 0 || !total;
@@ -162,9 +166,11 @@ class GuestTable extends HTMLElement {
   // Without ?columns=, as many of the default columns as fit.
   #layOut() {
     const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
-    const room = this.#one(".guest-rows").clientWidth / rem - NAME_REM - CONTROLS_REM;
+    const nameWidth = Math.max(NAME_REM, this.#textWidth("name", rem));
+    const room = this.#one(".guest-rows").clientWidth / rem - nameWidth - CONTROLS_REM;
     const headers = this.#all("thead [data-width]");
-    const widthOf = (some) => some.reduce((sum, { dataset }) => sum + Number(dataset.width), 0);
+    const widths = new Map(headers.map((header) => [header, Math.max(header.dataset.width, this.#textWidth(header.dataset.column, rem))]));
+    const widthOf = (some) => some.reduce((sum, header) => sum + widths.get(header), 0);
     const wanted = phone.matches ? PHONE_COLUMNS : this.#query.get("columns")?.split(",");
     const shown = headers.filter(({ dataset }) => (wanted ? wanted.includes(dataset.column) : dataset.priority > 0));
     shown.sort((one, other) => one.dataset.priority - other.dataset.priority);
@@ -172,15 +178,24 @@ class GuestTable extends HTMLElement {
     const spare = room - widthOf(shown);
     const stretch = 1 + Math.max(0, spare / 2 / (widthOf(shown) || 1)); // the name gets the other half
     this.#columns = headers.filter((header) => shown.includes(header)).map(({ dataset }) => dataset.column);
-    for (const header of headers) header.style.width = `${header.dataset.width * stretch}rem`;
+    for (const header of headers) header.style.width = `${widths.get(header) * stretch}rem`;
     const scrolls = spare < 0 && !phone.matches;
     this.#one("[data-scroll]").classList.toggle("table-scroll", scrolls);
-    this.#one("table").style.minWidth = scrolls ? `${widthOf(shown) + NAME_REM + CONTROLS_REM}rem` : "";
+    this.#one("table").style.minWidth = scrolls ? `${widthOf(shown) + nameWidth + CONTROLS_REM}rem` : "";
     for (const box of this.#all("[data-column-toggle]")) box.checked = this.#columns.includes(box.value);
     for (const row of [this.#one("thead tr"), this.#one("[data-row]").content.firstElementChild, ...this.#rows.values()]) {
       for (const cell of row.querySelectorAll("[data-column]:not([data-column=name])")) cell.hidden = !this.#columns.includes(cell.dataset.column);
     }
     this.#draw();
+  }
+
+  #textWidth(column, rem) {
+    if (!GROWING[column]) return 0;
+    const [textOf, padding, most] = GROWING[column];
+    const longest = this.#guests.map((guest) => textOf(guest) ?? "").reduce((one, other) => (other.length > one.length ? other : one), "");
+    const { fontSize, fontFamily } = getComputedStyle(this.#one("table"));
+    ruler.font = `${column === "name" ? 550 : 400} ${fontSize} ${fontFamily}`;
+    return Math.min(most, ruler.measureText(longest).width / rem + padding);
   }
 
   // --- rows ---
