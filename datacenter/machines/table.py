@@ -23,7 +23,7 @@ BULK_BUTTONS = 4  # the other bulk actions are in a menu
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """`width` is the least, in rem. Default columns have a `priority`: the highest number is hidden first if space is short."""
+    """`width` is the minimum in rem. Default columns have a `priority`; the highest number is hidden first."""
 
     key: str
     label: str

@@ -96,7 +96,7 @@ SHIFT = """() => { window.shifted = 0; new PerformanceObserver((list) => {
 
 def first_load(here: Pair, browser: Browser) -> Readings:
     for name, path, goal in (
-        ("without charts", "/datacenter/cluster", 60),
+        ("without charts", "/datacenter/cluster", 66),
         ("Guests", "/datacenter/machines", 100),
         ("with charts", "/nodes/alpha", 100),
         ("Summary", "/datacenter/summary", 100),

@@ -18,6 +18,12 @@ const phone = matchMedia("(max-width: 700px)");
 const ruler = document.createElement("canvas").getContext("2d");
 const keyOf = (item) => item.vmid ?? `group ${item.group}`;
 
+function measure(text, element, weight = 500) {
+  const { fontSize, fontFamily } = getComputedStyle(element);
+  ruler.font = `${weight} ${fontSize} ${fontFamily}`;
+  return ruler.measureText(text).width;
+}
+
 class GuestTable extends HTMLElement {
   #query;
   #labels;
@@ -169,7 +175,8 @@ class GuestTable extends HTMLElement {
     const nameWidth = Math.max(NAME_REM, this.#textWidth("name", rem));
     const room = this.#one(".guest-rows").clientWidth / rem - nameWidth - CONTROLS_REM;
     const headers = this.#all("thead [data-width]");
-    const widths = new Map(headers.map((header) => [header, Math.max(header.dataset.width, this.#textWidth(header.dataset.column, rem))]));
+    const labelWidth = (header) => measure(header.textContent, header) / rem + 1;
+    const widths = new Map(headers.map((header) => [header, Math.max(header.dataset.width, labelWidth(header), this.#textWidth(header.dataset.column, rem))]));
     const widthOf = (some) => some.reduce((sum, header) => sum + widths.get(header), 0);
     const wanted = phone.matches ? PHONE_COLUMNS : this.#query.get("columns")?.split(",");
     const shown = headers.filter(({ dataset }) => (wanted ? wanted.includes(dataset.column) : dataset.priority > 0));
@@ -193,9 +200,7 @@ class GuestTable extends HTMLElement {
     if (!GROWING[column]) return 0;
     const [textOf, padding, most] = GROWING[column];
     const longest = this.#guests.map((guest) => textOf(guest) ?? "").reduce((one, other) => (other.length > one.length ? other : one), "");
-    const { fontSize, fontFamily } = getComputedStyle(this.#one("table"));
-    ruler.font = `${column === "name" ? 550 : 400} ${fontSize} ${fontFamily}`;
-    return Math.min(most, ruler.measureText(longest).width / rem + padding);
+    return Math.min(most, measure(longest, this.#one("table"), column === "name" ? 550 : 400) / rem + padding);
   }
 
   // --- rows ---
