@@ -27,6 +27,7 @@ OF_FIREWALL = (
     _("Line {n} is invalid and is ignored."),
     _("This change would lock you out: {address} could no longer reach {name}."),
     _("No change is pending confirmation. It was already confirmed or reverted."),
+    _("Another firewall change is pending confirmation. Confirm or revert it first."),
     _("The change has not been applied yet."),
     _("There is no alias {name}."),
     _("There is no set {name}."),

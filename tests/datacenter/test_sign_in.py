@@ -138,7 +138,7 @@ async def test_renewing_is_refused_without_a_join_and_to_other_sites(visitor: Vi
 async def test_the_password_can_be_given_once_more_over_an_open_page(stranger: Visitor) -> None:
     assert "<dialog" in text(await stranger.htmx("/session/again"))
     wrong = await stranger.post("/session/again", {"username": "root", "realm": "pam", "password": "x"})
-    assert wrong.status_code == 422 and "not right" in text(wrong)
+    assert wrong.status_code == 422 and "Incorrect" in text(wrong)
     right = await stranger.post("/session/again", {"username": "root", "realm": "pam", "password": PASSWORD})
     assert right.status_code == 204
     assert json.loads(right["HX-Trigger"]) == {"quire:signed-in": {"csrf": "00000001:root@pam"}}

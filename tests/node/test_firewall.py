@@ -66,7 +66,7 @@ async def test_changes_that_nobody_keeps_go_together_even_before_the_store_can_b
 @pytest.mark.parametrize("how", ["kept", "edited"])
 async def test_what_was_kept_or_edited_by_hand_stays(node: Node, how: str) -> None:
     await node.change(ENABLE, trial_s=600)
-    with pytest.raises(Conflict, match="on trial"):
+    with pytest.raises(Conflict, match="pending confirmation"):
         await node.change(rule("DROP"))
     if how == "kept":
         await node.trials.end(FILE, ROOT, keep=True)

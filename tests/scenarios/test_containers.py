@@ -265,7 +265,7 @@ def test_it_moves_by_a_restart_as_proxlb_asks_with_what_it_wrote_last(
     web.sh("kill -HUP 1")
     told = web.node.get(f"{web.path}/migrate")
     assert told["allowed-nodes"] == ["beta", "gamma"] and told["plan"]["forecast"]["pause_s"] > 0
-    with pytest.raises(Refused, match="by a restart"):
+    with pytest.raises(Refused, match="requires a restart migration"):
         web.do("migrate", target="beta", online=1)
     assert web.migrate(hosts["beta"]).sh("ls /last") == "/last" and runs_on(hosts, web.vmid) == ["beta"]
 

@@ -196,7 +196,7 @@ def test_a_drill_proves_a_machine_that_starts_and_not_one_that_has_no_system(alp
     assert record_of(web)["proof"]["outcome"] == "still"
     picture = base64.b64decode(alpha.get("/nodes/alpha/vzdump/drill", vmid=web.vmid)["picture"])
     assert picture.startswith(b"\x89PNG")
-    assert "ended by itself" in alpha.task_end(alpha.post("/nodes/alpha/vzdump/drill", vmid=blank.vmid, still=60))
+    assert "stopped unexpectedly" in alpha.task_end(alpha.post("/nodes/alpha/vzdump/drill", vmid=blank.vmid, still=60))
     assert record_of(blank)["drill"]["outcome"] == "failed" and "proof" not in record_of(blank)
     assert [*libvirt.machines(lab_of(host), "alpha")] == [web.vmid] and "99" not in run(alpha, "ls", f"{LOCAL}/images")
 

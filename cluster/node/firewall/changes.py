@@ -68,7 +68,7 @@ class FirewallChanges:
         if asker.digest and asker.digest != digest_of(files.text(place)):
             raise Changed("detected modified configuration - file changed by other user? Try again.")
         if files.trials.of(path) and not asker.trial_s:
-            raise Conflict("A change of this firewall is on trial. Keep it, or take it back.")
+            raise Conflict("Another firewall change is pending confirmation. Confirm or revert it first.")
         file = files.read(place)
         apply(file, level_of(place), edit)
         self._check_rules(place, file, edit)

@@ -164,7 +164,7 @@ async def test_what_a_realm_asks_for_and_cannot_be_checked_here_lets_nobody_in_w
     await with_authenticator(node)
     await node.write(domains.PATH, f"pve: pve\n\ttfa {asked}\n")
     for user in (ALICE, BOB):
-        assert "cannot be checked here" in await refused(node, base.Login(user, PASSWORD), SecondFactorMissing)
+        assert "unsupported second factor" in await refused(node, base.Login(user, PASSWORD), SecondFactorMissing)
     assert "c2VjcmV0" not in str(await node.ask(ask.RealmList()))
 
 

@@ -41,7 +41,7 @@ def test_exactly_one_message_though_the_sender_is_killed(made_trio: Path, tmp_pa
             wait_until(lambda: told_of(target, "alpha", "raised"), SOON_S, "beta stands in")
             wait_until(lambda: told_of(target, "gamma", "over"), SOON_S, "and says that gamma is back")
             wait_until(lambda: told_of(target, "beta", "raised"), SOON_S, "and, late, that it was without quorum")
-            wait_until(lambda: any("comes late" in said for said in told_of(target, "beta", "raised")), SOON_S, "late")
+            wait_until(lambda: any("was delayed" in said for said in told_of(target, "beta", "raised")), SOON_S, "late")
             assert [len(told_of(target, "gamma", word)) for word in ("raised", "over")] == [1, 1]
             assert all(headers["Authorization"] == "Bearer hush" for _, headers, _ in target.asked)
     finally:

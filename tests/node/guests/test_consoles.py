@@ -84,7 +84,7 @@ async def test_a_machine_that_ends_ends_its_consoles(place: Place) -> None:
 async def test_what_the_machine_has_not_is_refused_with_what_to_do(place: Place) -> None:
     files = place.office.files
     await files.change(100, lambda config: config.main.update(vga="serial0"), "root@pam")
-    with pytest.raises(Conflict, match="open its text console"):
+    with pytest.raises(Conflict, match="Open the serial console"):
         await place.consoles.open(100, ALICE, text=False)
     await files.change(100, lambda config: config.main.pop("serial0"), "root@pam")
     with pytest.raises(Conflict, match="has no serial port"):

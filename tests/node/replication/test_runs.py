@@ -138,7 +138,7 @@ async def test_a_copy_without_a_new_disk_does_not_count(copied: CopyHall) -> Non
     name = await copied.alpha.work("local", "allocate", guest=100, size=4096, format="raw")
     await copied.alpha.files.change(100, lambda config: config.main.update(scsi1=f"local:{name}"), ROOT)
     assert copies(copied.store.tree, 100) == {}
-    with pytest.raises(Conflict, match="does not hold"):
+    with pytest.raises(Conflict, match="does not include"):
         await copied.recover_on("beta")
     await copied.recover_on("alpha")
     await copied.later(1)
