@@ -12,7 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from django.template import Engine
-from django.template.base import Lexer, Token, TokenType, Variable
+from django.template.base import Lexer, Node, NodeList, Token, TokenType, Variable
+from django.template.library import SimpleBlockNode
 from django.templatetags.i18n import BlockTranslateNode, TranslateNode
 from django.utils.text import smart_split
 from django.utils.translation import trim_whitespace
@@ -25,7 +26,7 @@ ATTRIBUTE = re.compile(r"\b(" + "|".join(SAID) + r')="([^"]*)"')
 ARGUMENT = re.compile(r'\b_\("([^"]+)"\)')
 LETTERS = re.compile(r"[^\W\d_]{2,}")
 # Names and signs that are the same in every language.
-SAME = re.compile(r"\b(Quire|API|CPU|ID|IP|GET|PUT|POST|DELETE|CSV|JSON|QR|UTC|TOTP|KiB|MiB|GiB|ms)\b")
+SAME = re.compile(r"\b(Quire|API|CPU|ID|IP|GET|PUT|POST|DELETE|CSV|JSON|QR|UTC|TOTP|VLAN|KiB|MiB|GiB|ms)\b")
 
 
 @dataclass(frozen=True, order=True)
@@ -40,6 +41,7 @@ class Message:
 
 def in_template(path: Path, engine: Engine) -> Iterator[Message]:
     nodes = engine.from_string(path.read_text(encoding="utf-8")).nodelist
+    nodes = NodeList([*nodes, *_in_block_tags(nodes)])
     for node in nodes.get_nodes_by_type(TranslateNode):
         subject = node.filter_expression.var  # type: ignore[attr-defined]
         words = subject.literal if isinstance(subject, Variable) else subject
@@ -49,6 +51,14 @@ def in_template(path: Path, engine: Engine) -> Iterator[Message]:
     yield from _in_tags(path)
     for block in nodes.get_nodes_by_type(BlockTranslateNode):
         yield Message(_words(block, "singular"), _words(block, "plural"), place=path.name)
+
+
+def _in_block_tags(nodes: NodeList) -> Iterator[Node]:
+    """The content of components such as `dropdown`, into which `get_nodes_by_type` does not descend."""
+    for component in nodes.get_nodes_by_type(SimpleBlockNode):
+        content = component.nodelist  # type: ignore[attr-defined]
+        yield from content
+        yield from _in_block_tags(content)
 
 
 def _in_tags(path: Path) -> Iterator[Message]:

@@ -1,4 +1,4 @@
-// The guests that the user may see, read from the elements of machines/_feed.html, which the live socket keeps current.
+// The guests that the user may see, read from hidden elements of machines/_rows.html, which the live socket keeps current.
 // The sending end is datacenter/machines/feed.py.
 const PARTS = ["snapshot", "changes", "usage"];
 const guests = new Map();

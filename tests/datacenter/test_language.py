@@ -8,6 +8,7 @@ from pathlib import Path
 
 import polib
 import pytest
+from django.template import engines
 
 from cluster.model import Change
 from datacenter.language import catalogue, marked
@@ -44,6 +45,12 @@ def test_a_translation_has_the_same_names_and_elements_in_it(path: Path) -> None
 )
 def test_every_visible_word_of_a_template_is_marked(path: Path) -> None:
     assert marked.unmarked(path) == []
+
+
+def test_a_message_inside_nested_components_is_found(tmp_path: Path) -> None:
+    path = tmp_path / "page.html"
+    path.write_text('{% tile "" 1 %}{% dropdown "id" %}{% translate "Inside" %}{% enddropdown %}{% endtile %}')
+    assert [each.msgid for each in marked.in_template(path, engines["django"].engine)] == ["Inside"]
 
 
 def test_an_unmarked_word_is_found(tmp_path: Path) -> None:
