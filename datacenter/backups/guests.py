@@ -17,7 +17,7 @@ from datacenter.api import internal_call
 from datacenter.backups import jobs
 from datacenter.backups.fields import COMPRESS, KEEP_FIELDS, MODE, storage_choices, with_retention
 from datacenter.cells import guest_cell
-from datacenter.machines.turns import KEYS, may
+from datacenter.machines.dialogs import KEYS, may
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 

@@ -9,11 +9,12 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.backups.guests import BACK_UP
 from datacenter.machines.adoption import CONVERT, GIVE_BACK
-from datacenter.machines.container_acts import of_container
+from datacenter.machines.containers import of_container
+from datacenter.machines.dialogs import KEYS
 from datacenter.machines.lifecycle import CLONE, DELETE, TEMPLATE, UNLOCK
 from datacenter.machines.migration import MIGRATE, with_target
+from datacenter.machines.power import HIBERNATE, PAUSE, REBOOT, RESET, RESUME, SHUT_DOWN, START, STOP
 from datacenter.machines.snapshots import CONTAINER_FROZEN, TAKE
-from datacenter.machines.turns import HIBERNATE, KEYS, PAUSE, REBOOT, RESET, RESUME, SHUT_DOWN, START, STOP
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Values
 

@@ -8,10 +8,10 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api.adoption import PATH
 from datacenter.api.internal_call import ask_nodes
+from datacenter.machines.dialogs import action
 from datacenter.machines.inventory import STATUS_LABELS
 from datacenter.machines.listed import TYPE_LABELS
 from datacenter.machines.migration import storage_choices
-from datacenter.machines.turns import action
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 

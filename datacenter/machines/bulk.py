@@ -15,8 +15,8 @@ from django.views.decorators.http import require_http_methods
 from cluster.errors import Conflict, NotFound, QuireError
 from datacenter.api import internal_call
 from datacenter.backups.fields import storage_choices
-from datacenter.machines import actions, listed, migration, turns
-from datacenter.machines.container_acts import of_container
+from datacenter.machines import actions, dialogs, listed, migration, power
+from datacenter.machines.containers import of_container
 from datacenter.machines.lifecycle import DELETE
 from datacenter.machines.listed import tags_of
 from datacenter.pages import fragment
@@ -44,13 +44,13 @@ def _tags(tags: Iterable[str]) -> dict[str, Any]:
 
 
 def _tagging(name: str, label: str) -> Act:
-    return turns.action(
+    return dialogs.action(
         name,
         label,
         "PUT /config",
         (Field("tags", _("Tags"), hint=_("Separate tags with spaces or semicolons."), required=True),),
         icon="tag",
-        may=turns.may("VM.Config.Options"),
+        may=dialogs.may("VM.Config.Options"),
         applies=lambda row: row["status"] not in ("", "unknown"),
     )
 
@@ -86,11 +86,11 @@ BACKUP = replace(
 BULK_ACTIONS = {
     each.act.name: each
     for each in (
-        BulkAction(turns.START),
-        BulkAction(turns.SHUT_DOWN),
+        BulkAction(power.START),
+        BulkAction(power.SHUT_DOWN),
         BulkAction(MIGRATE, per_node="vms"),
         BulkAction(BACKUP, per_node="vmid"),
-        *map(BulkAction, (turns.REBOOT, turns.PAUSE, turns.RESUME, turns.STOP, actions.SNAPSHOT)),
+        *map(BulkAction, (power.REBOOT, power.PAUSE, power.RESUME, power.STOP, actions.SNAPSHOT)),
         BulkAction(_tagging("tag", _("Add tags")), lambda row, values: _tags({*row["tags"], *tags_of(values["tags"])})),
         BulkAction(
             _tagging("untag", _("Remove tags")), lambda row, values: _tags({*row["tags"]} - {*tags_of(values["tags"])})

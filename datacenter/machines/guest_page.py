@@ -18,7 +18,7 @@ from datacenter.machines import actions, listed, summary
 from datacenter.machines.adoption import GIVE_BACK
 from datacenter.machines.inventory import STATUS_LABELS
 from datacenter.machines.lifecycle import DELETE
-from datacenter.machines.tabs import TABS_OF, named
+from datacenter.machines.sections import SECTIONS_OF, named
 from datacenter.pages import fragment, load_picture, show
 from datacenter.sections import Section, SectionMenu
 from datacenter.session.page import page
@@ -74,7 +74,7 @@ async def guest_page(request: Any, vmid: int, name: str = "summary") -> HttpResp
     mark = mark_of([row, found, [each["mark"] for each in sheets]])
     if request.GET.get("mark") == mark:
         return HttpResponse(status=204)
-    tabs = [each for each in TABS_OF[guest.type] if each.applies(guest, own)]
+    tabs = [each for each in SECTIONS_OF[guest.type] if each.applies(guest, own)]
     context |= {"found": found, "sheets": sheets, "mark": mark, "shown_tab": tab}
     context["section_menu"] = SectionMenu(guest.name, [Section(t.label, _url(vmid, t.name), t.group) for t in tabs])
     return await show(request, "machines/page.html", picture, **context)
@@ -124,7 +124,7 @@ async def action_dialog(request: Any, vmid: int, name: str) -> HttpResponse:
 async def section_dialog(request: Any, vmid: int, name: str, act: str) -> HttpResponse:
     """`name` is the sheet's."""
     row, _guest = await listed.machine(request, vmid)
-    sheet = next((each for tab in TABS_OF[row["type"]] for each in tab.sheets if each.name == name), None)
+    sheet = next((each for tab in SECTIONS_OF[row["type"]] for each in tab.sheets if each.name == name), None)
     if sheet is None:
         raise NotFound(gettext("Page not found."))
     return await views.dialog(request, sheet, act, _url(vmid, name), _about(row), DONE)

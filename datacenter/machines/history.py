@@ -17,7 +17,7 @@ from datacenter import gateway
 from datacenter.api.guests import FOLDERS
 from datacenter.configs.content import named
 from datacenter.machines import devices, listed
-from datacenter.machines.turns import ONE
+from datacenter.machines.dialogs import ONE
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 

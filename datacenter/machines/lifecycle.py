@@ -6,9 +6,9 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.machines import turns
+from datacenter.machines import power
+from datacenter.machines.dialogs import action, may
 from datacenter.machines.migration import nodes, storage_choices
-from datacenter.machines.turns import action, may
 from datacenter.sheets.sheet import Field, Values
 
 ALLOCATE = _("Requires VM.Allocate on this guest.")
@@ -69,7 +69,7 @@ UNLOCK = action(
     lead=_("Removes a lock left by an interrupted task. The lock of a running task cannot be removed."),
     fixed={"delete": "lock"},
     may=may("VM.PowerMgmt"),
-    why=turns.WHY,
+    why=power.WHY,
     applies=lambda row: bool(row["abandoned"]),
 )
 DELETE = action(

@@ -13,7 +13,7 @@ from django.views.decorators.http import require_GET
 from cluster.errors import InvalidInput, QuireError
 from datacenter.api import internal_call
 from datacenter.machines import listed
-from datacenter.machines.turns import action, may
+from datacenter.machines.dialogs import action, may
 from datacenter.pages import fragment
 from datacenter.session.page import page
 from datacenter.sheets.sheet import Choices, Field, Values

@@ -7,7 +7,7 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.machines import listed
-from datacenter.machines.turns import may
+from datacenter.machines.dialogs import may
 from datacenter.permissions.rights import lists, role_choices, role_given
 from datacenter.sheets.sheet import Act, Column, Field, Sheet
 

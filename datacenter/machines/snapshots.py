@@ -10,8 +10,8 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.control.guest_requests import GuestSnapshots
 from datacenter import gateway
-from datacenter.machines.container_acts import of_containers
-from datacenter.machines.turns import ONE, may
+from datacenter.machines.containers import of_containers
+from datacenter.machines.dialogs import ONE, may
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 

@@ -7,7 +7,7 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api.internal_call import ask_nodes
-from datacenter.machines.turns import KEYS
+from datacenter.machines.dialogs import KEYS
 from datacenter.sheets.sheet import Act, Column, Sheet
 
 PATH = "/nodes/{node}/deleted-guests"

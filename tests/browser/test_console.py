@@ -10,7 +10,7 @@ from playwright.sync_api import Page, expect
 from demo.visitor import Visit
 from tests.browser.conftest import Visitor
 from tests.browser.looked import AXE, BY_AXE
-from tests.browser.site import authenticate
+from tests.browser.site import authenticate, go
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
@@ -73,6 +73,20 @@ def test_the_screen_is_drawn_and_what_it_cannot_type_is_said_before(signed_in: P
     page.get_by_label("Text", exact=True).fill("Grüße")
     page.get_by_role("button", name="Send", exact=True).click()
     expect(page.get_by_role("alert")).to_have_text("The character ü cannot be sent with the US keyboard layout.")
+
+
+def test_the_guests_page_embeds_the_console_and_keeps_it_through_live_updates(signed_in: Page, here: Visit) -> None:
+    page = go(signed_in, f"{here['alpha'].url}/machines/100")
+    expect(page.get_by_alt_text("Screenshot of the console")).to_be_visible()
+    page.locator("#guest-heading").get_by_role("link", name="Console", exact=True).click()
+    console = page.frame_locator("iframe")
+    console.get_by_role("link", name="Serial").click()
+    expect(console.get_by_role("status")).to_have_text("Connected")
+    here["alpha"].put(f"{MACHINE}/config", tags="shop")
+    expect(page.locator("#guest-heading")).to_contain_text("shop")
+    page.keyboard.type("still here")
+    expect(console.locator(".xterm-rows")).to_contain_text("still here")
+    page.keyboard.press("Enter")
 
 
 def test_a_console_says_why_it_ended_and_is_there_when_the_machine_is(signed_in: Page, here: Visit) -> None:

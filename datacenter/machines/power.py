@@ -1,27 +1,13 @@
-"""Power actions, and the parts that all actions on one guest share."""
+"""The dialogs that start, stop and pause a guest."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Field, Values
-
-ONE = "/nodes/{node}/qemu/{vmid}"
-KEYS = ("node", "vmid")
-
-
-def may(privilege: str) -> Callable[[Own, Values], bool]:
-    return lambda own, row: own.holds(privilege, f"/vms/{row['vmid']}")
-
-
-def action(name: str, label: str, call: str, fields: tuple[Field, ...] = (), **more: Any) -> Act:
-    """`call` is the API's method, followed by the path below the guest if there is one."""
-    method, _space, path = call.partition(" ")
-    return Act(name, label, label, method, ONE + path, fields, KEYS, **more)
+from datacenter.machines.dialogs import action, may
+from datacenter.sheets.sheet import Act
 
 
 def _power(name: str, label: str, icon: str, statuses: tuple[str, ...], **more: Any) -> Act:

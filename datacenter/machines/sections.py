@@ -16,7 +16,7 @@ from datacenter.backups import of_guest as backups
 from datacenter.firewall import views as firewall
 from datacenter.guest_forms.sections import SECTIONS
 from datacenter.machines import tasks
-from datacenter.machines.container_acts import of_containers
+from datacenter.machines.containers import of_containers
 from datacenter.machines.history import HISTORY
 from datacenter.machines.inventory import Guest
 from datacenter.machines.rights import PERMISSIONS
@@ -72,12 +72,12 @@ def _sections(type_: str) -> tuple[GuestSection, ...]:
     )
 
 
-TABS_OF = {type_: _sections(type_) for type_ in ("qemu", "lxc")}
+SECTIONS_OF = {type_: _sections(type_) for type_ in ("qemu", "lxc")}
 
 
 def named(name: str, type_: str) -> GuestSection:
     """Raises NotFound."""
-    found = next((each for each in TABS_OF[type_] if each.name == name), None)
+    found = next((each for each in SECTIONS_OF[type_] if each.name == name), None)
     if found is None:
         raise NotFound(gettext("Page not found."))
     return found
