@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Any
 
@@ -9,6 +10,7 @@ import msgspec
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster.errors import InvalidInput
 from datacenter.api import internal_call
 from datacenter.sheets.sheet import Choices, Field, Values
 
@@ -58,6 +60,9 @@ def retention_of(typed: Values) -> str:
 
 
 def with_retention(typed: dict[str, Any]) -> dict[str, Any]:
+    """Raises InvalidInput for a count that is not a whole number."""
+    if invalid := [name for name in KEEP if not re.fullmatch(r"[0-9]{0,9}", typed.get(name, "").strip())]:
+        raise InvalidInput("invalid retention", fields=dict.fromkeys(invalid, gettext("Enter a whole number.")))
     others = {name: value for name, value in typed.items() if name not in (*KEEP, "keep-all")}
     return others | ({"prune-backups": keep} if (keep := retention_of(typed)) else {})
 

@@ -74,6 +74,8 @@ async def test_a_directory_storage_and_its_backup_retention_are_edited(node: Alo
 
     assert "prune-backups keep-last=3,keep-daily=7" in await save(**{"keep-last": "3", "keep-daily": "7"})
     assert re.search(r'name="keep-daily"[^>]* value="7"', await root.page(url, storage="vm"))
+    refused = await root.post(url, storage="vm", **{"keep-daily": "seven"})
+    assert refused.status_code == 422 and 'data-field="keep-daily"' in text(refused)
     assert "prune-backups" not in await save()
 
 
