@@ -13,12 +13,10 @@ from typing import Any
 
 import msgspec
 from django.utils.html import format_html
-from django.utils.safestring import SafeString, mark_safe
 
 from datacenter.machines.inventory import Guest
 
 CHANGES_MAX = 100  # guests; beyond that a new snapshot is sent
-JSON_ESCAPES = {ord(char): f"\\u{ord(char):04x}" for char in "<>&"}
 
 
 class Feed:
@@ -29,7 +27,7 @@ class Feed:
         self._snapshot: dict[int, Guest] | None = None
         self._taken_s = 0.0
 
-    def fragments(self, guests: Sequence[Guest]) -> list[SafeString]:
+    def fragments(self, guests: Sequence[Guest]) -> list[str]:
         current = {each.vmid: msgspec.structs.replace(each, cpu=0.0, mem=0) for each in guests}
         known = self._snapshot or {}
         changed = [each for vmid, each in current.items() if known.get(vmid) != each]
@@ -42,7 +40,7 @@ class Feed:
         changes = {"taken_s": self._taken_s, "changed": changed, "removed": removed}
         return [*fragments, self._element("changes", changes), self._element("usage", usage)]
 
-    def _element(self, name: str, value: Any) -> SafeString:
-        # Escaped like Django's json_script; htmx would drop a script element, and HTML escaping doubles the size.
-        text = mark_safe(msgspec.json.encode(value).decode().translate(JSON_ESCAPES))  # noqa: S308
+    def _element(self, name: str, value: Any) -> str:
+        # Not a script element: htmx drops those from the pages that it loads.
+        text = msgspec.json.encode(value).decode()
         return format_html('<div id="guest-{}" {}>{}</div>', name, "hx-swap-oob=true" if self._pushed else "", text)

@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import json
 import re
+from html import unescape
 
 
 def feed_of(html):
     """The feed's elements by name."""
     return {
-        name: json.loads(text) for name, text in re.findall(r'<div id="guest-(\w+)" [^>]*>([\[{][^<]*)</div>', html)
+        name: json.loads(unescape(text))
+        for name, text in re.findall(r'<div id="guest-(\w+)" [^>]*>([\[{][^<]*)</div>', html)
     }
 
 
