@@ -314,8 +314,9 @@ class Parts:
         """None if the host is real."""
         if isinstance(self.backend, World):
             return self.backend.host.sample
-        server = self.server
-        return server and (lambda now_s: server.sample_with_states(now_s, self.guests.watcher.states()))
+        if (server := self.server) is None:
+            return None
+        return lambda now_s: server.sample_with_states(now_s, self.guests.watcher.states())
 
     def _contact(self) -> str:
         return catch_up.contact_of(self.options.address, self.options.port, self.served.fingerprint)
