@@ -128,6 +128,7 @@ def _table(name: str, title: str, options: Labels, lead: str = "") -> Sheet:
         empty=("", ""),
         of_row=tuple(_edit(name, labels) for name, labels in options.items()),
         lead=lead,
+        compact=True,
     )
 
 
