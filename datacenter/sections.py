@@ -10,12 +10,12 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Any
 
-from django.urls import NoReverseMatch, reverse
+from django.urls import reverse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api.call import Call
-from datacenter.api.permission import AUDIT, SIGNED_IN, permitted
+from datacenter.api.permission import AUDIT, SIGNED_IN, Permission, permitted
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class SectionMenu:
 
 
 # Group, then label, URL name and required permission of each section.
-DATACENTER = {
+DATACENTER: dict[str, tuple[tuple[str, str, Permission], ...]] = {
     "": (
         (_("Summary"), "summary", AUDIT),
         (_("Guests"), "machines", SIGNED_IN),
@@ -85,14 +85,6 @@ async def datacenter_menu(request: Any) -> SectionMenu:
         Section(label, reverse(view), group)
         for group, entries in DATACENTER.items()
         for label, view, permission in entries
-        if _exists(view) and await permitted(call, permission)
+        if await permitted(call, permission)
     ]
     return SectionMenu(gettext("Datacenter"), sections)
-
-
-def _exists(view: str) -> bool:
-    try:
-        reverse(view)
-    except NoReverseMatch:
-        return False
-    return True

@@ -33,7 +33,7 @@ def upload_placeholder(node: Visited) -> str:
     body = head.encode() + _placeholder() + f"\r\n--{BOUNDARY}--\r\n".encode()
     headers = node.headers | {"Content-Type": f"multipart/form-data; boundary={BOUNDARY}"}
     path = f"/api2/json/nodes/{node.name}/storage/local/upload"
-    answer = connections.request(node.url, "POST", path, body, headers, keep=False)
+    answer = connections.request(node.url, "POST", path, body, headers, keep=False, timeout_s=node.timeout_s)
     if answer.status >= 300:
         raise refusal(answer)
     return str(json.loads(answer.body)["data"])

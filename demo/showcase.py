@@ -113,6 +113,6 @@ def _enable_ha(node: Visited, guests: Sequence[Guest], node_count: int) -> None:
 
     def are_started() -> bool:
         rows = node.get("/cluster/ha/status/current")
-        return sum(row["type"] == "service" and row.get("state") == "started" for row in rows) == len(guests)
+        return len([row for row in rows if row["type"] == "service" and row.get("state") == "started"]) == len(guests)
 
     eventually("HA manages the guests", are_started, TASK_S, pause_s=0.3)

@@ -83,7 +83,7 @@ LABELS = {
 async def context(request: Any, picture: Picture, node: str = "") -> dict[str, Any]:
     """`guest_table` for machines/_table.html; with `node` it shows only that node's guests."""
     guests, own = await inventory.guests(request.quire_user.username, picture.cluster), await Own.of(request)
-    rows = [{"vmid": each.vmid} for each in guests] or [{"vmid": ""}]
+    rows: list[dict[str, Any]] = [{"vmid": each.vmid} for each in guests] or [{"vmid": ""}]
     bulk = [
         {"act": each.act, "statuses": [name for name in STATUS_LABELS if each.act.applies(_sample(name))]}
         for each in BULK_ACTIONS.values()

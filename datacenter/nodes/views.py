@@ -55,8 +55,10 @@ async def node_menu(request: Any, name: str) -> HttpResponse:
     """The items of the node's context menu, in the tree and in tables."""
     cluster, own = (await load_picture()).cluster, await Own.of(request)
     node = actions.find_node(cluster, name)
-    context = {"actions": actions.menu(cluster, node, own), "may_create": may_create(own), "preset": {"node": name}}
-    return fragment(request, "nodes/_menu.html", node=node, **context)
+    items = actions.menu(cluster, node, own)
+    return fragment(
+        request, "nodes/_menu.html", node=node, actions=items, may_create=may_create(own), preset={"node": name}
+    )
 
 
 @require_GET

@@ -48,7 +48,7 @@ def create_guests(here: Pair) -> list[tuple[str, sample_guests.Guest]]:
     running = sum(guest.running for _node, guest in guests)
 
     def all_run() -> bool:
-        return sum(row["status"] == "running" for row in here.node.get("/cluster/resources", type="vm")) == running
+        return [row["status"] for row in here.node.get("/cluster/resources", type="vm")].count("running") == running
 
     eventually("the guests run", all_run, WAIT_S)
     return guests

@@ -37,7 +37,7 @@ async def test_files_below_the_mount_are_named_with_the_way_in_until_they_are_go
         assert notes.found[0].sentence == (
             "The configuration mount on alpha hides local files in /etc/pve: a.cfg, b.cfg, c.cfg and 1 more."
             " To import them, run mount --bind /etc /mnt, copy them from /mnt/pve to /etc/pve,"
-        " and delete the originals."
+            " and delete the originals."
         )
         changed.clear()
         hidden.clear()
