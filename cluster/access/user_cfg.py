@@ -222,7 +222,7 @@ class _Reading:
         self._tell(name)
 
     def _tell(self, name: str) -> None:
-        sentence = f"names {name[:NAME_SHOWN_MAX]!r}, which means nothing there and was passed over."
+        sentence = f"has the unknown entry {name[:NAME_SHOWN_MAX]!r}, which is ignored."
         self.config.notes.append(Note(self._number, sentence))
 
 

@@ -40,7 +40,7 @@ def layers_of(folder: Path, key: str) -> list[Path]:
     for below, layer in zip(["", *(each.name for each in found)], found, strict=False):
         head = None if layer.is_symlink() else _head(layer)
         if head is None or (head.parent, head.leans) != (below, bool(below)) or head.has_data_file:
-            raise TaskFailed(f"The backup is damaged: {layer.name} is not what was written.")
+            raise TaskFailed(f"The backup is damaged: {layer.name} failed verification.")
     return found
 
 

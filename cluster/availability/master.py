@@ -194,7 +194,7 @@ class _Round:
         choice = self.placing.choose(sid, "stay")
         if choice.node not in ("", service.node):
             is_away = self.status.node_status[service.node] == "maintenance"
-            cause = f"{service.node} is in maintenance." if is_away else "A more suitable node is available."
+            cause = f"{service.node} is in maintenance mode." if is_away else "A more suitable node is available."
             self._move(sid, _way_of(sid), choice, cause)
         return None
 

@@ -47,7 +47,7 @@ def parse(data: bytes) -> tuple[dict[str, Resource], list[str]]:
     found, notes = {}, [str(note) for note in read.notes]
     for section in read.sections:
         if (sid := sid_of(section)) is None:
-            notes.append(f"{section.kind}: {section.name[:40]} names no guest, and was passed over.")
+            notes.append(f"{section.kind}: {section.name[:40]} is not a guest and is ignored.")
             continue
         state = _state(section.properties.get("state", "started"))
         if state not in STATES:

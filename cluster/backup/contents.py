@@ -131,7 +131,7 @@ def _of_machine(
             values[key] = before[key]
         elif key in _disks(values):
             del values[key]
-            notes.append(f"{key} is not in the backup, and is left out.")
+            notes.append(f"{key} is not in the backup and is skipped.")
     config.main = values
     return wishes
 

@@ -145,7 +145,7 @@ def changed(before: Mapping[str, str], given: Mapping[str, str], delete: Collect
 def check_job(job: Job) -> None:
     """Raises InvalidInput."""
     if not (job.is_on("all") or job.is_on(STORE) or job.values.keys() & {"vmid", "pool", "tag"}):
-        raise wrong_field("vmid", "name guests, a pool or a tag, or choose all")
+        raise wrong_field("vmid", "select guests, a pool, a tag or all guests")
 
 
 def check_id(name: str) -> None:
@@ -188,7 +188,7 @@ def _check(key: str, value: str) -> None:
     elif not all(line.isprintable() for line in (value.split("\n") if key == _SEVERAL else [value])):
         raise wrong_field(key, "must be one line")
     elif key in ("vmid", "exclude") and not all(map(_is_id, Section("", "", {key: value}).listed(key))):
-        raise wrong_field(key, "must be ids of guests, with commas between them")
+        raise wrong_field(key, "must be guest IDs separated by commas")
 
 
 def _values(section: Section) -> dict[str, str]:

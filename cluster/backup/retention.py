@@ -57,7 +57,7 @@ def read_retention(text: str) -> Retention:
         if option not in OPTIONS:
             raise _refusal(f"Retention has no option {option}.")
         if not (count.isascii() and count.isdigit() and len(count) < 10):
-            raise _refusal(f"{option} takes a whole number, 0 or more.")
+            raise _refusal(f"{option} must be a whole number of at least 0.")
     retention = {option: int(written[option]) for option in OPTIONS if int(written.get(option, 0))}
     if retention and is_true(keeps_all):
         raise _refusal("keep-all cannot be combined with another option.")

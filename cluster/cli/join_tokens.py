@@ -26,7 +26,7 @@ def create(values: Values, daemon: BlockingClient) -> int:
     if values.get("dry-run"):
         taken = _token(daemon, values["name"]) is not None
         step = f"Make the join token {values['name']}, for {values.get('uses', 1)} joins in {values.get('hours', 3)} h."
-        obstacle = f"There is a join token named {values['name']} already." if taken else ""
+        obstacle = f"The join token named {values['name']} already exists." if taken else ""
         return show_plan({"steps": [step], "obstacle": obstacle}, style_of(values))
     asked = {"method": "join-token.create", "name": values["name"]}
     made = daemon.call(asked | {name: values[name] for name in ("uses", "hours") if name in values}, REQUEST_S)

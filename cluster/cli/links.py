@@ -63,7 +63,7 @@ def confirm(values: Values, daemon: BlockingClient) -> int:
 
 
 def revert(values: Values, daemon: BlockingClient) -> int:
-    return _conclude(values, daemon, "cluster.revert-links", "Put the former links back on every node.")
+    return _conclude(values, daemon, "cluster.revert-links", "Restore the previous links on every node.")
 
 
 def _conclude(values: Values, daemon: BlockingClient, method: str, step: str) -> int:

@@ -54,7 +54,7 @@ def status(values: Values, daemon: BlockingClient) -> int:
 
 def lines(told: dict[str, Any]) -> list[str]:
     if not told["host"]:
-        return ["This cluster has no witness.", *([told["advice"]] if told["advice"] else [])]
+        return ["This cluster has no QDevice.", *([told["advice"]] if told["advice"] else [])]
     rests = "  rests: the number of nodes is odd" if told["resting"] else ""
     found = [
         f"Witness:    {printable(told['host'])}",

@@ -73,7 +73,7 @@ class Names:
             if not is_set and name in self._aliases:
                 return written(self._aliases[name])
         if self._outer is None:
-            raise ValueError(f"there is no {'set' if is_set else 'alias'} {name}")
+            raise ValueError(f"there is no {'IP set' if is_set else 'alias'} {name}")
         return self._outer.resolve(text)
 
     def own_set(self, name: str) -> Addresses:

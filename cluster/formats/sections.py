@@ -90,16 +90,16 @@ def parse(data: bytes) -> SectionFile:
         if head := _HEAD.fullmatch(line):
             current = Section(head[1].lower(), head[2])
             if found.pop((current.kind, current.name), None) is not None:
-                notes.append(Note(number, f"begins {current.name} a second time; the last one counts."))
+                notes.append(Note(number, f"defines {current.name} again; the last definition is used."))
             found[current.kind, current.name] = current
         elif current is not None and line[0].isspace():
             key, value = read_property(current.kind, line)
             if current.properties.setdefault(key, value) != value:
-                notes.append(Note(number, f"gives {key} a second value; the first one counts."))
+                notes.append(Note(number, f"sets {key} again; the first value is used."))
             elif key in BOOLEANS and not is_boolean(value):
                 notes.append(Note(number, f"has an invalid value for {key}, which is read as 0. Use 0 or 1."))
         else:
-            notes.append(Note(number, "is neither `type: name` nor an indented `key value`, and was passed over."))
+            notes.append(Note(number, "is neither `type: name` nor an indented `key value`, and is ignored."))
             if not line[0].isspace():
                 current = None
     return SectionFile(list(found.values()), sorted(notes, key=lambda note: note.line))

@@ -51,7 +51,7 @@ def _oddity(encoding: str, decoded: str, *, marked: bool) -> str:
         return "characters in UTF-16"
     if marked:
         return "a byte-order mark"
-    return "line ends of another kind" if _LONE_RETURN.search(decoded) else ""
+    return "non-Unix line endings" if _LONE_RETURN.search(decoded) else ""
 
 
 def _mended(body: bytes, code_page: str) -> str:

@@ -258,7 +258,7 @@ def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
         way_out = "Resume it first." if lock == "suspended" else "Wait for the running task to finish."
         yield Hindrance(f"{config.kind.title} is locked ({lock}).", way_out)
     for key in devices_of(config):
-        yield Hindrance(f"{key} is a device of this node.", "Remove it from the VM.")
+        yield Hindrance(f"{key} is a local device.", "Remove it from the VM.")
     cards = (value for key, value in config.main.items() if (series_of(key) or ("",))[0] == "net")
     for bridge in sorted({parse_properties(card).get("bridge", "") for card in cards}):
         if bridge and target.bridges is not None and bridge not in target.bridges:
@@ -271,17 +271,17 @@ def _of_volumes(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindra
         image = migrant.images.get(volume)
         if volume in adoption.own_files(migrant.config):
             if image is None:
-                yield Hindrance(f"{volume} is missing, or needs another file.", "Convert it to a standalone image.")
+                yield Hindrance(f"{volume} is missing, or has a backing file.", "Convert it to a standalone image.")
         elif is_of_host(volume) and migrant.config.kind is Kind.CONTAINER:
-            yield Hindrance(f"{volume} is a folder of this node.", "If all nodes have it, give it shared=1.")
+            yield Hindrance(f"{volume} is a local directory.", "If all nodes have it, set shared=1.")
         elif is_of_host(volume):
-            yield Hindrance(f"{volume} is a device of this node.", "Remove it from the VM and its snapshots.")
+            yield Hindrance(f"{volume} is a local device.", "Remove it from the VM and its snapshots.")
         elif source.shares(volume) or (not is_image(volume) and volume not in present):
             continue
         elif image is None:
             yield Hindrance(f"{volume} cannot be read on {source.name}.", "Remove it from the VM.")
         elif is_iso(volume) and target.volumes.get(volume, image.size) != image.size:
-            yield Hindrance(f"{volume} is another file on {target.name}.", "Remove it from the VM.")
+            yield Hindrance(f"{volume} is a different file on {target.name}.", "Remove it from the VM.")
         elif not is_image(volume) and not is_iso(volume) and volume not in target.volumes:
             yield Hindrance(f"{target.name} does not have {volume}.", "Copy it there, or to a shared storage.")
 
@@ -298,7 +298,7 @@ def _of_transfers(migrant: Migrant, moved: Plan) -> Iterator[Hindrance]:
         elif is_image(volume) and volume.count("/") > 1:
             yield Hindrance(f"{volume} is linked to a template.", "Move the disk so that each VM has its own copy.")
         elif volume.endswith(".subvol"):
-            yield Hindrance(f"{volume} is no raw image, and cannot be copied.")
+            yield Hindrance(f"{volume} is not a raw image and cannot be copied.")
         elif paths[each.image.path] > 1:
             yield Hindrance(f"{volume} is attached to the VM under two names.", "Remove it from the VM.")
         elif each.mirrored and volume in in_snapshots:

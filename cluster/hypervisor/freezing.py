@@ -27,7 +27,7 @@ async def frozen(
     try:
         await ask("guest-ping", PING_S)
     except QuireError:
-        warn(f"The guest's agent does not answer. {UNFROZEN}")
+        warn(f"The guest agent is not responding. {UNFROZEN}")
         yield
         return
     environment = os.environ | {"PYTHONPATH": str(ROOT)}
@@ -47,7 +47,7 @@ async def frozen(
     finally:
         try:
             if not await ask("guest-fsfreeze-thaw", THAW_S) and count:
-                warn(f"The guest was thawed by the timer. {UNFROZEN}")
+                warn(f"The guest's file systems were thawed after a timeout. {UNFROZEN}")
             process.stdin.write(THAWED)
         except QuireError as error:
             warn(f"The guest's agent does not thaw: {error.message.rstrip('.')}. It is asked again for ten minutes.")

@@ -64,7 +64,7 @@ class LibvirtHypervisor:
 
     async def abilities(self) -> Abilities:
         if self._uri == URI and not any(socket.exists() for socket in SOCKETS):
-            return Abilities(problem=f"libvirt does not run on this node: install {c.PACKAGES}.")
+            return Abilities(problem=f"libvirt is not running on this node: install {c.PACKAGES}.")
         try:
             return await self._libvirt.call(self._abilities, START_TIMEOUT_S)
         except QuireError as error:

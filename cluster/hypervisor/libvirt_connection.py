@@ -106,7 +106,7 @@ class Connection:
         _run_events(lib)
         connection = lib.main.virConnectOpen(self._uri.encode())
         if connection == lib.ffi.NULL:
-            raise Unavailable(f"libvirt does not answer on this node: {_reason(lib)}")
+            raise Unavailable(f"libvirt is not responding on this node: {_reason(lib)}")
         lib.main.virConnectSetKeepAlive(connection, KEEPALIVE_S, KEEPALIVES)
         self._heard = self._heard or lib.ffi.callback("virConnectDomainEventCallback", self._hear, error=0)
         _callbacks.add(self._heard)

@@ -385,7 +385,7 @@ class Parts:
         self.cluster_log.share(self.local_store.replica.node_id, self.board.members_before, self.board.members)
 
     def _in_trouble(self, trouble: str) -> None:
-        self.cluster_log.write(trouble or "this node's store is well again")
+        self.cluster_log.write(trouble or "this node's configuration store has recovered")
         self._announce()
         self.refresh.soon()
 

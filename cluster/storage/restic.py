@@ -51,7 +51,7 @@ class Restic:
         reason = next((each for each in trouble.splitlines() if each.startswith("Fatal: ")), trouble.partition("\n")[0])
         if "unable to open config file" in reason and ("no such file" in reason or "does not exist" in reason):
             raise NotFound(f"{self._storage.name} has no repository yet.")
-        raise Unavailable(f"restic has failed at {self._storage.name}: {reason.removeprefix('Fatal: ')}")
+        raise Unavailable(f"restic failed on {self._storage.name}: {reason.removeprefix('Fatal: ')}")
 
     def snapshots(self) -> dict[str, dict[str, Any]]:
         """By the name of its volume: `id`, `size`, `notes`, and `protected` where it is."""

@@ -71,11 +71,11 @@ def undo_steps(host: LinkHost, *, at_start: bool = False) -> dict[str, UndoStep]
         if "trial" not in facts:
             return ""
         if at_start:
-            return "If the change of links was not confirmed, it goes back by itself when its time is over."
+            return "An unconfirmed link change is reverted automatically after its timeout."
         await host.go_back()
         return None
 
-    return {"arm": UndoStep("Put the former links back", go_back)}
+    return {"arm": UndoStep("Restore the previous links", go_back)}
 
 
 class _Changing:
@@ -87,19 +87,17 @@ class _Changing:
         return Workflow(
             "links",
             [
-                Step(
-                    "check", "Check that the cluster is whole and every node has its new addresses", self._check, 20.0
-                ),
+                Step("check", "Check that all nodes are online and have their new addresses", self._check, 20.0),
                 Step("arm", first.title, self._changer(first, armed=False), STEP_S),
                 *(
                     Step(f"link{place}", each.title, self._changer(each, armed=True), STEP_S)
                     for place, each in enumerate(others, 1)
                 ),
-                Step("confirm", "Wait for the confirmation", self._confirm, self._trial.lasts_s + 2 * STEP_S),
+                Step("confirm", "Wait for confirmation", self._confirm, self._trial.lasts_s + 2 * STEP_S),
             ],
             [],
             undo_steps(self._host),
-            "The links are changed.",
+            "The links were changed.",
         )
 
     async def _check(self, run: Run) -> None:
@@ -108,11 +106,11 @@ class _Changing:
             raise NoQuorum(f"The links cannot be changed now: {state.reason or 'the cluster has no quorum'}")
         absent = {node.name for node in self._plan.fallback.nodes()} - await self._host.online_nodes()
         if absent:
-            raise Conflict(f"Every node must be online to change its links; not here: {', '.join(sorted(absent))}.")
+            raise Conflict(f"All nodes must be online to change links. Offline: {', '.join(sorted(absent))}.")
         missing = await self._host.missing_addresses(self._plan.needed)
         if missing:
             said = "; ".join(f"{node} does not have {address}" for node, address in missing)
-            raise InvalidInput(f"{said}. Give the addresses to the nodes' interfaces first.")
+            raise InvalidInput(f"{said}. Configure the addresses on the nodes first.")
         await self._host.check_configuration(self._trial.wanted.encode())  # what lies between only lacks a link
         for warning in self._plan.warnings:
             run.say(warning)
@@ -140,7 +138,7 @@ class _Changing:
                     break
                 run.last_said = waits
                 await self._clock.sleep(POLL_S)
-            return f"OK, every node hears every peer after {self._clock.monotonic_s() - began_s:.1f} s"
+            return f"OK, all nodes are connected after {self._clock.monotonic_s() - began_s:.1f} s"
 
         return change
 
@@ -149,7 +147,7 @@ class _Changing:
         if await self._host.trial() is not None:
             return False
         if not await self._is_wanted():
-            raise Unavailable("the change went back, because its time was over")
+            raise Unavailable("the change timed out and was reverted")
         return True
 
     async def _is_wanted(self) -> bool:
@@ -160,13 +158,13 @@ class _Changing:
         if await self._host.trial() is not None:
             if self._at_once:
                 await self._host.confirm()
-                return "OK, every peer is heard over the changed links"
+                return "OK, all changed links are up"
             left_s = self._trial.deadline_s - self._clock.unix_s()
-            run.say(f"Confirm the change within {left_s:.0f} s, or it goes back.")
+            run.say(f"Confirm the change within {left_s:.0f} s, or it is reverted.")
         while await self._host.trial() is not None:
             await self._clock.sleep(POLL_S)
         if not await self._is_wanted():
-            raise Unavailable("nobody confirmed it in time, so every node went back to the former links")
+            raise Unavailable("the change was not confirmed in time, so all nodes reverted to the previous links")
         return "OK, confirmed"
 
 
@@ -180,7 +178,7 @@ def unheard(document: conf.Document, told: Mapping[int, tuple[LinkState, ...]]) 
             for link in peer.links:
                 state = states.pop((peer.node_id, link.number), None)
                 if peer is not node and (state is None or not state.connected or state.peer_address != link.address):
-                    return f"{node.name} does not hear {peer.name} at {link.address} on link {link.number} yet"
+                    return f"{node.name} cannot reach {peer.name} at {link.address} on link {link.number} yet"
         if states:
             peer_id, number = next(iter(states))
             return f"{node.name} still uses link {number} to node {peer_id}"

@@ -97,8 +97,8 @@ def local_undo_steps(host: Host) -> dict[str, UndoStep]:
         await host.stop_engine()
 
     return {
-        "backup": UndoStep("Put the node's own store back", restore_store),
-        "configuration": UndoStep("Put the former key and configuration back", restore_configuration),
+        "backup": UndoStep("Restore this node's configuration", restore_store),
+        "configuration": UndoStep("Restore the previous key and corosync.conf", restore_configuration),
         "engine": UndoStep(f"Stop {engine_word(host)}", stop_engine),
     }
 
@@ -121,16 +121,16 @@ class _Creation:
             "create",
             [
                 Step("check", "Check this node", self._check, 30.0, looks=True),
-                Step("prepare", "Make the key and the configuration", self._prepare, 30.0, looks=True),
-                Step("backup", "Keep a copy of the store", self._backup, 60.0),
-                Step("configuration", "Write the key and the configuration", self._install, 15.0),
-                Step("store", "Make the store the cluster's", self._found, 30.0),
+                Step("prepare", "Generate the cluster key and corosync.conf", self._prepare, 30.0, looks=True),
+                Step("backup", "Back up the configuration", self._backup, 60.0),
+                Step("configuration", "Write the cluster key and corosync.conf", self._install, 15.0),
+                Step("store", "Initialize the cluster configuration", self._found, 30.0),
                 Step("engine", f"Start {engine_word(self._host)}", self._start, 45.0),
                 Step("quorum", "Wait for quorum", self._quorate, QUORATE_S + 5),
             ],
-            [Step("settle", "Tidy up", self._settle, 15.0)],
+            [Step("settle", "Clean up", self._settle, 15.0)],
             undo_steps(self._host),
-            f"The cluster {self._plan.cluster_name} is created. {self._host.name} is its first node.",
+            f"Created the cluster {self._plan.cluster_name} with {self._host.name} as its first node.",
         )
 
     async def _check(self, run: Run) -> None:
@@ -147,7 +147,7 @@ class _Creation:
         present = await self._host.read_local_key()
         if present is not None and preflight.KEY_BYTES_MIN <= len(present) <= preflight.KEY_BYTES_MAX:
             self._key = present
-            return "OK, the key that is there is used"
+            return "OK, using the existing key"
         self._key = await self._host.generate_key()
         return "OK"
 

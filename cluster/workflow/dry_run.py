@@ -69,5 +69,5 @@ async def _look(step: Step, listener: _Listener) -> str:
     except QuireError as error:
         return error.message
     except TimeoutError:
-        return f"{step.title}: it was not done within {step.deadline_s:g} s."
+        return f"{step.title}: timed out after {step.deadline_s:g} s."
     return ""

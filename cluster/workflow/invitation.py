@@ -117,7 +117,7 @@ def _read_base64(text: object) -> str:
         _refuse(f"A join string is needed. {AGAIN}")
     code = read_code(without_surroundings(text[:PASTED_MAX]), STANDARD)
     if len(text) <= PASTED_MAX and is_twice(code):
-        _refuse("The join string was pasted twice, one behind the other. Leave it there once.")
+        _refuse("The join information was pasted twice. Remove the duplicate.")
     if len(text) > PASTED_MAX or len(code) > SIZE_MAX:
         _refuse(f"A join string has at most {SIZE_MAX} characters; this one has more.")
     try:

@@ -64,8 +64,8 @@ def undo_steps(host: Host, peers: Peers, *, at_start: bool = False) -> dict[str,
             return ""
         if "undo_token" not in facts:
             return (
-                f"Whether {facts['peer']} has added this node is not known, because its answer did not come; if it "
-                "has, it takes that back by itself within a few minutes."
+                f"{facts['peer']} did not respond and may have added this node; if so, it removes the node again "
+                "within a few minutes."
             )
         peer = peers(facts["peer"], facts["fingerprint"])
         params = {"undo_token": facts["undo_token"]}
@@ -80,10 +80,10 @@ def undo_steps(host: Host, peers: Peers, *, at_start: bool = False) -> dict[str,
 
     return {
         "addition": UndoStep(
-            "Take the addition back on the peer",
+            "Undo the join on the peer",
             withdraw,
-            f"The peer may still list {host.name}: it drops a node that never came online by itself, and this node "
-            "asks again when its daemon starts.",
+            f"The peer may still list {host.name}: it automatically removes a node that never came online, and this "
+            "node retries when its daemon starts.",
         ),
         "stop": UndoStep(f"Start {engine_word(host)} again", start_former_engine),
         **local_undo_steps(host),
@@ -112,27 +112,27 @@ class _Joining:
             "join",
             [
                 Step("check", "Check this node", self._check, 30.0, looks=True),
-                Step("sign-in", f"Show {peer} the join token" if self._plan.token else f"Sign in on {peer}",
+                Step("sign-in", f"Send the join token to {peer}" if self._plan.token else f"Sign in on {peer}",
                      self._sign_in, ANSWER_S, looks=True),
                 Step("versions", "Compare versions and links", self._compare, 2 * ANSWER_S, looks=True),
-                Step("content", "Plan what becomes of this node's own configuration", self._plan_content, 60.0,
+                Step("content", "Plan the import of this node's configuration", self._plan_content, 60.0,
                      looks=True),
-                Step("addition", f"Ask {peer} to add this node", self._request, QUEUE_S + 2 * ANSWER_S),
-                Step("answer", "Check what the cluster sent", self._check_answer, 30.0),
+                Step("addition", f"Register this node with {peer}", self._request, QUEUE_S + 2 * ANSWER_S),
+                Step("answer", "Verify the cluster's response", self._check_answer, 30.0),
                 Step("stop", f"Make sure that {word} is stopped", self._stop, 30.0),
-                Step("backup", "Keep a copy of this node's own store", self._backup, 60.0),
-                Step("configuration", "Write the cluster's key and configuration", self._install, 15.0),
-                Step("store", "Empty the store for the cluster's content", self._adopt, 30.0),
+                Step("backup", "Back up this node's configuration", self._backup, 60.0),
+                Step("configuration", "Write the cluster key and corosync.conf", self._install, 15.0),
+                Step("store", "Reset the configuration store", self._adopt, 30.0),
                 Step("engine", f"Start {word}", self._start, 45.0),
                 Step("quorum", "Wait for quorum", self._quorate, QUORATE_S + 5, _NETWORK_ADVICE),
-                Step("synchronise", "Receive the cluster's store", self._synchronise, SYNCHRONISED_S + 5),
+                Step("synchronise", "Synchronize the cluster configuration", self._synchronise, SYNCHRONISED_S + 5),
             ],
             [
-                Step("import", "Bring this node's own configuration along", self._import, 60.0,
-                     "What it had is in the copy of its former store; nothing is lost."),
+                Step("import", "Import this node's configuration", self._import, 60.0,
+                     "Its previous configuration is in the backup."),
                 Step("certificate", "Issue this node's certificate", self._certify, 60.0,
-                     "The daemon issues it when it can; the join itself is complete."),
-                Step("settle", "Tidy up", self._settle, 15.0),
+                     "The daemon retries automatically; the join is complete."),
+                Step("settle", "Clean up", self._settle, 15.0),
             ],
             undo_steps(host, self._peers),
             f"{host.name} is now a member of the cluster.",
@@ -197,7 +197,7 @@ class _Joining:
         if not self._own:
             return "there is none"
         if not self._plan.brings and not self._to_import(Taken()):
-            return f"OK, all of it ({len(self._own)} files) stays in a copy of this node's store"
+            return f"OK, all {len(self._own)} files are kept in the backup"
         theirs = await self._what_is_taken(run)
         plan = plan_import(self._to_import(theirs), self._host.name, theirs)
         if not self._plan.brings:
@@ -222,7 +222,7 @@ class _Joining:
         try:
             return import_content.read_taken(await self._session.get("/cluster/config/join/taken"))
         except PeerRefused:
-            run.say("What the cluster has is not known yet: names and numbers are kept where they are free there.")
+            run.say("The cluster's contents are not known yet: names and IDs are kept unless the cluster uses them.")
             return Taken()
 
     # --- the cluster's side -------------------------------------------------------------------------------------------
@@ -248,7 +248,7 @@ class _Joining:
 
     async def _check_answer(self, run: Run) -> None:
         if "undo_token" not in run.facts:
-            raise PeerError("The peer gave no means to take the addition back; is it a Quire node?")
+            raise PeerError("The peer does not support undoing a join. Is it a Quire node?")
         self._addition = join_answer.read_addition(self._reply, self._cluster, self._host.name, self._links)
         for line in self._addition.warnings:
             run.warn(f"cluster: {line}")

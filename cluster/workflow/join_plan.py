@@ -51,7 +51,7 @@ def plan_join(
     near = host.engine_name != "corosync"
     address = names.link_address(hostname, "hostname", allow_loopback=near)
     if token and not TOKEN.fullmatch(token.reveal()):
-        raise InvalidInput("This is no join token.", fields={"token": "This is no join token."})
+        raise InvalidInput("This is not a join token.", fields={"token": "This is not a join token."})
     if token:
         password = Secret()
     elif not password or len(password.reveal()) > PASSWORD_LENGTH_MAX or "\0" in password.reveal():

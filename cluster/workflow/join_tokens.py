@@ -81,7 +81,7 @@ class JoinTokens:
 
         def add(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:
             if any(one.name == name and one.state(now_s) == "good" for one in tokens):
-                raise Conflict(f"There is a join token {name} already.", fields={"name": "Choose another name."})
+                raise Conflict(f"The join token {name} already exists.", fields={"name": "Choose another name."})
             kept = tuple(one for one in tokens if max(one.expires_s, one.revoked_s) + KEPT_S > now_s)
             if len(kept) >= TOKENS_MAX:
                 raise Busy(f"There are {TOKENS_MAX} join tokens. Revoke some first.")
@@ -113,13 +113,17 @@ class JoinTokens:
         parts = TOKEN.fullmatch(text)
         found = next((one for one in await self.list() if parts and one.id == parts["id"]), None)
         if cluster_uuid not in ("", await self._host.cluster_uuid()) or found is None or parts is None:
-            raise TokenForeign("This join token is not of this cluster. Copy it from a member of the cluster to join.")
+            raise TokenForeign(
+                "This join token belongs to another cluster. Copy it from a member of the cluster to join."
+            )
         if not hmac.compare_digest(found.sha256, _hash(parts["secret"])):
-            raise TokenForeign("This join token is not of this cluster. Copy it from a member of the cluster to join.")
+            raise TokenForeign(
+                "This join token belongs to another cluster. Copy it from a member of the cluster to join."
+            )
         if abs(theirs_s - now_s) > CLOCK_S:
             minutes = round(abs(theirs_s - now_s) / 60)
             raise TokenClock(
-                f"The clocks of the two nodes are {minutes} minutes apart. Set them right, then try again."
+                f"The clocks of the two nodes are {minutes} minutes apart. Synchronize them, then try again."
             )
         _raise_unless_good(found, now_s, node)
         return found

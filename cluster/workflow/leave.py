@@ -25,7 +25,7 @@ from cluster.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
 from cluster.workflow.undo_removal import back
 
 REMOVAL_S = 40.0
-AGAIN = "Leave again to make this node stand-alone."
+AGAIN = "Run Leave Cluster again to make this node standalone."
 
 
 async def leave(
@@ -58,7 +58,7 @@ def undo_steps(host: Host, *, at_start: bool = False) -> dict[str, UndoStep]:
         if "entry" not in facts:
             return ""
         if at_start:
-            return f"The cluster may go on without this node already; then this node says so. {AGAIN}"
+            return f"The cluster may have removed this node already. {AGAIN}"
         return await _put_entry_back(host, facts["entry"].encode())
 
     async def start_engine(facts: Mapping[str, str]) -> str | None:
@@ -69,7 +69,7 @@ def undo_steps(host: Host, *, at_start: bool = False) -> dict[str, UndoStep]:
 
     local = local_undo_steps(host)
     return {
-        "removal": UndoStep("Put this node back into the cluster's configuration", put_back),
+        "removal": UndoStep("Add this node back to the cluster configuration", put_back),
         "engine": UndoStep(f"Start {engine_word(host)} again", start_engine),
         "backup": local["backup"],
         "configuration": local["configuration"],
@@ -92,16 +92,16 @@ class _Leaving:
         return Workflow(
             "leave",
             [
-                Step("check", "Check whether the cluster can go on without this node", self._check, 30.0, looks=True),
-                Step("removal", "Take this node out of the cluster's configuration", self._remove, REMOVAL_S),
-                Step("engine", f"Leave the cluster's groups and stop {word}", self._stop, 60.0),
-                Step("backup", "Keep a copy of the store", self._backup, 60.0),
-                Step("configuration", "Remove the cluster's key and configuration", self._clear, 15.0),
+                Step("check", "Check that the cluster can continue without this node", self._check, 30.0, looks=True),
+                Step("removal", "Remove this node from the cluster configuration", self._remove, REMOVAL_S),
+                Step("engine", f"Disconnect from the cluster and stop {word}", self._stop, 60.0),
+                Step("backup", "Back up the configuration", self._backup, 60.0),
+                Step("configuration", "Remove the cluster key and corosync.conf", self._clear, 15.0),
                 Step("store", self._what_becomes_of_the_store, self._separate, 45.0),
             ],
-            [Step("settle", "Tidy up", self._settle, 15.0)],
+            [Step("settle", "Clean up", self._settle, 15.0)],
             undo_steps(self._host),
-            f"{self._host.name} is stand-alone now. Sign in again: tickets of the cluster are worth nothing here.",
+            f"{self._host.name} is now standalone. Sign in again: the cluster's tickets are no longer valid here.",
         )
 
     async def _check(self, run: Run) -> str:
@@ -112,20 +112,22 @@ class _Leaving:
         self._cluster_name = self._document.cluster_name
         if self._document.node(self._host.name) is None or await self._host.told_removed():
             self._confirmed = True
-            return f"OK, {self._cluster_name} goes on without it already"
+            return f"OK, {self._cluster_name} has already removed this node"
         try:
             await self._check_quorum()
         except NoQuorum as error:
             if not self._force:
-                raise NoQuorum(f"{error.message} With force this node leaves without asking.") from error
-            run.warn(f"{error.message} The cluster is not asked; remove this node there as well.")
+                raise NoQuorum(f"{error.message} Use force to leave without updating the cluster.") from error
+            run.warn(f"{error.message} The cluster is not updated; remove this node there as well.")
             if not self._former:  # a join that is undone takes back what this node itself did a moment ago
                 await self._check_nobody_answers(run)
             return "OK, by force"
         except Conflict as error:
             if not self._force:
-                raise Conflict(f"{error.message} With force the cluster ends and the node is stand-alone.") from error
-            run.warn(f"With its last node the cluster {self._cluster_name} ends.")
+                raise Conflict(
+                    f"{error.message} Use force to dissolve the cluster and make the node standalone."
+                ) from error
+            run.warn(f"The cluster {self._cluster_name} is dissolved, because this is its last node.")
             return "OK, by force"
         self._asks = True
         return "OK"
@@ -145,7 +147,7 @@ class _Leaving:
                 f"{said}, so not all the other nodes are down. Repair the links, or remove this node from another "
                 "node. To leave anyway, confirm leaving even if a node is alive."
             )
-        run.warn(f"{said}, and goes on as if this node were only away.")
+        run.warn(f"{said}, and still counts this node as an offline member.")
 
     async def _check_quorum(self) -> None:
         state = await waiting.settled(self._host, self._clock)
@@ -187,8 +189,8 @@ class _Leaving:
     @property
     def _what_becomes_of_the_store(self) -> str:
         if self._former:
-            return "Put back the store this node had before it joined"
-        return "Make the store this node's own, with new keys"
+            return "Restore the configuration from before the join"
+        return "Convert the configuration to standalone, with new keys"
 
     async def _separate(self, run: Run) -> None:
         if self._former:
@@ -211,7 +213,7 @@ async def _put_entry_back(host: Host, before: bytes) -> str | None:
     if document.node(host.name) is not None:
         return ""
     if not (await host.store_state()).writable:
-        return f"The cluster goes on without this node. {AGAIN}"
+        return f"This node was removed from the cluster. {AGAIN}"
     stone = await host.store_read(tombstone.stone_path(host.name))
     if stone is not None:
         await host.store_clean((await back(host, tombstone.read(stone.data)))[0])

@@ -85,7 +85,7 @@ def plan_links(document: conf.Document, wishes: list[LinkWish]) -> LinkPlan:
             target = wished
     steps = way(document, target, document.config_version)
     if not steps:
-        raise InvalidInput("The links are like this already.", fields={"links": "Nothing would change."})
+        raise InvalidInput("The links already have these settings.", fields={"links": "Nothing would change."})
     verification = conf.verify(steps[-1].document, current_version=document.config_version)
     if not verification.ok:
         raise InvalidInput(" ".join(verification.errors))
@@ -100,8 +100,9 @@ def _check_all_move(present: Mapping[str, str], wish: LinkWish) -> None:
     if stay:
         one = next(name for name in wish.addresses if name not in stay)
         raise Conflict(
-            f"Link {wish.number} is the only one, and {stay[0]} keeps its address. {one} alone can be moved while it "
-            "is away: give its machine the new address, or stop it, and do this again. It comes back by itself."
+            f"Link {wish.number} is the only one, and {stay[0]} keeps its address. {one} can be moved on its own "
+            "while it is offline: give its host the new address, or stop it, and try again. It rejoins "
+            "automatically."
         )
 
 
@@ -123,8 +124,8 @@ def way(document: conf.Document, target: conf.Document, above: int) -> tuple[Lin
         take(f"Add link {number}", set_link(now, number, wanted[number], priorities[number]))
     for number in sorted(wanted):
         if _addresses(now)[number] != wanted[number]:
-            take(f"Take link {number} out for its new addresses", remove_link(now, number))
-            take(f"Put link {number} back", set_link(now, number, wanted[number], priorities[number]))
+            take(f"Remove link {number} to change its addresses", remove_link(now, number))
+            take(f"Add link {number} again", set_link(now, number, wanted[number], priorities[number]))
         elif _priority(now, number) != priorities[number]:
             take(f"Change the priority of link {number}", set_link(now, number, {}, priorities[number] or 0))
     for number in sorted(_addresses(now).keys() - wanted.keys()):

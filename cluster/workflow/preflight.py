@@ -114,7 +114,7 @@ async def _membership(host: Host) -> list[Finding]:
     name = await host.configured_cluster()
     if not name:
         return []
-    return [Finding("in-cluster", "error", f"This node is in the cluster {name} already.")]
+    return [Finding("in-cluster", "error", f"This node is already a member of the cluster {name}.")]
 
 
 async def _engine(host: Host) -> list[Finding]:

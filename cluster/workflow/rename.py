@@ -56,10 +56,10 @@ def undo_steps(host: Host, *, at_start: bool = False) -> dict[str, UndoStep]:
         if "name" not in facts:
             return ""
         if at_start:
-            return f"Whether {facts['name']} is the name now is seen on the page; rename again either way."
+            return f"The rename to {facts['name']} may not have completed. Run it again."
         return await _back(host, Wish(facts["node"], facts["name"]), facts["former"])
 
-    return {"commit": UndoStep("Give the former name back", name_back)}
+    return {"commit": UndoStep("Restore the previous name", name_back)}
 
 
 class _Renaming:
@@ -74,7 +74,7 @@ class _Renaming:
         wish, word = self._wish, engine_word(self._host)
         what = f"the node {wish.node}" if wish.node else "the cluster"
         title = f"Rename {what} to {wish.name} in the configuration"
-        took = f" Its daemon begins anew as {wish.name} within a moment." if wish.node else ""
+        took = f" Its daemon restarts as {wish.name} in a moment." if wish.node else ""
         return Workflow(
             "rename",
             [
@@ -92,7 +92,7 @@ class _Renaming:
                 Step("folder", "Delete the old node directory", self._tidy, 15.0),
             ],
             undo_steps(self._host),
-            f"{what[0].upper()}{what[1:]} is called {wish.name} now.{took} Rename it again to take this back.",
+            f"{what[0].upper()}{what[1:]} is called {wish.name} now.{took} Rename it again to undo this.",
         )
 
     async def _check(self, run: Run) -> None:

@@ -101,12 +101,14 @@ def undo_steps(host: WitnessHost) -> dict[str, UndoStep]:
         try:
             await host.give_token_back(read_invitation(facts["invitation"]))
         except PeerError as error:
-            return f"The witness could not be told: {error.message} Start its program again before the next try."
+            return (
+                f"The QDevice could not be notified: {error.message} Run script/witness there again before you retry."
+            )
         return None
 
     return {
-        "commit": UndoStep("Take the witness out of the configuration", take_out),
-        "enrol": UndoStep("Give the witness's token back", give_back),
+        "commit": UndoStep("Remove the QDevice from the configuration", take_out),
+        "enrol": UndoStep("Release the setup token", give_back),
     }
 
 
@@ -125,32 +127,32 @@ class _SettingUp:
         return Workflow(
             "witness",
             [
-                Step("check", "Check that the cluster is whole and every node has what it needs", self._check, CHECK_S,
+                Step("check", "Check that all nodes are online and have the required packages", self._check, CHECK_S,
                      looks=True),
-                Step("enrol", f"Have {where} sign the cluster's certificate", self._enroller(text), ENROL_S),
-                Step("commit", "Give every node the certificate, and the witness its vote", self._commit, COMMIT_S),
-                Step("connect", "Wait until every node is connected to the witness", self._connect, CONNECT_S,
+                Step("enrol", f"Request the cluster certificate from {where}", self._enroller(text), ENROL_S),
+                Step("commit", "Distribute the certificate and add the QDevice", self._commit, COMMIT_S),
+                Step("connect", "Wait for all nodes to connect to the QDevice", self._connect, CONNECT_S,
                      f"Is port 5403/tcp of {where} open to every node, and does corosync-qnetd offer TLS there?"),
             ],
-            [Step("done", "Tell the witness that it is done", self._done, 15.0)],
+            [Step("done", "Finish the setup on the QDevice", self._done, 15.0)],
             undo_steps(self._host),
-            f"The witness at {where} has its vote.",
+            f"The QDevice at {where} is set up.",
         )  # fmt: skip
 
     async def _check(self, run: Run) -> str:
-        document = await _whole(self._host, "A witness cannot be set up now")
+        document = await _whole(self._host, "A QDevice cannot be set up now")
         stored = await self._host.store_read(PATH)
         record = witness_rule.decode(stored.data) if stored is not None else None
         device = device_of(document)
         if device is not None or record is not None:
-            raise Conflict("This cluster has a witness already. Remove it first.")
+            raise Conflict("This cluster already has a QDevice. Remove it first.")
         self._algorithm = witness_rule.algorithm_for(len(document.nodes()), self._force)
         self._cluster = document.cluster_name
         for refusal in device_errors(with_device(document, self._invitation.address, self._algorithm)):
             raise Conflict(refusal)
         absent = {node.name for node in document.nodes()} - await self._host.online_nodes()
         if absent:
-            raise Conflict(f"Every node must be online for this; not here: {', '.join(sorted(absent))}.")
+            raise Conflict(f"All nodes must be online. Offline: {', '.join(sorted(absent))}.")
         await self._programs({node.name for node in document.nodes()}, run)
         return f"OK, {len(document.nodes())} nodes, {self._algorithm}"
 
@@ -158,13 +160,13 @@ class _SettingUp:
         """Each node tells whether it has the programs; one that came a moment ago gets a moment."""
         seen = await self._host.witness_seen()
         while silent := sorted(nodes - seen.keys()):
-            run.last_said = f"{silent[0]} does not say whether it has corosync-qdevice"
+            run.last_said = f"{silent[0]} did not report whether corosync-qdevice is installed"
             await self._clock.sleep(POLL_S)
             seen = await self._host.witness_seen()
         without = sorted(name for name in nodes if not seen[name].installed)
         if without:
             raise Conflict(
-                f"The packages corosync-qdevice and libnss3-tools are needed on every node; not on: "
+                f"The packages corosync-qdevice and libnss3-tools are required on every node. Missing on: "
                 f"{', '.join(without)}."
             )
 
@@ -205,8 +207,8 @@ class _SettingUp:
         for name in sorted(online):
             if name not in seen or not seen[name].connected:
                 said = seen[name].state if name in seen else ""
-                return f"{name} is not connected to the witness yet{f' ({said})' if said else ''}"
-        return "" if await self._host.witness_votes() else "corosync does not count the witness's vote yet"
+                return f"{name} is not connected to the QDevice yet{f' ({said})' if said else ''}"
+        return "" if await self._host.witness_votes() else "corosync does not count the QDevice's vote yet"
 
     async def _done(self, run: Run) -> None:
         await self._host.enrolment_done(self._invitation)
@@ -220,20 +222,18 @@ class _Removing:
         return Workflow(
             "witness-removal",
             [
-                Step(
-                    "check", "Check that there is a witness, and that it may be removed", self._check, 5.0, looks=True
-                ),
-                Step("commit", "Take the witness out of the configuration", self._commit, COMMIT_S),
+                Step("check", "Check that the QDevice can be removed", self._check, 5.0, looks=True),
+                Step("commit", "Remove the QDevice from the configuration", self._commit, COMMIT_S),
             ],
-            [Step("gone", "Wait until no node asks the witness any more", self._gone, GONE_S)],
+            [Step("gone", "Wait for all nodes to disconnect from the QDevice", self._gone, GONE_S)],
             {},
-            "The cluster has no witness.",
+            "The QDevice was removed.",
         )
 
     async def _check(self, run: Run) -> None:
-        document = await _whole(self._host, "The witness cannot be removed now")
+        document = await _whole(self._host, "The QDevice cannot be removed now")
         if device_of(document) is None and await self._host.store_read(PATH) is None:
-            raise NotFound("This cluster has no witness.")
+            raise NotFound("This cluster has no QDevice.")
 
     async def _commit(self, run: Run) -> None:
         stored = await self._host.store_read(CONFIGURATION)

@@ -114,7 +114,9 @@ async def run(workflow: Workflow, journal: Journal, account: Account) -> None:
     """Do all of it, or leave everything as it was. Raises TaskFailed with the sentence that says which."""
     unfinished = journal.read()
     if unfinished is not None and unfinished.state != "remainder":
-        raise TaskFailed("An earlier operation on this node is not taken back yet. Restart the daemon, then try again.")
+        raise TaskFailed(
+            "An earlier operation on this node has not been rolled back yet. Restart the daemon, then try again."
+        )
     record = Record(workflow.name, account.upid, account.user, dict(workflow.facts))
     this = Run(journal, record, account)
     total = len(workflow.steps) + len(workflow.finishing)
@@ -175,10 +177,10 @@ async def take_back(undo: Mapping[str, UndoStep], record: Record, journal: Journ
 
 def _outcome(failed: list[UndoStep], unknown: list[str]) -> str:
     if not failed and not unknown:
-        return "Everything was taken back; this node is as it was before."
-    stuck = [f"“{step.title}” did not succeed; it is tried again when the daemon starts." for step in failed
+        return "All changes were rolled back."
+    stuck = [f"“{step.title}” failed; it is retried when the daemon starts." for step in failed
              if not step.left_over]  # fmt: skip
-    here = stuck or ["This node is as it was before."]
+    here = stuck or ["Nothing was changed on this node."]
     return " ".join([*here, *unknown, *(step.left_over for step in failed if step.left_over)])
 
 
@@ -206,7 +208,7 @@ async def _fail(
     workflow: Workflow, record: Record, journal: Journal, account: Account, sentence: str, advice: str
 ) -> None:
     account.log(sentence)
-    account.step("Taking everything back", 1.0)
+    account.step("Rolling back", 1.0)
     taken_back = await _uninterrupted(take_back(workflow.undo, record, journal))
     for line in taken_back.lines:
         account.log(line)
@@ -241,7 +243,7 @@ def _reason(error: Exception, deadline_s: float) -> str:
     if isinstance(error, QuireError):
         return _sentence(error.message)
     if isinstance(error, TimeoutError):
-        return f"it was not done within {deadline_s:g} s."
+        return f"timed out after {deadline_s:g} s."
     # The text of a surprise may hold anything; it goes to the daemon's own log only.
     _log.error("a step failed unexpectedly", exc_info=error)
     return f"an internal error ({type(error).__name__}), see the daemon's log."

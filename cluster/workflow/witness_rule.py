@@ -69,7 +69,7 @@ def read_invitation(text: str) -> WitnessInvitation:
     """Raises InvalidInput for the field `invitation`."""
     code = read_code(text[:PASTED_MAX], URL_SAFE | {":"})
     if is_twice(code):
-        _refuse("This line was pasted twice, one behind the other. Leave it there once.")
+        _refuse("This line was pasted twice. Remove the duplicate.")
     _, found, body = code.partition(PREFIX)
     try:
         if not found or len(text) > PASTED_MAX:

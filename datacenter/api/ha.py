@@ -171,5 +171,5 @@ ENDPOINTS = (
     endpoint("GET", "/rules/{rule}", "One rule.", rule, {"rule*": RuleName}, RuleRow),
     endpoint("PUT", "/rules/{rule}", "Change a rule.", change_rule, RULE | CHANGED | {"type": RuleType}),
     endpoint("DELETE", "/rules/{rule}", "Remove a rule.", remove_rule, {"rule*": RuleName}),
-    endpoint("GET", "/notes", "What of the two files was passed over.", notes, {}, list[str]),
+    endpoint("GET", "/notes", "Ignored entries of the HA config files.", notes, {}, list[str]),
 )  # fmt: skip

@@ -129,22 +129,20 @@ class Option:
 
 
 OPTIONS = {
-    "keyboard": Option(_("a keyboard's layout"), OneOf(_KEYBOARDS)),
-    "language": Option(_("a language of the pages"), OneOf(_LANGUAGES)),
+    "keyboard": Option(_("a keyboard layout"), OneOf(_KEYBOARDS)),
+    "language": Option(_("a language code"), OneOf(_LANGUAGES)),
     "http_proxy": Option(_("an address like http://proxy:3128"), URL),
     "console": Option(_("applet, vv, html5 or xtermjs"), OneOf("applet vv html5 xtermjs")),
     "email_from": Option(_("an e-mail address"), _fits(r"[^\s@,]{1,64}@[^\s@,]{1,190}")),
     "consent-text": Option(_("a text of at most 64 KiB")),
-    "max_workers": Option(_("a whole number from 1 on"), _fits(r"[1-9][0-9]{0,5}")),
+    "max_workers": Option(_("a whole number of at least 1"), _fits(r"[1-9][0-9]{0,5}")),
     "fencing": Option(_("watchdog, hardware or both"), OneOf("watchdog hardware both")),
-    "mac_prefix": Option(
-        _("the beginning of unicast MAC addresses"), _fits(r"(?i)[0-9a-f][02468ace](:[0-9a-f]{2}){0,4}:?")
-    ),
+    "mac_prefix": Option(_("a unicast MAC address prefix"), _fits(r"(?i)[0-9a-f][02468ace](:[0-9a-f]{2}){0,4}:?")),
     "migration": Option(_("secure or insecure, and a network"), parts=TRANSPORT, default_key="type"),
     "replication": Option(_("secure or insecure, and a network"), parts=TRANSPORT, default_key="type"),
-    "ha": Option(_("a policy"), parts={"shutdown_policy": OneOf("freeze failover conditional migrate")}),
+    "ha": Option(_("a shutdown policy"), parts={"shutdown_policy": OneOf("freeze failover conditional migrate")}),
     "crs": Option(
-        _("how load is spread"),
+        _("resource scheduling settings"),
         parts={
             "ha": OneOf("basic static dynamic"),
             "ha-rebalance-on-start": FLAG,
@@ -155,16 +153,16 @@ OPTIONS = {
             "ha-auto-rebalance-margin": NUMBER,
         },
     ),
-    "next-id": Option(_("the first id and the one after the last"), parts={"lower": NUMBER, "upper": NUMBER}),
+    "next-id": Option(_("a lower and an exclusive upper guest ID"), parts={"lower": NUMBER, "upper": NUMBER}),
     "bwlimit": Option(
         _("limits in KiB/s"),
         parts=dict.fromkeys(("default", "restore", "migration", "clone", "move"), RATE),
         as_text=True,
     ),
-    "u2f": Option(_("an application's id and origin"), parts={"appid": _text, "origin": URL}),
+    "u2f": Option(_("an app ID and an origin"), parts={"appid": _text, "origin": URL}),
     "webauthn": Option(_("a relying party"), parts={"rp": _text, "origin": URL, "id": _text, "allow-subdomains": FLAG}),
     "tag-style": Option(
-        _("how tags look"),
+        _("tag style settings"),
         parts={
             "shape": OneOf("full circle dense none"),
             "color-map": COLORS,
@@ -173,16 +171,17 @@ OPTIONS = {
         },
     ),
     "user-tag-access": Option(
-        _("which tags users may set"),
+        _("user tag access settings"),
         parts={"user-allow": OneOf("none list existing free"), "user-allow-list": TAGS},
         lists=("user-allow-list",),
     ),
-    "registered-tags": Option(_("tags with ; between"), TAGS, lists=("",)),
+    "registered-tags": Option(_("tags separated by semicolons"), TAGS, lists=("",)),
     "location": Option(
-        _("a place"), parts={"name": _text, "latitude": _between(-90, 90), "longitude": _between(-180, 180)}
+        _("a name, a latitude and a longitude"),
+        parts={"name": _text, "latitude": _between(-90, 90), "longitude": _between(-180, 180)},
     ),
     "notify": Option(
-        _("what is told, and to which targets"),
+        _("notification settings"),
         parts={
             "package-updates": OneOf("auto always never"),
             "target-package-updates": TARGET,

@@ -145,7 +145,7 @@ RequestId = Annotated[str, _text("a name of 8 to 64 letters, digits, dashes", 64
 ConflictId = Annotated[str, _text("a conflict's id: 16 hex digits", 16, r"[0-9a-f]{16}")]
 Content = Annotated[str, _text("a text, or base64 of a file of at most 1 MiB", 1_400_000, minimum=0)]
 
-NodeId = Annotated[int, Meta(ge=1, le=2**31 - 1, description="a whole number from 1 on")]
+NodeId = Annotated[int, Meta(ge=1, le=2**31 - 1, description="a whole number of at least 1")]
 Votes = Annotated[int, Meta(ge=0, le=255, description="a whole number from 0 to 255")]
 VotesAtLeastOne = Annotated[int, Meta(ge=1, le=255, description="a whole number from 1 to 255")]
 Coefficient = Annotated[int, Meta(ge=0, le=60000, description="a number of milliseconds from 0 to 60000")]

@@ -30,7 +30,7 @@ OF_FIREWALL = (
     _("Another firewall change is pending confirmation. Confirm or revert it first."),
     _("The change has not been applied yet."),
     _("There is no alias {name}."),
-    _("There is no set {name}."),
+    _("There is no IP set {name}."),
     _("There is no macro {name}."),
     _("Must be tcp or udp where there is a port."),
     _("Is set by the macro."),

@@ -21,7 +21,7 @@ OF_REPLICATION = (
     _("The container would be frozen for more than {n} s. Move its volumes to XFS or Btrfs."),
     _("Replicating VM disks requires the package libnbd0."),
     _("Guest {n} still runs on {node}. Stop it there."),
-    _("has a copy of this guest already, by job {name}"),
-    _("must be another node than the guest's"),
-    _("is no node of this cluster"),
+    _("already has a replica of this guest, from job {name}"),
+    _("must not be the guest's own node"),
+    _("is not a node of this cluster"),
 )

@@ -19,8 +19,8 @@ OF_STORAGE = (
     _("The node is offline."),
     _("The status is not available yet."),
     # --- `cluster/hypervisor/`
-    _("libvirt does not run on this node: install libvirt-daemon-system and qemu-system-x86."),
-    _("libvirt does not answer on this node: {text}"),
+    _("libvirt is not running on this node: install libvirt-daemon-system and qemu-system-x86."),
+    _("libvirt is not responding on this node: {text}"),
     _("This node shares its host with other nodes and cannot run guests."),
 )
 # fmt: on

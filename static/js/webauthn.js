@@ -67,7 +67,7 @@ async function answered(form, ask, fill) {
     form.noValidate = true;
     form.requestSubmit();
   } catch (error) {
-    const words = { NotAllowedError: t("The key was not used in time, or you declined."), InvalidStateError: t("This key is registered already.") };
+    const words = { NotAllowedError: t("The security key timed out, or the request was cancelled."), InvalidStateError: t("This security key is already registered.") };
     if (says) says.textContent = words[error.name] ?? t("This browser or address cannot use security keys. They need a host name, not an IP address.");
   }
 }

@@ -163,7 +163,7 @@ def test_what_is_not_understood_survives_and_means_nothing() -> None:
         assert line in written.splitlines()
     assert render(parse(written)) == written
     assert [str(note) for note in config.notes] == [
-        f"Line {line} names '{name}', which means nothing there and was passed over."
+        f"Line {line} has the unknown entry '{name}', which is ignored."
         for line, name in [(1, "vgroup"), (2, "no-realm"), (3, "soon")]
     ]
 

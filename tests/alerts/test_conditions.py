@@ -45,7 +45,7 @@ def test_quorum_lost_says_more_than_the_store_that_is_closed_by_it() -> None:
 
 
 def test_a_damaged_configuration_is_one_trouble_for_all_nodes() -> None:
-    damaged = replace(WELL, configuration_fault="corosync.conf names no cluster, or no nodes.")
+    damaged = replace(WELL, configuration_fault="corosync.conf has no cluster name or no nodes.")
     assert keys(damaged) == keys(replace(damaged, local_node="beta")) == ["configuration/corosync.conf"]
 
 

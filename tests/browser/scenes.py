@@ -240,7 +240,7 @@ def windows(gallery: Gallery) -> None:
     """What opens over a page: the palette, the keys, the menu, the tree on a phone, a task under way."""
     with _fake(gallery, "windows") as site:
         site.do("form", count=3)
-        site.do("run_task", steps=["Check this node", "Keep a copy of the store", "Start corosync"])
+        site.do("run_task", steps=["Check this node", "Back up the configuration", "Start corosync"])
         for look in gallery.looks:
             page = gallery.page(site.url, look)
             enter(page)

@@ -107,10 +107,10 @@ async def test_a_plan_is_asked_of_the_daemon_with_the_very_request(tmp_path: Pat
 
 
 async def test_what_could_not_be_done_now_says_why_and_exits_1(tmp_path: Path) -> None:
-    refused = {**PLAN, "obstacle": "This node is in the cluster demo already."}
+    refused = {**PLAN, "obstacle": "This node is already a member of the cluster demo."}
     async with node(tmp_path, {planning.Plan: answering(refused)}) as socket:
         ran = await pvecm("create", "other", "--dry-run", socket=socket)
-    assert ran.code == 1 and ran.err.endswith("This node is in the cluster demo already.\n")
+    assert ran.code == 1 and ran.err.endswith("This node is already a member of the cluster demo.\n")
 
 
 async def test_data_comes_as_json_and_as_yaml(tmp_path: Path) -> None:

@@ -135,11 +135,11 @@ async def test_what_the_daemon_finds_wrong_is_told_by_parameter_with_the_usage(t
 
 async def test_a_cluster_that_exists_is_refused_before_a_task_begins(tmp_path: Path) -> None:
     async def refuses(_request: r.CreateCluster) -> None:
-        raise Conflict("This node is in the cluster demo already.")
+        raise Conflict("This node is already a member of the cluster demo.")
 
     async with node(tmp_path, {r.CreateCluster: refuses}) as socket:
         ran = await pvecm("create", "demo", socket=socket)
-    assert (ran.code, ran.out, ran.err) == (255, "", "This node is in the cluster demo already.\n")
+    assert (ran.code, ran.out, ran.err) == (255, "", "This node is already a member of the cluster demo.\n")
 
 
 # --- add --------------------------------------------------------------------------------------------------------------
@@ -295,13 +295,13 @@ async def test_a_node_nobody_answers_at_is_named(tmp_path: Path) -> None:
 
 
 async def test_leave_follows_its_task_and_its_code_is_the_outcome(tmp_path: Path) -> None:
-    task = Task().ends("OK", "Tidy up: OK")
+    task = Task().ends("OK", "Clean up: OK")
     async with node(tmp_path, task.handlers()) as socket:
         went = await pvecm("leave", socket=socket)
         await pvecm("leave", "--force", socket=socket)
         task.status = "The cluster has no quorum."
         failed = await pvecm("leave", socket=socket)
-    assert (went.code, went.out, went.err) == (0, "Tidy up: OK\n", "")
+    assert (went.code, went.out, went.err) == (0, "Clean up: OK\n", "")
     assert (failed.code, failed.err) == (1, "The cluster has no quorum.\n")
     assert task.asked == [r.LeaveCluster(), r.LeaveCluster(force=True), r.LeaveCluster()]
 

@@ -46,7 +46,7 @@ def test_a_line_without_tls_is_told():
 
 def test_without_one_there_is_the_advice():
     advice = "With two nodes, a QDevice keeps one node quorate when the other fails."
-    assert lines({**TOLD, "host": "", "advice": advice}) == ["This cluster has no witness.", advice]
+    assert lines({**TOLD, "host": "", "advice": advice}) == ["This cluster has no QDevice.", advice]
 
 
 def test_one_that_rests_says_why():

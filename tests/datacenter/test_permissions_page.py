@@ -169,7 +169,7 @@ async def test_lines_of_domains_cfg_that_were_passed_over_are_named_above_the_re
     assert "domains.cfg" not in await root.page(f"{PLACE}/realms")
     await node.write("domains.cfg", STRAY)
     page = await root.page(f"{PLACE}/realms")
-    assert "Line 4 is neither `type: name` nor an indented `key value`, and was passed over." in page
+    assert "Line 4 is neither `type: name` nor an indented `key value`, and is ignored." in page
     assert "Line 1" not in page and "Büro" in page
     assert "Line 4" not in await alice.page(f"{PLACE}/realms")
     mark = re.search(r'name="mark" value="(\w+)"', page)
@@ -182,7 +182,7 @@ async def test_rights_that_give_nothing_are_named_above_the_others(node: Alone, 
     users = (node.daemon.local_store.tree.read("user.cfg") or b"").decode()
     await node.write("user.cfg", f"{users}acl:1:/vms:{ALICE}:Gone:\n")
     line = users.count("\n") + 1
-    assert f"Line {line} names 'Gone', which means nothing there" in await root.page(f"{PLACE}/acl")
+    assert f"Line {line} has the unknown entry 'Gone', which is ignored" in await root.page(f"{PLACE}/acl")
     assert "Gone" not in await alice.page(f"{PLACE}/acl")
 
 

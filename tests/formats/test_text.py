@@ -33,7 +33,7 @@ def test_a_file_reads_the_same_however_an_editor_saved_it(saved: bytes) -> None:
 def test_what_other_programs_stumble_over_is_told() -> None:
     odd = [codecs.BOM_UTF8 + b"a\n", "a\n".encode("utf-16"), b"a\rb\r", b"a\r\n", b"a\n", b""]
     assert [read_text(data).oddity for data in odd] == [
-        "a byte-order mark", "characters in UTF-16", "line ends of another kind", "", "", ""
+        "a byte-order mark", "characters in UTF-16", "non-Unix line endings", "", "", ""
     ]  # fmt: skip
 
 

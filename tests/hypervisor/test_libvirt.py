@@ -59,4 +59,4 @@ async def test_a_node_whose_libvirt_does_not_answer_says_so() -> None:
     hypervisor = LibvirtHypervisor("qemu+unix:///system?socket=/nonexistent/libvirt-sock")
     found = await hypervisor.abilities()
     await hypervisor.close()
-    assert found.problem.startswith("libvirt does not answer on this node: ")
+    assert found.problem.startswith("libvirt is not responding on this node: ")

@@ -98,7 +98,7 @@ def test_by_command_a_node_leaves_joins_with_a_token_and_its_content_and_undoes_
 
     text = token(office, "rack")
     planned = gamma.pvecm("join", text, *links(office), "--import", "--dry-run")
-    assert planned.returncode == 0 and "Bring this node's own configuration along" in planned.stdout, planned.stderr
+    assert planned.returncode == 0 and "Import this node's configuration" in planned.stdout, planned.stderr
     assert f"{GUEST.format('gamma')} (guest 100): kept." in planned.stderr  # what the cluster has it tells who joins
     by_command(gamma, "join", text, *links(office), "--import")
     together(office)

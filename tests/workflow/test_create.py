@@ -41,21 +41,21 @@ async def test_a_created_cluster_has_one_quorate_node_and_keeps_its_files(world)
     assert document.nodes()[0].links[0].address == "10.0.0.1"
     assert world.alpha.disk.conf == conf.render(document).encode() and len(world.alpha.disk.key) == 256
     assert world.alpha.engine_runs and world.alpha.settled == 1
-    assert story.lines[-1] == "The cluster demo is created. alpha is its first node."
+    assert story.lines[-1] == "Created the cluster demo with alpha as its first node."
 
 
 async def test_the_log_has_one_line_for_each_step_in_plain_words(world):
     story = await world.create(world.alpha)
     assert story.lines == [
         "Check this node: OK",
-        "Make the key and the configuration: OK",
-        "Keep a copy of the store: OK",
-        "Write the key and the configuration: OK",
-        "Make the store the cluster's: OK",
+        "Generate the cluster key and corosync.conf: OK",
+        "Back up the configuration: OK",
+        "Write the cluster key and corosync.conf: OK",
+        "Initialize the cluster configuration: OK",
         "Start corosync: OK",
         "Wait for quorum: OK",
-        "Tidy up: OK",
-        "The cluster demo is created. alpha is its first node.",
+        "Clean up: OK",
+        "Created the cluster demo with alpha as its first node.",
     ]
     fractions = [fraction for _, fraction in story.steps]
     assert fractions == sorted(fractions) and fractions[0] >= 0 and fractions[-1] < 1
@@ -142,7 +142,7 @@ async def test_whatever_fails_the_node_is_stand_alone_as_before(world, method):
     world.alpha.fail[method] = Unavailable("the disk is full")
     story = Story()
     sentence = await world.failed(world.create(world.alpha, story))
-    assert "failed: the disk is full. Everything was taken back; this node is as it was before." in sentence
+    assert "failed: the disk is full. All changes were rolled back." in sentence
     assert world.alpha.disk.snapshot() == before and not world.alpha.engine_runs
     assert world.journal(world.alpha).read() is None
     world.alpha.fail.clear()
@@ -231,7 +231,7 @@ async def test_a_taking_back_that_fails_is_told_and_tried_again_at_the_next_star
     before = world.alpha.disk.snapshot()
     world.alpha.fail = {"start_engine": Unavailable("no"), "restore_store": Unavailable("the disk is full")}
     sentence = await world.failed(world.create(world.alpha))
-    assert "“Put the node's own store back” did not succeed" in sentence and "Everything" not in sentence
+    assert "“Restore this node's configuration” did not succeed" in sentence and "Everything" not in sentence
     assert "not taken back yet" in await world.failed(world.create(world.alpha))
     await world.restart(world.alpha)
     assert world.alpha.disk.snapshot() == before

@@ -45,7 +45,7 @@ async def test_the_plan_of_a_join_asks_the_peer_and_adds_nobody(world: Any) -> N
     await world.create(world.alpha)
     before = everything(world)
     told = await foretold_join(world)
-    assert told.obstacle == "" and "Receive the cluster's store" in told.steps
+    assert told.obstacle == "" and "Synchronize the cluster configuration" in told.steps
     assert everything(world) == before
     assert not [path for _, path, _ in world.peer_calls if path.startswith("/cluster/config/nodes/")]
 

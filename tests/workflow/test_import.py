@@ -99,7 +99,7 @@ async def test_what_was_planned_is_in_the_cluster_and_all_of_it_in_the_copy(two:
     assert "user.cfg" not in files
     assert OWN.items() <= two.beta.disk.backups["store-0"].files.items()
     assert "re-numbered. Gets ID 102" in story.text
-    assert "Bring this node's own configuration along: OK, " in story.text
+    assert "Import this node's configuration: OK, " in story.text
 
 
 async def test_the_plan_is_told_before_anything_is_asked_for(two: Any) -> None:

@@ -81,19 +81,19 @@ async def test_the_log_tells_the_join_in_plain_words(created):
         "Check this node: OK",
         "Sign in on 10.0.0.1: OK",
         "Compare versions and links: OK, cluster demo of 1 node",
-        "Plan what becomes of this node's own configuration: there is none",
-        "Ask 10.0.0.1 to add this node: OK",
-        "Check what the cluster sent: OK",
+        "Plan the import of this node's configuration: there is none",
+        "Register this node with 10.0.0.1: OK",
+        "Verify the cluster's response: OK",
         "Make sure that corosync is stopped: OK",
-        "Keep a copy of this node's own store: OK, store-0",
-        "Write the cluster's key and configuration: OK",
-        "Empty the store for the cluster's content: OK",
+        "Back up this node's configuration: OK, store-0",
+        "Write the cluster key and corosync.conf: OK",
+        "Reset the configuration store: OK",
         "Start corosync: OK",
         "Wait for quorum: OK",
-        "Receive the cluster's store: OK",
-        "Bring this node's own configuration along: nothing to do",
+        "Synchronize the cluster configuration: OK",
+        "Import this node's configuration: nothing to do",
         f"Issue this node's certificate: OK, fingerprint {':'.join(['AB'] * 32)}",
-        "Tidy up: OK",
+        "Clean up: OK",
         "beta is now a member of the cluster.",
     ]
 
@@ -340,7 +340,7 @@ async def test_nonsense_from_the_peer_is_refused_with_a_sentence(created, lie):
 async def test_whatever_fails_on_the_joiner_both_sides_are_as_before(created, method):
     created.beta.fail[method] = Unavailable("the disk is full")
     sentence = await created.failed(created.join(created.beta, created.alpha))
-    assert "failed: the disk is full. Everything was taken back; this node is as it was before." in sentence
+    assert "failed: the disk is full. All changes were rolled back." in sentence
     assert unchanged(created) and not created.beta.engine_runs
     created.beta.fail.clear()
     await created.join(created.beta, created.alpha)
@@ -448,9 +448,9 @@ async def test_a_peer_that_vanishes_is_told_again_at_the_next_start(created):
 
     object.__setattr__(created.beta, "adopt_cluster", peer_vanishes)
     sentence = await created.failed(created.join(created.beta, created.alpha))
-    assert "This node is as it was before. The peer may still list beta" in sentence
+    assert "Nothing was changed on this node. The peer may still list beta" in sentence
     assert created.beta.disk.snapshot() == created.before[1] and not unchanged(created)
-    assert (await created.restart(created.beta)).lines[0].startswith("Take the addition back on the peer: failed")
+    assert (await created.restart(created.beta)).lines[0].startswith("Undo the join on the peer: failed")
     created.unreachable.clear()
     await created.restart(created.beta)
     assert unchanged(created) and await created.restart(created.beta) is None
@@ -478,7 +478,7 @@ async def test_a_certificate_that_cannot_be_issued_is_only_a_warning(created):
     story = await created.join(created.beta, created.alpha)
     assert story.warnings == [
         "Issue this node's certificate failed: the authority ends soon. "
-        "The daemon issues it when it can; the join itself is complete."
+        "The daemon retries automatically; the join is complete."
     ]
     assert names_listed(created.beta) == ["alpha", "beta"]
 
@@ -501,7 +501,7 @@ async def test_stopped_while_the_peer_is_asked_the_addition_is_known_and_taken_b
     await asyncio.sleep(0)
     created.hold_answer.set()
     sentence = await created.failed(task)
-    assert sentence.startswith("Stopped during “Ask 10.0.0.1 to add this node”") and unchanged(created)
+    assert sentence.startswith("Stopped during “Register this node with 10.0.0.1”") and unchanged(created)
 
 
 async def test_stopped_twice_it_still_takes_everything_back(created):

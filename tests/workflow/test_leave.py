@@ -62,14 +62,14 @@ async def test_a_node_that_left_can_join_again_under_its_name(three):
 async def test_the_log_tells_what_was_done(three):
     story = await do_leave(three, three.gamma)
     assert story.lines == [
-        "Check whether the cluster can go on without this node: OK",
-        "Take this node out of the cluster's configuration: OK",
-        "Leave the cluster's groups and stop corosync: OK",
-        "Keep a copy of the store: OK, store-1",
-        "Remove the cluster's key and configuration: OK",
-        "Make the store this node's own, with new keys: OK",
-        "Tidy up: OK",
-        "gamma is stand-alone now. Sign in again: tickets of the cluster are worth nothing here.",
+        "Check that the cluster can continue without this node: OK",
+        "Remove this node from the cluster configuration: OK",
+        "Disconnect from the cluster and stop corosync: OK",
+        "Back up the configuration: OK, store-1",
+        "Remove the cluster key and corosync.conf: OK",
+        "Convert the configuration to standalone, with new keys: OK",
+        "Clean up: OK",
+        "gamma is now standalone. Sign in again: the cluster's tickets are no longer valid here.",
     ]
 
 
@@ -127,7 +127,7 @@ async def test_a_node_the_cluster_has_removed_only_tidies_up_here(three):
     three.gamma.disk.store.files["corosync.conf"] = conf.render(conf.remove_node(document, "gamma")).encode()
     three.gamma.engine_runs = False
     story = await do_leave(three, three.gamma)
-    assert "goes on without it already" in story.text
+    assert "has already removed this node" in story.text
     assert "commit_removal" not in three.gamma.calls
     assert await three.gamma.configured_cluster() == ""
 

@@ -27,8 +27,8 @@ def test_all_links_move_one_after_the_other_and_the_way_back_is_above_them_all()
     before = cluster()
     plan = plan_links(before, [moved(1, 21), moved(0, 20)])
     assert [step.title for step in plan.steps] == [
-        "Take link 0 out for its new addresses", "Put link 0 back",
-        "Take link 1 out for its new addresses", "Put link 1 back",
+        "Remove link 0 to change its addresses", "Add link 0 again",
+        "Remove link 1 to change its addresses", "Add link 1 again",
     ]  # fmt: skip
     assert [step.document.config_version for step in plan.steps] == [3, 4, 5, 6]
     assert [link.address for link in plan.steps[1].document.nodes()[0].links] == ["10.20.0.1", "10.1.0.1"]

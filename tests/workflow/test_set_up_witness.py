@@ -81,7 +81,7 @@ async def test_two_nodes_get_a_witness_with_one_vote(tmp_path):
     record = decode(stage.host.files[PATH])
     assert record is not None and (record.ca, record.bundle, record.host) == (b"authority", b"bundle", WITNESS)
     assert stage.host.agent_ended and stage.journal.read() is None
-    assert stage.story.lines[-1] == f"The witness at {WITNESS} has its vote."
+    assert stage.story.lines[-1] == f"The QDevice at {WITNESS} is set up."
 
 
 async def test_removing_it_leaves_the_configuration_as_it_was_before(tmp_path):
@@ -159,7 +159,7 @@ async def test_a_witness_that_no_node_reaches_is_taken_out_again_and_its_token_g
     stage = Stage(tmp_path)
     stage.host.silent = True
     said = await stage.refusal(stage.set_up())
-    assert "alpha is not connected to the witness yet (Connecting)" in said
+    assert "alpha is not connected to the QDevice yet (Connecting)" in said
     assert "Everything was taken back" in said and "Is port 5403/tcp of 10.0.0.9 open" in said
     assert stage.is_untouched()
     assert any("taken out again" in line for line in stage.host.logged)
@@ -207,13 +207,13 @@ async def test_taking_back_says_when_the_witness_could_not_be_told(tmp_path, lit
     stage.host.silent = True
     stage.host.fail["give_token_back"] = PeerError("It cannot be reached.")
     said = await stage.refusal(stage.set_up())
-    assert "The witness could not be told: It cannot be reached. Start its program again" in said
+    assert "The QDevice could not be notified: It cannot be reached. Start its program again" in said
     assert PATH not in stage.host.files and device_of(stage.document) is None
 
 
 async def test_there_is_nothing_to_remove_without_one(tmp_path):
     stage = Stage(tmp_path)
-    assert "This cluster has no witness." in await stage.refusal(stage.remove())
+    assert "This cluster has no QDevice." in await stage.refusal(stage.remove())
 
 
 async def test_without_quorum_it_is_not_removed(tmp_path):

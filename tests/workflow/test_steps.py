@@ -68,7 +68,7 @@ async def test_steps_run_in_order_and_each_is_in_the_journal_before_it_begins(be
 async def test_a_failing_step_undoes_itself_and_all_before_it_in_reverse(bench):
     sentence = await bench.failure(bench.step("two", failing(Unavailable("no disk")), advice="Buy one."))
     assert bench.done == ["one", "undo two", "undo one noted"]
-    assert sentence == "Two failed: no disk. Everything was taken back; this node is as it was before. Buy one."
+    assert sentence == "Two failed: no disk. All changes were rolled back. Buy one."
     assert bench.story.lines == ["One: OK", "Two failed: no disk.", "Undo two: OK", "Undo one: OK"]
 
 
@@ -78,7 +78,7 @@ async def test_a_step_that_takes_too_long_is_ended_with_what_it_last_said(bench)
         await asyncio.sleep(60)
 
     sentence = await bench.failure(bench.step("two", endless, deadline_s=0.05))
-    assert sentence.startswith("Two failed: it was not done within 0.05 s. Last: waiting for the moon.")
+    assert sentence.startswith("Two failed: timed out after 0.05 s. Last: waiting for the moon.")
     assert bench.done == ["one", "undo two", "undo one noted"]
 
 

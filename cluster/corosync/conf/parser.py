@@ -94,7 +94,7 @@ class _Reader:
         elif content.startswith("}"):
             _refuse(number, f"a closing brace needs a line of its own, without a comment.{_stranger(content)}")
         else:
-            _refuse(number, f"this opens no section, closes none, and gives no key a value.{_stranger(content)}")
+            _refuse(number, f"expected a section, a closing brace or key: value.{_stranger(content)}")
 
     def end(self) -> Section:
         if len(self._stack) > 1:
@@ -103,7 +103,7 @@ class _Reader:
 
     def _open(self, number: int, name: str, after: str) -> None:
         if ":" in name:
-            _refuse(number, "a brace cannot stand in a value.")
+            _refuse(number, "a value cannot contain a brace.")
         self._check_name(number, name)
         if after:
             _refuse(number, f"nothing may follow the brace that opens {name}, no comment either.")
@@ -135,7 +135,7 @@ class _Reader:
         if len(value) > VALUE_MAX:
             _refuse(number, f"the value of {key} is longer than {VALUE_MAX} characters.")
         if "}" in value:
-            _refuse(number, "a brace cannot stand in a value.")
+            _refuse(number, "a value cannot contain a brace.")
         section = self._stack[-1]
         if key in section.values:
             _refuse(number, f"key {key} appears twice in one section.")
@@ -148,10 +148,10 @@ class _Reader:
 
     def _check_name(self, number: int, name: str) -> None:
         if not KEY.fullmatch(name):
-            _refuse(number, f"a name is made of letters, digits and underscores.{_stranger(name)}")
+            _refuse(number, f"a name may contain only letters, digits and underscores.{_stranger(name)}")
         small = name.lower()
         if name != small and (small in SMALL or link_number(small) is not None):
-            self.notes.append(Note(number, f"says {name}; corosync knows {small} in small letters only."))
+            self.notes.append(Note(number, f"has {name}; corosync accepts only the lowercase {small}."))
 
 
 def _stranger(text: str) -> str:

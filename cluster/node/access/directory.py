@@ -102,7 +102,7 @@ class Directory:
                     raise
             else:
                 return result
-        raise Busy("Others keep changing the same files. Try again.")
+        raise Busy("The same files are being changed concurrently. Try again.")
 
     def _current(self, path: str) -> Any:
         data = self._tree().read(path)

@@ -76,7 +76,7 @@ class Enrolment:
         challenge = webauthn.decoded(said.removeprefix(REGISTER))
         kept = webauthn.registered(given(wanted.value), challenge, rp, wanted.origin)
         if kept["credential"] in known:
-            raise Conflict("This security key is registered already.")
+            raise Conflict("This security key is already registered.")
         entry = {**self._info(wanted.description), "entry": kept}
         factors.own(user).setdefault("webauthn", []).append(entry)
         return {"id": entry["id"]}

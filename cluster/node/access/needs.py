@@ -50,7 +50,7 @@ def check(rights: Rights, request: Request) -> None:
     if need is not None:
         need(rights, request)
     elif type(request) not in OPEN:
-        raise Forbidden("Nobody may ask this.")
+        raise Forbidden("This request is not permitted.")
 
 
 # --- kinds of needs ---------------------------------------------------------------------------------------------------
@@ -90,7 +90,7 @@ def no_token(rights: Rights, request: Any) -> None:
     """For what would let a token make itself more than it is."""
     known(rights, request)
     if "!" in request.user:
-        raise Forbidden("An API token may not do this; sign in.")
+        raise Forbidden("This action is not available to API tokens; sign in as a user.")
 
 
 def over_user(rights: Rights, caller: str, user: str, *privileges: str) -> None:

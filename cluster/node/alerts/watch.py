@@ -279,7 +279,7 @@ class Alerting:
         kept = parse(tree.read(settings.PATH) or b"").sections
         others = [one for one in kept if (one.kind, one.name) != (kind, name)]
         if section is None and len(others) == len(kept):
-            raise NotFound("There is no such setting of alerts.")
+            raise NotFound("There is no such alert setting.")
         if len(others) >= settings.SECTIONS_MAX:
             raise InvalidInput(f"There are {settings.SECTIONS_MAX} settings of alerts, and no room for more.")
         work: list[AnyOperation] = [Write(settings.PATH, render([*others, *([section] if section else [])]))]

@@ -53,7 +53,7 @@ class ProtectedGuests:
         match request:
             case ask.DestroyGuest():
                 if files.resources[sid].state == "started" and is_armed:
-                    raise Conflict(f"{sid} is kept running by HA. Shut it down first.")
+                    raise Conflict(f"{sid} is managed by HA and is running. Shut it down first.")
                 answer = await as_ever()
                 await self._changes.remove_resource(sid, user)
                 return answer

@@ -106,7 +106,7 @@ class Archive:
             if not line:
                 raise Unavailable("The work on the backup was cut off. The daemon's log may say why.")
             return json.loads(line)
-        raise Unavailable(f"{self.storage.name} has not answered for {self.stall_s:g} s.")
+        raise Unavailable(f"{self.storage.name} has not responded for {self.stall_s:g} s.")
 
 
 class Archives:
@@ -132,7 +132,9 @@ class Archives:
         with contextlib.suppress(InvalidInput):
             if place_of(name).content == "backup":
                 return storage, name
-        raise InvalidInput("That is no backup.", fields={"volume": "must be like local:backup/vzdump-qemu-100-….disks"})
+        raise InvalidInput(
+            "This is not a backup.", fields={"volume": "must be like local:backup/vzdump-qemu-100-….disks"}
+        )
 
     @contextlib.contextmanager
     def open(self, name: str, stall_s: float = STALL_S, ionice: int = 4) -> Iterator[Archive]:

@@ -145,4 +145,4 @@ class Backups:
         good = self.records.of(guest_id).good
         if good is None or good.upid != task.upid:
             await self._runs.note_failure(task, guest_id, CUT_OFF)
-        return f"Guest {guest_id} is free again."
+        return f"Guest {guest_id} was unlocked."

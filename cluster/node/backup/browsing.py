@@ -79,7 +79,7 @@ class Browsing:
         if not self._cache.exists():
             await empty(self._cache, again=True)
         file, given = self._cache / secrets.token_hex(16), {"name": name, "path": path, "cache": str(self._cache)}
-        filled = {str(self._cache): "This node has no room for a copy of that."}
+        filled = {str(self._cache): "This node does not have enough free space for a temporary copy."}
         with self._archives.open(storage) as archive:
             if act == "files":
                 return await archive.do(act, None, filled, **given)

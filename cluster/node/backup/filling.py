@@ -68,7 +68,7 @@ class Filling:
         }
         name = wanted or (former if former in fitting else "local")
         if name not in fitting:
-            reason = f"The storage {name} is not for such disks on this node."
+            reason = f"Storage {name} does not allow this type of disk on this node."
             raise InvalidInput(reason, fields={"storage": reason})
         return storages.here(name).name
 

@@ -54,7 +54,7 @@ class Holding:
                     if unfinished.said(self._files.here(guest_id).config, unfinished.BACKUP) != LIVE:
                         await self.release(task, guest_id)
                 except QuireError as error:
-                    task.warn(f"The guest stays locked until this can be cleared up. {error.message}")
+                    task.warn(f"The guest stays locked until the cleanup succeeds. {error.message}")
 
     async def note(self, task: Task, guest_id: int, values: Values) -> None:
         """An empty value takes its key away."""

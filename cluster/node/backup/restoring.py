@@ -106,7 +106,7 @@ class Restoring:
         adoption.check_native(found.config)
         check_protected(found.config, f"restore {kind.title} {guest_id}")
         if found.config.main.get("template") == "1":
-            raise Conflict("A template is not replaced. Restore it under another id.")
+            raise Conflict("A template cannot be overwritten. Restore it with another ID.")
         await self._check_stopped(guest_id)
         return found
 

@@ -55,7 +55,7 @@ def sift(rights: Rights, user: str, plan: Restored, given: Values, before: Guest
                 raise Forbidden(f"only root can set '{key}' config")
             del config.main[key]
             refused.append(key)
-    plan.notes += [f"{key} is left out: it takes rights that you lack." for key in refused]
+    plan.notes += [f"{key} is skipped because you lack the required privileges." for key in refused]
 
 
 def _may_set(rights: Rights, user: str, key: str, value: str, is_privileged: bool) -> bool:

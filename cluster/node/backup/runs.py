@@ -175,7 +175,7 @@ class Runs:
             record.drill and record.drill.outcome == FAILED and record.good and record.drill.time >= record.good.time
         )
         filled = {
-            folder: f"{archive.storage.name} is full. Remove backups there, or keep fewer.",
+            folder: f"{archive.storage.name} is full. Delete backups there, or reduce the retention.",
             buffer: f"The buffer in {beside} is full. Use a fleecing storage with more free space.",
         }
         note = {unfinished.BACKUP: SAVING, unfinished.ARCHIVE: archive.storage.name, unfinished.BUFFER: buffer}
@@ -214,7 +214,7 @@ class Runs:
             check_protectable(self._node.rights, task.user, archive.storage, before)
         limit = sum(retention.read_retention(options.keep).values())
         if not options.remove and not options.protected and 0 < limit <= sum(not each["protected"] for each in before):
-            raise Conflict(f"There is a limit of {limit} backups. Remove one, or let this backup do so.")
+            raise Conflict(f"There is a limit of {limit} backups. Delete one, or enable pruning for this backup.")
 
     async def _hook(self, task: _Part, options: BackupOptions, phase: str) -> None:
         if not options.script:

@@ -71,8 +71,8 @@ class HeldConfiguration:
 def members_of(text: bytes | None) -> conf.Document:
     """A corosync.conf that says whose members who is. Raises `InvalidInput`."""
     if text is None:
-        raise InvalidInput("The cluster has no corosync.conf any more.")
+        raise InvalidInput("The cluster's corosync.conf is missing.")
     document = conf.parse(text)
     if not document.nodes() or not document.cluster_name:
-        raise InvalidInput("corosync.conf names no cluster, or no nodes.")
+        raise InvalidInput("corosync.conf has no cluster name or no nodes.")
     return document

@@ -127,7 +127,7 @@ def check_clustered(node: Parts) -> None:
 def check_free(node: Parts) -> None:
     document = node.document()
     if document is not None:
-        raise Conflict(f"This node is in the cluster {document.cluster_name} already.")
+        raise Conflict(f"This node is already a member of the cluster {document.cluster_name}.")
     if node.local_store.replica.blank:
         raise Conflict("This node is joining a cluster right now.")
     if node.local_store.clustered:

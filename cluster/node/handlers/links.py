@@ -47,7 +47,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
             raise InvalidInput("not a time", fields={"frame": "must be hour or day"})
         one, other = document.node(request.node), document.node(request.peer)
         if one is None or other is None or one is other:
-            raise NotFound("There are no two such nodes.")
+            raise NotFound("Specify two different nodes of the cluster.")
         rows = node.link_history.rows
         return {
             "step_s": FRAMES[request.frame].step_s,

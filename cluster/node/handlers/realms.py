@@ -53,7 +53,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     async def change(request: RealmChange) -> Any:
         if request.digest is not None and request.digest != directory.digest(domains.PATH):
-            raise Conflict("The realms were changed by someone else. Read them again.")
+            raise Conflict("The realms were changed by someone else. Reload them and try again.")
 
         def edit(draft: Draft) -> None:
             domains.change(draft.realms, request.realm, request.settings, tuple(request.delete))

@@ -108,5 +108,7 @@ def _keep_secrets(draft: Draft, storage: str, settings: dict[str, str]) -> None:
 def _unchanged(draft: Draft, digest: str | None) -> bytes:
     data = draft.tree.read(PATH) or b""
     if digest and digest != digest_of(data):
-        raise Changed("detected modified configuration - the storages were changed by someone else. Read them again.")
+        raise Changed(
+            "detected modified configuration - the storages were changed by someone else. Reload them and try again."
+        )
     return data

@@ -138,5 +138,5 @@ def _described(user: User) -> dict[str, Any]:
 def _text(request: Any, name: str) -> str:
     text: str = getattr(request, name)
     if len(text) > edits.TEXT_LENGTH_MAX:
-        raise InvalidInput("That text is too long.", fields={name: f"has more than {edits.TEXT_LENGTH_MAX} characters"})
+        raise InvalidInput("The text is too long.", fields={name: f"has more than {edits.TEXT_LENGTH_MAX} characters"})
     return text

@@ -28,7 +28,7 @@ class JobChanges:
         def edit(data: bytes) -> bytes:
             jobs = job_file.read(data).jobs
             if job_id in jobs:
-                raise wrong_field("id", "is the name of another job")
+                raise wrong_field("id", "is already used by another job")
             if len(jobs) >= JOBS_MAX:
                 raise Conflict(f"There are {JOBS_MAX} backup jobs, and no room for more.")
             return job_file.written(data, JOB, job_id, self._after({}, {"enabled": "1", **given}, (), user))
@@ -92,7 +92,7 @@ class JobChanges:
         if different.intersection(options.ROOT_ONLY):
             self._rights.demand_root(user)
         if user != ROOT and (job.is_on(STORE) != former.is_on(STORE) or (job.is_on(STORE) and "storage" in different)):
-            raise Forbidden("The cluster's store holds secrets: only root@pam may say whether and where it is saved.")
+            raise Forbidden("The cluster configuration contains secrets, so only root@pam can configure its backup.")
         if "storage" in different and "storage" in after:
             self._check_storage(after["storage"])
         return after

@@ -107,7 +107,7 @@ class Scheduler:
         now_s, file, every = int(self._now_s()), self._files.read(), self._files.guests()
         self._settle(file, now_s)
         if job.name in self._memory.running:
-            raise Conflict(f"The job {job.name} is running on {self._node} already.")
+            raise Conflict(f"The job {job.name} is already running on {self._node}.")
         own = [each.guest_id for each in coverage.selected(job, every, file.excuses) if each.node == self._node]
         gone = job.ids("vmid") - {each.guest_id for each in every}
         upids = self._work.back_up(job, sorted({*own, *gone}), user) if job.is_for(self._node) else []

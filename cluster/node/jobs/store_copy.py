@@ -46,10 +46,12 @@ class StoreCopies:
         )  # fmt: skip
         told = json.loads(ran.output) if ran.status == 0 else {"error": ran.trouble.rpartition("\n")[2]}
         if "error" in told:
-            raise Unavailable(f"The cluster's store was not saved. {told['error']}")
+            raise Unavailable(f"The cluster configuration was not backed up. {told['error']}")
         if not told["private"]:
-            raise Unavailable(f"The cluster's store holds secrets, and {folder} does not keep a file for root alone.")
-        task.log(f"The cluster's store is saved as {told['file']}.")
+            raise Unavailable(
+                f"The cluster configuration contains secrets, and {folder} cannot restrict a file to root."
+            )
+        task.log(f"The cluster configuration was backed up to {told['file']}.")
         for name in told["removed"]:
             task.log(f"Retention removes {name}.")
 
@@ -65,4 +67,4 @@ def _packed(tree: Tree, state_dir: Path) -> bytes:
             exchange.write(path := Path(folder, "config.db"), tree)
             return gzip.compress(path.read_bytes(), 6)
     except OSError as error:
-        raise Unavailable(f"The cluster's store was not saved. {state_dir}: {error.strerror}.") from None
+        raise Unavailable(f"The cluster configuration was not backed up. {state_dir}: {error.strerror}.") from None

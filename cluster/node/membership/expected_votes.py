@@ -54,7 +54,7 @@ class Expected:
             raise NotInCluster("This node is not in a cluster.")
         status = await self._local_store.connection.engine.status()
         if status.quorum is None:
-            raise Unavailable("The engine does not answer, so nothing is known of its votes.")
+            raise Unavailable("The cluster engine is not responding, so its votes are unknown.")
         absent = [node for node in document.nodes() if node.node_id not in status.nodes]
         found = await answering(absent, self._board, self._options)
         return plan_expected(document.nodes(), status.quorum, status.nodes, found, votes)

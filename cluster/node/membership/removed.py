@@ -48,9 +48,9 @@ class Removed:
             return ""
         if original := self._copied_from(document):
             return (
-                f"This machine is named {self._name}, but its store is that of {original}, a member of the cluster "
-                f"{document.cluster_name}. If it is a copy of {original}, let it leave the cluster; then it may join "
-                f"as {self._name}. If it is {original} itself, give it that name again."
+                f"This host is named {self._name}, but its configuration belongs to {original}, a member of the "
+                f"cluster {document.cluster_name}. If it is a clone of {original}, run Leave Cluster on it; it can "
+                f"then join as {self._name}. If it is {original} itself, restore that host name."
             )
         if self._local_store.is_listed and self.readmission.told is None:
             return ""

@@ -109,4 +109,4 @@ class Migration:
                 await self._vlans.check(self._files.find(asked.guest_id).config)
             except TaskFailed as error:
                 return replace(host, problem=f"{host.name}: {error.message}")
-        return host if noted is None or noted.ending else replace(host, problem=f"{host.name} is in maintenance.")
+        return host if noted is None or noted.ending else replace(host, problem=f"{host.name} is in maintenance mode.")

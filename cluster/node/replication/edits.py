@@ -36,7 +36,7 @@ class Edits:
                 if other.number == number:
                     raise Conflict(f"replication job '{name}' already exists")
                 if other.target == target:
-                    raise _refused("target", f"has a copy of this guest already, by job {other.name}")
+                    raise _refused("target", f"already has a replica of this guest, from job {other.name}")
             if values.get("source", found.node) != found.node:
                 raise _refused("source", "must be the guest's node")
             self._check_target(found, target)
@@ -70,9 +70,9 @@ class Edits:
     def _check_target(self, found: Found, target: str) -> None:
         tree = self._store.tree
         if target == found.node:
-            raise _refused("target", "must be another node than the guest's")
+            raise _refused("target", "must not be the guest's own node")
         if target not in self._nodes():
-            raise _refused("target", "is no node of this cluster")
+            raise _refused("target", "is not a node of this cluster")
         storages = {each.name: each for each in definition.storages(tree.read(definition.PATH) or b"")}
         for disk in volumes.copied_disks(found.config, found.guest_id, shared(tree)):
             name = storage_of(disk.volume)

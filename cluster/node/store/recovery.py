@@ -80,7 +80,8 @@ class Recovery:
         self._again_s = self._now_s() + self._delay_s
         if self._local_store.damage:
             self._tell(
-                f"This node's store cannot be trusted. {self._local_store.damage} It is quarantined and resynchronized."
+                f"This node's configuration store is damaged. {self._local_store.damage} It is quarantined and "
+                "resynchronized."
             )
         else:
             self._tell_advice(self._local_store.replica.failed_errno)

@@ -149,7 +149,7 @@ def test_where_nothing_can_be_read_that_is_said(copy: bytes | None) -> None:
     held = HeldConfiguration("node1", 1, lambda: copy)
     held.look(None)
     assert held.document is None
-    assert held.fault == "The cluster has no corosync.conf any more. The file is ignored until it is fixed."
+    assert held.fault == "The cluster's corosync.conf is missing. The file is ignored until it is fixed."
 
 
 def test_a_comment_that_corosync_takes_for_a_value_is_a_fault_of_a_configuration_that_holds() -> None:

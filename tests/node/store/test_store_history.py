@@ -385,7 +385,7 @@ async def test_a_text_is_checked_by_the_grammar_of_its_file(node: Alone) -> None
     assert (await node.ask(StoreCheck("notes.txt", b"\xff")))["grammar"] == ""
     rights = await node.ask(StoreCheck("user.cfg", b"user:bob@pve:1\nacl:1:/:bob@pve:Gone\n"))
     assert rights["errors"] == []
-    sentence = "Line 2 names 'Gone', which means nothing there and was passed over."
+    sentence = "Line 2 has the unknown entry 'Gone', which is ignored."
     assert rights["warnings"] == [{"line": 0, "sentence": sentence}]
     assert (await node.ask(StoreCheck("corosync.conf", b"totem {\n")))["errors"]
 
