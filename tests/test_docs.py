@@ -67,7 +67,8 @@ def test_every_command_of_a_page_can_be_typed(page: Path) -> None:
             given = {word.partition("=")[0].removeprefix("--") for word in rest[2:] if word.startswith("--")}
             assert given <= options_of(rest[1])
         elif program.startswith("script/"):
-            text = (ROOT / program).read_text(encoding="utf-8")
+            source = "demo/command.py" if program == "script/demo" else program
+            text = (ROOT / source).read_text(encoding="utf-8")
             assert [word for word in rest if word.startswith("--") and word not in text] == []
 
 

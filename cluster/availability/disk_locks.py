@@ -15,7 +15,7 @@ RETRY_S, OVERDUE_RETRY_S = 10.0, 60.0
 # QEMU's messages, which libvirt and qemu-img pass on, and ours for a container's image.
 _CONFLICT = re.compile(r'Failed to get (shared )?"[a-z ]+" lock|Failed to lock byte \d+|is still mounted, or its')
 # An NFSv4 server that has delegated a file to the failed node blocks access to it instead of refusing it.
-_TIMEOUT = re.compile(r"It does not answer|libvirt did not answer within")
+_TIMEOUT = re.compile(r"The storage is not responding|libvirt did not answer within")
 
 
 @dataclass(slots=True)

@@ -34,7 +34,7 @@ async def resume_or_undo(journal: Journal, host: Host, peers: Peers) -> Resumed 
         return await _complete(journal, host, record)
     told_before = record.state == "remainder"
     taken_back = await take_back(_undo_steps(record, host, peers), record, journal)
-    began = "" if told_before else "The daemon ended in the middle of this. "
+    began = "" if told_before else "The daemon stopped during this task. "
     return Resumed(record.upid, taken_back.lines, began + taken_back.outcome)
 
 

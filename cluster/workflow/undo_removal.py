@@ -71,7 +71,7 @@ async def _prepared(
     _check_may(document, stone, clock.unix_s())
     state = await waiting.settled(host, clock)
     if not state.writable:
-        raise NoQuorum(f"The removal of {name} cannot be taken back now: {state.reason}")
+        raise NoQuorum(f"The removal of {name} cannot be undone now: {state.reason}")
     changed = conf.render(await witness_rule.fit(host, conf.add_node(document, stone.node))).encode()
     await host.check_configuration(changed)
     return (changed, *await back(host, stone))
@@ -88,7 +88,7 @@ def _check_may(document: conf.Document, stone: tombstone.Stone, now_s: float) ->
     name = stone.name
     for node in document.nodes():
         if node.name == name:
-            raise Conflict(f"{name} is part of the cluster; there is nothing to take back.")
+            raise Conflict(f"{name} is part of the cluster; there is nothing to undo.")
         if node.node_id == stone.node_id:
             raise Conflict(f"{node.name} has the id {stone.node_id} of {name} by now. Let {name} join again.")
     if stone.left:

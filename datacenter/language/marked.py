@@ -22,11 +22,12 @@ CALLS = {"_", "gettext", "gettext_noop", "gettext_lazy"}
 IN_CONTEXT, COUNTED = {"pgettext", "pgettext_lazy"}, {"ngettext", "ngettext_lazy"}
 SAID = ("title", "aria-label", "placeholder", "alt", "data-label")  # attributes that people read or hear
 NOT_WORDS = re.compile(r"<(script|style|svg|kbd|code)\b.*?</\1>|<!--.*?-->|&[a-z0-9#]+;", re.S)
+CLASS_BLOCK = re.compile(r"\{% block size %\}[\w -]*\{% endblock %\}")
 ATTRIBUTE = re.compile(r"\b(" + "|".join(SAID) + r')="([^"]*)"')
 ARGUMENT = re.compile(r'\b_\("([^"]+)"\)')
 LETTERS = re.compile(r"[^\W\d_]{2,}")
 # Names and signs that are the same in every language.
-SAME = re.compile(r"\b(Quire|API|CPU|ID|IP|GET|PUT|POST|DELETE|CSV|JSON|QR|UTC|TOTP|VLAN|KiB|MiB|GiB|ms)\b")
+SAME = re.compile(r"\b(Quire|API|CPU|ID|IP|GET|PUT|POST|DELETE|CSV|JSON|QR|UTC|QDevice|TLS|TOTP|VLAN|KiB|MiB|GiB|ms)\b")
 
 
 @dataclass(frozen=True, order=True)
@@ -90,7 +91,10 @@ def in_python(path: Path) -> Iterator[Message]:
 
 def unmarked(path: Path) -> list[str]:
     """Words that people see or hear and that no tag translates."""
-    source = NOT_WORDS.sub(" ", "".join(_outside(Lexer(path.read_text(encoding="utf-8")).tokenize())))
+    template = CLASS_BLOCK.sub("", path.read_text(encoding="utf-8"))
+    source = NOT_WORDS.sub(" ", "".join(_outside(Lexer(template).tokenize())))
+    if path.stem.endswith("_attributes"):  # included inside a tag
+        source = f"<input {source}>"
     said = [match.group(2) for match in ATTRIBUTE.finditer(source)]
     seen = re.sub(r"<[^>]*>", "\n", re.sub(r'"[^"]*"', '""', source)).split("\n")
     return [text.strip() for text in (*said, *seen) if LETTERS.search(SAME.sub("", text))]

@@ -23,7 +23,7 @@ def make(path: Path, *options: str) -> None:
 def test_a_layer_that_needs_another_file_is_refused(tmp_path: Path, monkeypatch, options: tuple[str, ...]) -> None:
     monkeypatch.chdir(tmp_path)
     make(tmp_path / "scsi0.0.qcow2", *options)
-    with pytest.raises(TaskFailed, match="not what was written"):
+    with pytest.raises(TaskFailed, match="failed verification"):
         layers.layers_of(tmp_path, "scsi0")
 
 
@@ -43,7 +43,7 @@ def test_a_backing_file_named_beyond_the_header_is_noticed(tmp_path):
         file.seek(8192)
         file.write(b"../other")
     assert b"backing file: ../other" in output("qemu-img", "info", str(layer))
-    with pytest.raises(TaskFailed, match="not what was written"):
+    with pytest.raises(TaskFailed, match="failed verification"):
         layers.layers_of(tmp_path, "scsi0")
 
 
@@ -56,7 +56,7 @@ def test_a_backup_cannot_link_to_files_of_the_host(tmp_path):
         settings_of(backup)
     make(tmp_path / "other.qcow2")
     (backup / "scsi0.0.qcow2").symlink_to(tmp_path / "other.qcow2")
-    with pytest.raises(TaskFailed, match="not what was written"):
+    with pytest.raises(TaskFailed, match="failed verification"):
         layers.layers_of(backup, "scsi0")
 
 

@@ -225,7 +225,7 @@ def test_a_comment_behind_a_value_is_noted_with_its_line_for_corosync_takes_it_f
 def test_a_name_that_corosync_knows_in_small_letters_only_is_noted_with_its_line():
     document = conf.parse(GOLDEN.replace("  secauth: on", "  SecAuth: on").replace("quorum {", "Quorum {"))
     assert [note.line for note in document.notes] == [15, 27]
-    assert all("small letters" in note.sentence for note in document.notes)
+    assert all("lowercase" in note.sentence for note in document.notes)
     assert not conf.verify(document).ok
 
 

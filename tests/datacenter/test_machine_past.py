@@ -60,7 +60,7 @@ async def test_a_snapshot_is_taken_gone_back_to_described_and_deleted(node: Alon
     page = await shown(root, "snapshots", "/snapshots/back?")
     assert "before-update" in page and "as it was" in page and "Current state" in page
     assert (await root.post(f"{PLACE}/snapshots/back", snapname="before-update")).status_code == 200
-    await shown(root, "tasks", "Roll Back to Snapshot 100")
+    await shown(root, "tasks", "Roll Back Snapshot 100")
     described = await root.post(f"{PLACE}/snapshots/describe", snapname="before-update", description="well")
     assert described.status_code == 200
     await shown(root, "snapshots", "well")

@@ -11,7 +11,7 @@ import pytest
 
 from cluster.control import access_requests as ask
 from datacenter import gateway
-from datacenter.access import tickets
+from datacenter.access import rights, tickets
 from datacenter.sheets.tab import SEEN_AT_ONCE
 from tests.cast import ALICE, BOB
 from tests.datacenter.reader import Reader, text
@@ -115,7 +115,7 @@ async def test_a_role_of_ones_own_is_made_given_and_explains_what_alice_may(node
     refused = await root.post(f"{PLACE}/roles/remove", roleid="Looker")
     assert refused.status_code == 422 and "in use on /nodes" in text(refused)
     await root.post(f"{PLACE}/acl/remove", path="/nodes", who="group:ops", roleid="Looker")
-    assert "may do nothing" in await root.page(f"{PLACE}/rights", userid=ALICE)
+    assert "No role is granted" in await root.page(f"{PLACE}/rights", userid=ALICE)
 
 
 async def test_rights_are_given_to_somebody_on_a_path(root: Reader) -> None:
@@ -222,6 +222,7 @@ async def test_a_page_one_may_not_look_at_says_what_it_takes(alice: Reader, path
 async def test_a_role_given_opens_the_page(node: Alone, alice: Reader) -> None:
     assert (await alice.get("/"))["Location"] == "/datacenter/machines"
     await node.ask(ask.AclChange(ROOT, "/", ["PVEAuditor"], users=[ALICE]))
+    rights.forget_all()  # or wait two seconds
     assert "Summary</a>" in await alice.page("/")
     assert "disabled" in await alice.page("/datacenter/options")
     assert (await alice.post("/datacenter/cluster/create", clustername="x")).status_code == 403

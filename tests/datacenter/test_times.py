@@ -16,4 +16,4 @@ def test_every_time_of_every_template_is_a_clock_or_a_span() -> None:
         )
     ]
     assert len(found) > 25
-    assert [each for each in found if not re.search("data-(since|clock|left|socket-since)", each[1])] == []
+    assert [each for each in found if not re.search("data-(since|clock|left|socket-since|charts-time)", each[1])] == []

@@ -1,3 +1,5 @@
+"""The changing load and the addresses that simulated guests report."""
+
 from __future__ import annotations
 
 import pytest

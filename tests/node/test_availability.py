@@ -57,7 +57,7 @@ async def test_start_and_stop_are_asked_of_the_agent_and_end_when_it_has_done_th
     await node.ask(ask.ChangeResource("vm:100", "add", {"state": "stopped"}))
     assert await done(node, guests.StartGuest(100)) == ("hastart", "OK")
     assert 100 in await node.daemon.hypervisor.running()
-    with pytest.raises(Conflict, match="kept running"):
+    with pytest.raises(Conflict, match="managed by HA and is running"):
         await node.ask(guests.DestroyGuest(100))
     assert await done(node, guests.EndGuest(100, "stop")) == ("hastop", "OK")
     assert not await node.daemon.hypervisor.running()
@@ -101,7 +101,7 @@ async def test_what_is_wrong_is_refused_by_its_field_and_changes_nothing(node) -
     before = await node.ask(ask.Rules()), await node.ask(ask.Resources())
     apart = {"resources": "vm:100,vm:101", "affinity": "negative"}
     for request, error, words in (
-        (ask.ChangeRule("far", "add", "resource-affinity", apart), InvalidInput, "apart"),
+        (ask.ChangeRule("far", "add", "resource-affinity", apart), InvalidInput, "anti-affinity"),
         (
             ask.ChangeRule("on", "add", "node-affinity", {"resources": "100", "nodes": "nowhere"}),
             InvalidInput,

@@ -14,7 +14,7 @@ from tests.peers import peer_data
 
 DATA = json.loads(peer_data("guests/migration.json").read_text())
 OUR_WORDS = {
-    "non-replicated snapshot": "snapshots", "local file/device": "is a device", "local cdrom": "is a device",
+    "non-replicated snapshot": "snapshots", "local file/device": "local device", "local cdrom": "local device",
     "VM is locked": "VM is locked", "is not available": "storage 'local-lvm' is not available on node 'pve2'",
     "aliased": "two names",
 }  # fmt: skip

@@ -215,7 +215,7 @@ def test_a_set_up_that_fails_leaves_everything_as_it_was_and_the_next_one_succee
     site.lab.output("delta", ["nft", "add chain inet shut in { type filter hook input priority 0 ; }"])
     site.lab.output("delta", ["nft", "add rule inet shut in iifname link0 tcp dport 5403 drop"])
     ended = site.alpha.sign_in().task_end(site.alpha.post("/cluster/config/qdevice", invitation=line), 180)
-    assert "Everything was taken back" in ended, ended
+    assert "All changes were rolled back" in ended, ended
     assert _unversioned(ask(site.alpha, StoreRead("corosync.conf"))["data"]) == _unversioned(before)
     for name in ("alpha", "beta"):
         eventually("no certificates", lambda name=name: not qdevice_folder(site, name), SETTLES_S)

@@ -25,7 +25,7 @@ ROOT, PERMISSIONS = "root@pam", "/datacenter/permissions"
 PAGES = (
     f"{PERMISSIONS}/users", f"{PERMISSIONS}/groups", f"{PERMISSIONS}/tokens", f"{PERMISSIONS}/acl",
     f"{PERMISSIONS}/rights?userid=user0@pve", f"{PERMISSIONS}/users/edit?userid=user3@pve", "/datacenter/options",
-    "/datacenter/options/options/edit-description?name=description", "/datacenter/log", "/datacenter/tasks",
+    "/datacenter/options/options/edit-description?option=description", "/datacenter/log", "/datacenter/tasks",
     "/datacenter/config", "/datacenter/config?path=notes.cfg", "/account",
 )  # fmt: skip
 OWN = re.compile(r"[#?]|/(?!/)")

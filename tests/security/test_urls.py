@@ -35,8 +35,8 @@ FOR_STRANGERS = {
 }  # fmt: skip
 # For whoever is signed in: one's own, what the API sifts by rights, and what tells nothing of the cluster.
 FOR_ALL_SIGNED_IN = {
-    "account", "datacenter/permissions", "datacenter/options", "datacenter/tasks", "datacenter/api", "session/sign-out",
-    "datacenter/palette", "datacenter/log", "datacenter/machines", "datacenter/storage", "tasks",
+    "", "account", "datacenter/permissions", "datacenter/options", "datacenter/tasks", "datacenter/api",
+    "session/sign-out", "datacenter/palette", "datacenter/log", "datacenter/machines", "datacenter/storage", "tasks",
     "datacenter/images", "datacenter/networks", "storage",
     "machines", "menus", "datacenter/replication", "datacenter/backup/<str:name>/<str:act>",
     *(f"datacenter/backup/{part}" for part in ("next-runs", "retention", "pruning", "files", "picture")),

@@ -141,6 +141,6 @@ async def test_what_went_back_meanwhile_is_told_as_such(tmp_path: Path) -> None:
             links.files[CONFIGURATION] = trial.fallback.encode()
 
     links = Links(2, time_is_over)
-    with pytest.raises(TaskFailed, match="its time was over"):
+    with pytest.raises(TaskFailed, match="timed out and was reverted"):
         await change(links, tmp_path)
     assert addresses(links) == ["10.0.0.1", "10.1.0.1"]

@@ -78,7 +78,7 @@ async def test_links_priorities_id_and_votes_are_as_wished(world):
 async def test_a_key_that_is_there_is_used(world):
     world.alpha.disk.key = b"k" * 128
     story = await world.create(world.alpha)
-    assert world.alpha.disk.key == b"k" * 128 and "the key that is there is used" in story.text
+    assert world.alpha.disk.key == b"k" * 128 and "using the existing key" in story.text
 
 
 @pytest.mark.parametrize(
@@ -115,7 +115,7 @@ async def test_a_node_in_a_cluster_creates_no_second_one(world):
     await world.create(world.alpha)
     before = world.alpha.disk.snapshot()
     sentence = await world.failed(world.create(world.alpha, clustername="second"))
-    assert "in the cluster demo already" in sentence
+    assert "already a member of the cluster demo" in sentence
     assert world.alpha.disk.snapshot() == before and world.alpha.engine_runs
 
 
@@ -165,7 +165,7 @@ async def test_killed_anywhere_the_next_start_takes_it_back(world, method, when)
     getattr(world.alpha, when)[method] = Killed()
     assert await world.killed(world.create(world.alpha))
     resumed = await world.restart(world.alpha)
-    assert resumed is not None and "Everything was taken back" in resumed.status and resumed.upid == Story.upid
+    assert resumed is not None and "All changes were rolled back" in resumed.status and resumed.upid == Story.upid
     after = world.alpha.disk.snapshot()
     if (method, when) == ("backup_store", "fail_after"):
         after = (*after[:-1], before[-1])  # a copy nobody knows of may lie in the folder of copies
@@ -223,7 +223,7 @@ async def test_stopped_by_hand_it_is_taken_back_and_says_so(world):
     await reached.wait()
     task.cancel()
     sentence = await world.failed(task)
-    assert sentence.startswith("Stopped during “Start corosync”. Everything was taken back")
+    assert sentence.startswith("Stopped during “Start corosync”. All changes were rolled back")
     assert world.alpha.disk.snapshot() == before
 
 
@@ -231,7 +231,7 @@ async def test_a_taking_back_that_fails_is_told_and_tried_again_at_the_next_star
     before = world.alpha.disk.snapshot()
     world.alpha.fail = {"start_engine": Unavailable("no"), "restore_store": Unavailable("the disk is full")}
     sentence = await world.failed(world.create(world.alpha))
-    assert "“Restore this node's configuration” did not succeed" in sentence and "Everything" not in sentence
-    assert "not taken back yet" in await world.failed(world.create(world.alpha))
+    assert "“Restore this node's configuration” failed" in sentence and "All changes" not in sentence
+    assert "not been rolled back yet" in await world.failed(world.create(world.alpha))
     await world.restart(world.alpha)
     assert world.alpha.disk.snapshot() == before

@@ -38,7 +38,7 @@ async def test_a_creation_that_would_be_refused_says_why(world: Any) -> None:
     world.alpha.disk.key = b"k" * 256
     await world.create(world.alpha)
     told = await foretell_create(world.alpha, plan_create(world.alpha, "more", {}), "root@pam", world.clock)
-    assert "is in the cluster demo already" in told.obstacle
+    assert "already a member of the cluster demo" in told.obstacle
 
 
 async def test_the_plan_of_a_join_asks_the_peer_and_adds_nobody(world: Any) -> None:
@@ -65,11 +65,11 @@ async def test_leaving_without_quorum_says_what_force_would_do(world: Any) -> No
     await world.three_nodes()
     before = everything(world)
     told = await foretell_leave(world.gamma, False, "root@pam", world.clock)
-    assert told.obstacle == "" and told.steps[0].startswith("Check whether the cluster can go on")
+    assert told.obstacle == "" and told.steps[0].startswith("Check that the cluster can continue")
     assert everything(world) == before
     for host in (world.alpha, world.beta):
         await host.stop_engine()
     alone = await foretell_leave(world.gamma, False, "root@pam", world.clock)
     forced = await foretell_leave(world.gamma, True, "root@pam", world.clock)
-    assert "With force this node leaves without asking" in alone.obstacle
+    assert "Use force to leave without updating" in alone.obstacle
     assert forced.obstacle == "" and "The cluster is not asked" in forced.warnings[0]

@@ -115,14 +115,14 @@ async def test_without_being_asked_nothing_comes_along(two: Any) -> None:
         del two.beta.disk.store.files[path]
     story = await two.join(two.beta, two.alpha)
     assert two.alpha.disk.store.files.items() >= THEIRS.items() and "notes-beta.txt" not in two.alpha.disk.store.files
-    assert "stays in a copy of this node's store" in story.text
+    assert "kept in the backup" in story.text
 
 
 @pytest.mark.parametrize("error", [Unavailable("The disk does not answer."), Conflict("Changed meanwhile.")])
 async def test_a_join_whose_import_fails_stands_and_says_that_the_copy_has_it(two: Any, error: Exception) -> None:
     two.beta.fail["store_clean"] = error
     story = await two.join(two.beta, two.alpha, brings=True)
-    assert any("copy of its former store" in line for line in story.lines)
+    assert any("previous configuration is in the backup" in line for line in story.lines)
     assert OWN.items() <= two.beta.disk.backups["store-0"].files.items()
 
 

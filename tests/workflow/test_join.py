@@ -173,7 +173,7 @@ async def test_a_wrong_fingerprint_ends_it_before_the_password_is_sent(created):
 async def test_a_wrong_password_ends_it(created):
     sentence = await created.failed(created.join(created.beta, created.alpha, password="wrong"))
     assert "Sign in on 10.0.0.1 failed: Incorrect user name or password." in sentence
-    assert "as it was before" in sentence and unchanged(created)
+    assert "rolled back" in sentence and unchanged(created)
 
 
 async def test_a_peer_that_is_not_there_ends_it(created):
@@ -210,7 +210,7 @@ async def test_a_name_that_differs_from_a_member_s_in_case_alone_ends_it(created
 async def test_clocks_that_are_apart_end_it_before_the_cluster_is_asked_to_add_this_node(created, ahead_s):
     created.ahead_s = ahead_s
     sentence = await created.failed(created.join(created.beta, created.alpha, force=True))
-    assert "The clock of 10.0.0.1 is" in sentence and "time servers" in sentence
+    assert "The clock of 10.0.0.1 is" in sentence and "NTP servers" in sentence
     assert not [path for _, path, _ in created.peer_calls if path.startswith("/cluster/config/nodes/")]
     assert unchanged(created)
 
@@ -259,7 +259,7 @@ async def test_force_does_not_make_an_impossible_address_possible(created, addre
 async def test_a_member_of_a_cluster_joins_another_only_with_force_and_returns_to_it_on_failure(created):
     await created.create(created.gamma, clustername="other")
     before = created.gamma.disk.snapshot()
-    assert "in the cluster other already" in await created.failed(created.join(created.gamma, created.alpha))
+    assert "already a member of the cluster other" in await created.failed(created.join(created.gamma, created.alpha))
     created.gamma.never_synchronises = True
     await created.failed(created.join(created.gamma, created.alpha, force=True))
     assert created.gamma.disk.snapshot() == before and created.gamma.engine_runs
@@ -296,7 +296,7 @@ def replaced(field, change):
         (replaced("corosync_authkey", lambda _: "\u4e00" * 256), "not a key"),
         (replaced("cluster_uuid", lambda _: "not-a-uuid"), "no identity"),
         (replaced("cluster_uuid", lambda _: None), "no identity"),
-        (replaced("undo_token", lambda _: "short"), "no means to take the addition back"),
+        (replaced("undo_token", lambda _: "short"), "does not support undoing a join"),
     ],
 )
 async def test_a_lie_of_the_peer_is_refused_and_leaves_no_trace(created, lie, words):
@@ -304,7 +304,7 @@ async def test_a_lie_of_the_peer_is_refused_and_leaves_no_trace(created, lie, wo
     before = created.beta.disk.snapshot()
     sentence = await created.failed(created.join(created.beta, created.alpha))
     assert words in sentence and created.beta.disk.snapshot() == before
-    if "no means" not in words:
+    if "undoing" not in words:
         assert unchanged(created)
 
 
@@ -363,7 +363,7 @@ async def test_killed_anywhere_the_next_start_takes_it_back_on_both_sides(create
     getattr(created.beta, when)[method] = Killed()
     assert await created.killed(created.join(created.beta, created.alpha))
     resumed = await created.restart(created.beta)
-    assert "The daemon ended in the middle of this. Everything was taken back" in resumed.status
+    assert "The daemon stopped during this task. All changes were rolled back" in resumed.status
     if (method, when) == ("backup_store", "fail_after"):
         created.beta.disk.backups.clear()  # a copy nobody knows of may lie in the folder of copies
     assert unchanged(created) and not created.beta.engine_runs
@@ -374,7 +374,7 @@ async def test_killed_before_the_answer_came_the_member_takes_the_addition_back_
     created.kill_on_answer = "/nodes/beta"
     assert await created.killed(created.join(created.beta, created.alpha))
     resumed = await created.restart(created.beta)
-    assert "Whether 10.0.0.1 has added this node is not known" in resumed.status and resumed.lines == ()
+    assert "10.0.0.1 did not respond and may have added this node" in resumed.status and resumed.lines == ()
     assert names_listed(created.alpha) == ["alpha", "beta"] and created.additions["alpha"].pending == ("beta",)
     created.clock.now_s += 241
     await created.additions["alpha"].check()
@@ -427,7 +427,7 @@ async def test_a_network_that_loses_the_links_ends_it_with_the_reason_and_advice
     story = Story()
     sentence = await created.failed(created.join(created.beta, created.alpha, story))
     assert "waited 90 s for quorum: no answer from 10.0.0.1 on link 0 yet" in sentence
-    assert "UDP ports 5405 to 5412" in sentence and "Everything was taken back" in sentence
+    assert "UDP ports 5405 to 5412" in sentence and "All changes were rolled back" in sentence
     assert "Waiting for quorum: no answer from 10.0.0.1 on link 0 yet" in story.lines
     assert unchanged(created)
 
@@ -530,7 +530,7 @@ async def test_stopped_twice_it_still_takes_everything_back(created):
     task.cancel()
     await asyncio.sleep(0)
     go_on.set()
-    assert "Everything was taken back" in await created.failed(task) and unchanged(created)
+    assert "All changes were rolled back" in await created.failed(task) and unchanged(created)
 
 
 async def test_two_joins_at_once_are_told_apart_and_one_comes_through(created):

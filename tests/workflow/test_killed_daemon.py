@@ -181,7 +181,7 @@ def test_killed_while_creating_a_node_is_stand_alone_as_before_and_the_next_try_
         wait_for_death(alpha)
         alpha.start(following)
         assert alpha.everything() == before, death
-        assert "Everything was taken back" in str(alpha.last_task()["status"]), death
+        assert "All changes were rolled back" in str(alpha.last_task()["status"]), death
         assert not (alpha.state / "workflow.json").exists() and not (alpha.state / "aside").exists()
     create(alpha)
 
@@ -223,7 +223,7 @@ def test_killed_while_joining_both_sides_are_as_before_and_the_next_try_succeeds
         beta.start(following)
         wait_until(lambda: not (beta.state / "workflow.json").exists(), 20, f"{death}: taken back")
         assert (alpha.everything(), beta.everything()) == before, death
-        assert "Everything was taken back" in str(beta.last_task()["status"]), death
+        assert "All changes were rolled back" in str(beta.last_task()["status"]), death
     begin_join(beta, alpha)
     wait_until(lambda: finished(beta), WORKFLOW_S, "joined")
     assert beta.last_task()["status"] == "OK"

@@ -77,7 +77,7 @@ async def test_without_quorum_leaving_is_refused_and_force_changes_this_node_onl
     three.alpha.engine_runs = three.beta.engine_runs = False
     before = three.gamma.disk.snapshot()
     sentence = await three.failed(do_leave(three, three.gamma))
-    assert "too few votes" in sentence and "With force" in sentence
+    assert "too few votes" in sentence and "Use force" in sentence
     assert three.gamma.disk.snapshot() == before
     story = await do_leave(three, three.gamma, force=True)
     assert "remove this node there as well" in story.text
@@ -93,7 +93,7 @@ async def test_whoever_is_alive_has_a_say_before_a_node_separates(three):
     assert "beta answers at 10.0.0.2" in sentence and "even if a node is alive" in sentence
     assert three.gamma.disk.snapshot() == before
     story = await do_leave(three, three.gamma, force=True, even_if_alive=True)
-    assert "goes on as if this node were only away" in story.text and "No response from alpha" in story.text
+    assert "still counts this node as an offline member" in story.text and "No response from alpha" in story.text
     assert await three.gamma.configured_cluster() == ""
 
 
@@ -158,7 +158,7 @@ async def test_a_failure_after_the_removal_is_finished_by_leaving_again(three, m
     key = three.gamma.disk.key
     getattr(three.gamma, when)[method] = Unavailable("made up")
     sentence = await three.failed(do_leave(three, three.gamma))
-    assert "Leave again" in sentence or "tried again when the daemon starts" in sentence
+    assert "Run Leave Cluster again" in sentence or "retried when the daemon starts" in sentence
     three.gamma.fail.clear()
     three.gamma.fail_after.clear()
     if three.journal(three.gamma).read() is not None:

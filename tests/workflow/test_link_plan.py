@@ -79,7 +79,7 @@ def test_from_wherever_a_change_stands_there_is_a_way_back_to_one_and_the_same_f
         (LinkWish(0, {"gamma": "10.4.0.1"}), InvalidInput, "gamma is not a node"),
         (LinkWish(0, {"alpha": "10.1.0.2"}), Conflict, "10.1.0.2 is given to"),
         (LinkWish(5, {}, remove=True), NotFound, "no link 5"),
-        (LinkWish(0, {"alpha": "10.0.0.1"}), InvalidInput, "like this already"),
+        (LinkWish(0, {"alpha": "10.0.0.1"}), InvalidInput, "already have these settings"),
         (LinkWish(0, {}, priority=300), InvalidInput, "from 0 to 255"),
     ],
 )
@@ -110,16 +110,16 @@ def test_a_link_counts_when_both_ends_hear_each_other_at_the_new_address() -> No
 
     new = {1: (hears(2, "10.20.0.2"),), 2: (hears(1, "10.20.0.1"),)}
     assert unheard(document, new) == ""
-    assert "alpha does not hear beta" in unheard(document, {**new, 1: (hears(2, "10.0.0.2"),)})
-    assert "beta does not hear alpha" in unheard(document, {**new, 2: (hears(1, "10.20.0.1", up=False),)})
+    assert "alpha cannot reach beta" in unheard(document, {**new, 1: (hears(2, "10.0.0.2"),)})
+    assert "beta cannot reach alpha" in unheard(document, {**new, 2: (hears(1, "10.20.0.1", up=False),)})
     assert "beta still uses link 1" in unheard(document, {**new, 2: (*new[2], hears(1, "10.1.0.1", link=1))})
-    assert "does not hear" in unheard(document, {1: new[1]})
+    assert "cannot reach" in unheard(document, {1: new[1]})
 
 
 def test_an_unconfirmed_change_is_back_when_its_time_is_over() -> None:
     assert link_trial.lasts_s(60, 4) == 44
     for confirm_s, steps in ((10, 1), (20, 5), (601, 1)):
-        with pytest.raises(InvalidInput, match="is back is from"):
+        with pytest.raises(InvalidInput, match="timeout must be from"):
             link_trial.lasts_s(confirm_s, steps)
 
 

@@ -82,7 +82,7 @@ def test_an_address_that_another_node_has_is_refused() -> None:
 
 
 def test_a_node_that_is_here_is_told_to_be_away_first_where_it_has_one_link() -> None:
-    with pytest.raises(Conflict, match="gamma alone can be moved while it is away"):
+    with pytest.raises(Conflict, match="gamma can be moved on its own while it is offline"):
         plan_links(THREE, [ELSEWHERE])
     assert plan_links(cluster("alpha", "beta", "gamma", links=2), [ELSEWHERE]).steps
 

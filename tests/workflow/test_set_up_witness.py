@@ -113,7 +113,7 @@ async def test_a_second_witness_is_refused(tmp_path):
     stage = Stage(tmp_path)
     await stage.set_up()
     stage.host.token_used = False
-    assert "has a witness already" in await stage.refusal(stage.set_up())
+    assert "already has a QDevice" in await stage.refusal(stage.set_up())
     assert decode(stage.host.files[PATH]) is not None
 
 
@@ -140,10 +140,10 @@ async def test_a_number_of_votes_that_was_written_down_is_in_the_way(tmp_path):
 async def test_every_node_must_be_there_and_have_the_programs(tmp_path):
     stage = Stage(tmp_path)
     stage.host.online.discard("beta")
-    assert "not here: beta" in await stage.refusal(stage.set_up())
+    assert "Offline: beta" in await stage.refusal(stage.set_up())
     stage.host.online.add("beta")
     stage.host.seen["beta"] = type(stage.host.seen["beta"])(installed=False)
-    assert "not on: beta" in await stage.refusal(stage.set_up())
+    assert "Missing on: beta" in await stage.refusal(stage.set_up())
     stage.host.writable = False
     assert "too few votes" in await stage.refusal(stage.set_up())
     assert stage.is_untouched()
@@ -160,7 +160,7 @@ async def test_a_witness_that_no_node_reaches_is_taken_out_again_and_its_token_g
     stage.host.silent = True
     said = await stage.refusal(stage.set_up())
     assert "alpha is not connected to the QDevice yet (Connecting)" in said
-    assert "Everything was taken back" in said and "Is port 5403/tcp of 10.0.0.9 open" in said
+    assert "All changes were rolled back" in said and "Is port 5403/tcp of 10.0.0.9 open" in said
     assert stage.is_untouched()
     assert any("taken out again" in line for line in stage.host.logged)
 
@@ -207,7 +207,7 @@ async def test_taking_back_says_when_the_witness_could_not_be_told(tmp_path, lit
     stage.host.silent = True
     stage.host.fail["give_token_back"] = PeerError("It cannot be reached.")
     said = await stage.refusal(stage.set_up())
-    assert "The QDevice could not be notified: It cannot be reached. Start its program again" in said
+    assert "The QDevice could not be notified: It cannot be reached. Run script/witness there again" in said
     assert PATH not in stage.host.files and device_of(stage.document) is None
 
 

@@ -96,7 +96,7 @@ async def test_an_undo_that_hangs_or_fails_does_not_keep_the_others_from_being_d
 
     undo = {"one": bench.undo("one"), "two": UndoStep("Undo two", endless), "three": bench.undo("three", OSError("x"))}
     sentence = await bench.failure(bench.step("three", failing(Unavailable("no"))), undo=undo)
-    assert "“Undo two” did not succeed" in sentence and "“Undo three” did not succeed" in sentence
+    assert "“Undo two” failed" in sentence and "“Undo three” failed" in sentence
     assert bench.done[-1] == "undo one noted"
     assert bench.journal.read().begun == ["two", "three"]
 
@@ -148,7 +148,7 @@ async def test_a_journal_that_cannot_be_written_stops_before_the_step(bench, mon
 async def test_an_unfinished_workflow_forbids_another(bench):
     undo = {"one": bench.undo("one", Unavailable("no"))}
     await bench.failure(bench.step("two", failing(Unavailable("no"))), undo=undo)
-    assert "not taken back yet" in await bench.failure()
+    assert "not been rolled back yet" in await bench.failure()
     assert bench.done == ["one"]
 
 

@@ -164,7 +164,7 @@ class Restoring:
             lent = await self._lend(archive, guest_id, backup, plan, volumes) if wants_live else []
             if wants_live and not lent:
                 task.log(
-                    "It starts afterwards: to start at once takes qcow2 disks, and backups on a storage with links."
+                    "Starting after the restore: live restore needs qcow2 disks and backup storage with hard links."
                 )
             rest = replace(plan, wishes=[each for each in plan.wishes if each.key not in lent])
             await self._filling.fill(task, archive, backup, rest, volumes, request.limit_kib_s, request.ignore_errors)

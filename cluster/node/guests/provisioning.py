@@ -144,7 +144,7 @@ class Provisioning:
                 await self._live_copies.mirror(task, guest_id, source_id, copies)
             await self._live_copies.release_source(guest_id)
         except BaseException:
-            task.log("What was made so far is taken back.")
+            task.log("Rolling back.")
             await undo_all([lambda: self.take_back(task, guest_id)], task.log)
             raise
 

@@ -16,6 +16,6 @@ def other_node(node: Parts, name: str) -> OtherNode | None:
     if not name or node.forwarding.locate(name).local:
         return None
     if name not in node.forwarding.others():
-        raise Conflict(f"node '{name}' is offline: nobody could start the machine there, or take it back")
+        raise Conflict(f"node '{name}' is offline: the guest could not be started there or moved back")
     shared = (each.name for each in node.storages.all() if each.shared and (not each.nodes or name in each.nodes))
     return OtherNode(name, frozenset(shared))

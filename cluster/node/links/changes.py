@@ -149,7 +149,7 @@ class LinkChanges:
         record = self._journal.read()
         if record is not None:
             back = await take_back(undo_steps(self.host, at_start=True), record, self._journal)
-            said = "The daemon ended in the middle of this. " + back.outcome
+            said = "The daemon stopped during this task. " + back.outcome
             self._tasks.conclude(record.upid, back.lines, said)
 
     def shown(self) -> LinkTrialState | None:

@@ -188,7 +188,7 @@ class Witness:
         if record is not None:
             back = await take_back(undo_steps(self.host), record, self._journal)
             outcome = back.outcome if record.workflow == "witness" else "Look at the page for how it stands."
-            self._tasks.conclude(record.upid, back.lines, f"The daemon ended in the middle of this. {outcome}")
+            self._tasks.conclude(record.upid, back.lines, f"The daemon stopped during this task. {outcome}")
 
     # --- shown ------------------------------------------------------------------------------------------------------
 

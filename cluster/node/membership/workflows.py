@@ -204,7 +204,7 @@ class Workflows:
             context.step("Change the keys it knew", 0.8)
             await afterwards()
             context.log("Change the key of tickets: OK")
-            context.log(f"{request.node} is out of the cluster. This can be taken back within a day.")
+            context.log(f"{request.node} was removed from the cluster. The removal can be undone within 24 hours.")
 
         return work
 

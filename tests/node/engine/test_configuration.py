@@ -119,7 +119,7 @@ async def test_a_damaged_configuration_that_is_there_already_makes_nobody_a_node
         text = await text_of(node)
         for change, said in (
             (Write(CONFIGURATION, raised(DAMAGES["a brace is missing"](text)).encode()), "line "),
-            (Write(CONFIGURATION, b""), "names no cluster"),
+            (Write(CONFIGURATION, b""), "has no cluster name"),
             (Remove(CONFIGURATION), "no corosync.conf any more"),
         ):
             await node.change(change)
@@ -128,7 +128,7 @@ async def test_a_damaged_configuration_that_is_there_already_makes_nobody_a_node
             assert said in str(shown["configuration_fault"])
             assert "Version 1 stays in effect until the file is fixed." in str(shown["configuration_fault"])
             assert (await node.ask(ClusterConfig()))["totem"]["cluster_name"] == "demo"
-            with pytest.raises(Conflict, match="in the cluster demo already"):
+            with pytest.raises(Conflict, match="already a member of the cluster demo"):
                 await node.ask(CreateCluster("other"))
             assert node.daemon.options.configuration.read_text() == text
         await node.write(CONFIGURATION, raised(text))

@@ -59,7 +59,7 @@ async def test_a_node_that_still_cannot_write_at_the_next_look_asks_the_others(a
 
 async def test_another_machine_in_a_member_s_place_is_named_while_it_answers(alpha: Alpha) -> None:
     await alpha.looks(False, False)
-    assert "shown by beta at 127.0.0.2" in alpha.strangers
+    assert "presented by beta at 127.0.0.2" in alpha.strangers
     alpha.stranger = False
     await alpha.looks(False)
     assert alpha.strangers == ""

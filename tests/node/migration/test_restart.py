@@ -67,7 +67,7 @@ async def test_a_stopped_one_stays_stopped_and_takes_its_snapshots_along(hall: H
 async def test_a_folder_of_the_node_hinders_unless_all_nodes_have_it(hall: Hall) -> None:
     await hall.alpha.make_container(100, "mp0: /srv,mp=/srv")
     await hall.alpha.make_container(101, "mp0: /srv,mp=/srv,shared=1")
-    with pytest.raises(Conflict, match="/srv is a folder of this node"):
+    with pytest.raises(Conflict, match="/srv is a local directory"):
         await hall.alpha.migrate("beta")
     assert await hall.alpha.migrate("beta", 101) == "OK"
 
