@@ -45,7 +45,7 @@ async def act(request: Any, name: str, act: str) -> HttpResponse:
     if name != OF_ONE_BACKUP.name:
         return await ROOM.act(request, name, act)
     address = reverse(ROOM.address, args=[name])
-    return await views.dialog(request, OF_ONE_BACKUP, act, address, changed="machines/_done.html")
+    return await views.dialog(request, OF_ONE_BACKUP, act, address, changed="sheets/_closed.html")
 
 
 @require_GET

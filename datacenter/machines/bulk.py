@@ -123,7 +123,7 @@ async def dialog(request: Any, name: str) -> HttpResponse:
         return views.refusal(request, bulk.act, error)
     if failures:
         return fragment(request, "machines/_bulk_errors.html", status=422, failures=failures)
-    response = fragment(request, "machines/_done.html")
+    response = fragment(request, "sheets/_closed.html")
     response.headers["HX-Retarget"], response.headers["HX-Reswap"] = "#dialog-slot", "none"
     return response
 

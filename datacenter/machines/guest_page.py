@@ -27,7 +27,7 @@ from datacenter.sheets.forms import mark_of
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Sheet, Values
 
-DONE = "machines/_done.html"
+DONE = "sheets/_closed.html"
 STATUS_LEVELS = {
     "running": "good",
     "paused": "warning",

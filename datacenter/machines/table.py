@@ -18,6 +18,7 @@ from datacenter.machines.listed import TYPE_LABELS
 from datacenter.sheets.own import Own
 
 HOSTS_PERMISSION = AUDIT  # for the warnings about nodes that cannot run guests
+PLACEHOLDERS_MAX = 30  # empty rows that reserve the space until the script has drawn the table
 BULK_BUTTONS = 4  # the other bulk actions are in a menu
 
 
@@ -91,6 +92,7 @@ async def context(request: Any, picture: Picture, node: str = "") -> dict[str, A
     ]
     return {
         "node": node,
+        "placeholders": [each for each in guests if node in ("", each.node)][:PLACEHOLDERS_MAX],
         "feed": Feed(pushed=False).fragments(guests),
         "columns": [each for each in COLUMNS if not (node and each.key == "node")],
         "filters": [each for each in FILTERS if not (node and each[0] == "node")],

@@ -5,7 +5,8 @@ from __future__ import annotations
 import time
 from typing import Any
 
-from datacenter.api.permission import AUDIT
+from datacenter.api.call import Call
+from datacenter.api.permission import AUDIT, ROOT, permitted
 from datacenter.live.topics import Update, topic
 from datacenter.summary import checklist, context, facts
 
@@ -29,6 +30,8 @@ async def summary(update: Update) -> list[str]:
     await _refresh(update)
     values = context.build(update.picture.cluster, state["facts"], update.argument, state["preview"])
     fragments = [update.render(template, **values) for template in FRAGMENTS]
+    is_root = await permitted(Call.of(update.request), ROOT)
+    fragments.append(update.render("summary/_membership.html", is_root=is_root))
     return [*fragments, update.render("summary/_checklist.html", steps=state.get("steps")), *_map(update, values)]
 
 

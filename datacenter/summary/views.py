@@ -15,7 +15,7 @@ from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.history import METRICS
-from datacenter.api.permission import AUDIT, permitted
+from datacenter.api.permission import AUDIT, ROOT, permitted
 from datacenter.charts import catalog
 from datacenter.charts.rows import SUMMED, total_history
 from datacenter.events.moments import moments
@@ -51,6 +51,7 @@ async def _show(request: Any) -> HttpResponse:
         picture,
         holds_no_secret=True,
         section_url=reverse("summary"),
+        is_root=await permitted(Call.of(request), ROOT),
         steps=await checklist.steps(request, picture.cluster, loaded),
         **context.build(picture.cluster, loaded),
     )

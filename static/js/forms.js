@@ -24,10 +24,10 @@ document.addEventListener("htmx:afterSwap", (event) => {
 });
 
 // A choice can preset fields that the user has not edited, and show or hide others.
+document.addEventListener("input", ({ target }) => (target.edited = true));
 document.addEventListener("change", ({ target }) => {
   const form = target.form;
   if (!form) return;
-  target.edited = true;
   for (const [name, value] of Object.entries(JSON.parse(target.dataset.presets ?? "{}")[target.value] ?? {})) {
     const field = form.elements[name];
     if (field && !field.edited) field[field.type === "checkbox" ? "checked" : "value"] = value;

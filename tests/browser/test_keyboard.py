@@ -95,7 +95,9 @@ def test_what_has_the_focus_keeps_it_while_the_page_changes_around_it(page: Page
 def test_the_language_is_changed_in_the_menu_and_stays(page: Page) -> None:
     page.locator(".user-button").focus()
     page.keyboard.press("Enter")
-    tab_to(page, "Deutsch")
+    expect(page.locator(".menu-item:focus")).to_be_visible()
+    page.keyboard.press("d")
+    expect(page.locator('.menu-item[lang="de"]')).to_be_focused()
     page.keyboard.press("Enter")
     expect(page.locator("html")).to_have_attribute("lang", "de")
     await_live(page)

@@ -110,7 +110,7 @@ def test_a_node_that_has_content_is_shown_what_becomes_of_it_and_brings_it_along
     gamma.get_by_role("button", name="Show tasks and log").click()
     status, beside = gamma.locator("#task-list .task-status").first, gamma.locator("#task-list td.num").first
     expect(status).to_contain_text("Import its configuration when joining")
-    eventually("a long sentence covers nothing below it", lambda: is_below(beside, status), SOON_S)
+    eventually("a long sentence gets lines of its own", lambda: is_below(status, beside), SOON_S)
     gamma.set_viewport_size({"width": 1280, "height": 720})
     assert office["alpha"].online() == {"alpha", "beta"}
 
@@ -165,7 +165,7 @@ def test_a_change_of_addresses_that_nobody_confirms_goes_back_while_the_page_cou
     expect(beta.locator("#link-trial")).to_contain_text("The change by root@pam")
     look(beta, "links-trial", "#link-trial")
 
-    expect(dialog.locator(".task-step")).to_contain_text("went back", timeout=SOON_MS)
+    expect(dialog.locator(".task-step")).to_contain_text("reverted to the previous links", timeout=SOON_MS)
     close(alpha)
     for page in (alpha, beta):
         back = page.locator("#link-trial")

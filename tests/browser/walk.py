@@ -41,7 +41,7 @@ AVAILABILITY = [*(f"/datacenter/availability{tab}" for tab in ("", "/rules", "/n
 NO_ENGLISH_IN = ("/datacenter/api",)  # its descriptions are the API's own
 ARRIVED = """path => location.pathname + location.search === path && !document.querySelector('#content.htmx-request')
   && !document.querySelector('#content .htmx-added')
-  && [...document.querySelectorAll('#content link')].every((one) => one.sheet)"""
+  && [...document.querySelectorAll('#content link[rel=stylesheet]')].every((one) => one.sheet)"""
 UNSETTLED = """() => [location.href, ...[...document.querySelectorAll('.htmx-request, .htmx-added, #content link')]
   .map((one) => one.cloneNode().outerHTML)]"""
 OPENERS = "#content :is(button:visible, .dropdown .menu-item)[data-dialog]:enabled"

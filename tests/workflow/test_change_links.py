@@ -131,7 +131,7 @@ async def test_what_is_confirmed_before_every_node_hears_every_peer_stays(tmp_pa
     links = Links(3, confirm_once_whole)
     _, story = await change(links, tmp_path, at_once)
     assert addresses(links) == ["10.0.0.1", "10.21.0.1"] and link_trial.PATH not in links.files
-    assert "went back" not in story.text
+    assert "reverted" not in story.text
 
 
 async def test_what_went_back_meanwhile_is_told_as_such(tmp_path: Path) -> None:
