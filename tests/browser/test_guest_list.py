@@ -66,7 +66,9 @@ def test_search_filters_order_and_columns_survive_a_reload_and_the_back_button(p
     go_again(page)
     is_as_chosen()
     row(page, 299).get_by_role("button").focus()
-    page.get_by_role("navigation", name="Datacenter", exact=True).get_by_role("link", name="Cluster", exact=True).click()
+    page.get_by_role("navigation", name="Datacenter", exact=True).get_by_role(
+        "link", name="Cluster", exact=True
+    ).click()
     expect(page.locator("guest-table")).to_have_count(0)
     page.go_back()
     is_as_chosen()

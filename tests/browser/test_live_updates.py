@@ -45,13 +45,20 @@ def updates(site: Site, page: Page) -> Updates:
 
 
 def test_the_focus_stays_on_the_same_element(page: Page, updates: Updates) -> None:
-    for selector in ('#tree [data-vmid="103"]', '#cluster-nodes a[href="/nodes/beta"]'):
+    for selector in ('#tree [data-vmid="102"]', '#cluster-nodes a[href="/nodes/beta"]'):
         element = page.locator(selector).element_handle()
         element.focus()
         element.evaluate("(element) => element.addEventListener('blur', () => { element.wasBlurred = true; })")
         updates()
         updates()
         assert element.evaluate("(element) => element === document.activeElement && !element.wasBlurred"), selector
+
+    migrating = page.locator('#tree [data-vmid="103"]')
+    migrating.focus()
+    for node in ("delta", "alpha"):
+        updates()
+        expect(migrating).to_have_attribute("data-on", node)
+        expect(migrating).to_be_focused()
 
 
 def test_menus_stay_open_and_keep_their_focused_item(page: Page, updates: Updates) -> None:

@@ -308,7 +308,7 @@ def test_after_a_join_the_page_is_still_signed_in_and_live(site: Site, page: Pag
     page.evaluate("() => { window.sameDocument = true; }")
     form = fill_join(page)
     form.get_by_role("button", name="Join ‘office’").click()
-    expect(dialog(page)).to_contain_text("certificate from the cluster's own authority")
+    expect(dialog(page)).to_contain_text("certificate from the cluster's certificate authority")
     site.do("go_on", steps=8)
     expect(dialog(page).locator(".task-step")).to_have_text("Done")
     expect(dialog(page).locator("[data-session-note]")).to_have_text(

@@ -76,7 +76,7 @@ def test_from_an_image_to_a_machine_that_is_broken_mended_cloned_removed_and_bro
     dialog.get_by_label("Node", exact=True).select_option("alpha")
     send(dialog)
     watched = other.locator("#tree-machines-alpha")
-    expect(watched.get_by_title("web (100)")).to_contain_text("Running")
+    expect(watched.locator('[data-vmid="100"]')).to_contain_text("Running")
 
     Machine(hosts["alpha"], 100).ask()  # it has booted
     console = other.context.new_page()
@@ -97,12 +97,12 @@ def test_from_an_image_to_a_machine_that_is_broken_mended_cloned_removed_and_bro
     answers(console, "", "disk=good lines=1")
 
     send(opened(page, "Clone"))
-    clone = watched.get_by_title("web-2 (101)")
+    clone = watched.locator('[data-vmid="101"]')
     expect(clone).to_contain_text("Stopped")
     go(other, f"{beta}/machines/101")
     send(opened(go(page, f"{alpha}/machines/101"), "Delete"))
     expect(other).to_have_url(f"{beta}/datacenter/machines")
-    expect(watched.get_by_role("link")).to_have_count(1)
+    expect(watched.locator("[data-vmid]")).to_have_count(1)
     send(opened(go(page, f"{alpha}/datacenter/machines/removed"), "Restore"))
     expect(clone).to_contain_text("Stopped")
     other.get_by_role("button", name="Actions for web-2 (101)").click()
@@ -178,7 +178,7 @@ def test_a_machine_is_dragged_to_another_node_while_its_console_counts_and_that_
 
     counts_on("alpha")
     go(page, page.url)  # nothing changes under the mouse from here on
-    page.locator('#tree-machines-alpha [data-vmid="300"]').drag_to(page.locator('[data-takes="beta"] > a'))
+    page.locator('#tree-machines-alpha [data-vmid="300"]').drag_to(page.locator("#tree-node-beta"))
     dialog = page.locator("dialog[open]")
     expect(dialog).to_contain_text("Live migration: the VM keeps running. Local disks are migrated too.")
     send(dialog)

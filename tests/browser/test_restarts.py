@@ -26,11 +26,9 @@ SAYS_SO_MS = 20_000
 # Notes every mark that the page takes in, in order, after the one that it has.
 NOTE_MARKS = """() => {
   window.marks = [{...document.getElementById('live-mark').dataset, whole: true}];
-  new MutationObserver((records) => {
-    for (const record of records) for (const node of record.addedNodes) {
-      if (node.id === 'live-mark') window.marks.push({...node.dataset, whole: 'changeWhole' in node.dataset});
-    }
-  }).observe(document.getElementById('live-socket'), {childList: true});
+  document.addEventListener('quire:morphed', ({target}) => {
+    if (target.id === 'live-mark') window.marks.push({...target.dataset, whole: 'changeWhole' in target.dataset});
+  });
 }"""
 STATES = """() => [...document.querySelectorAll('#cluster-nodes [data-node]')]
   .map((one) => one.dataset.node + one.dataset.state)"""

@@ -81,6 +81,7 @@ SERVICE = {
 }  # fmt: skip
 BUSY = "eth0 also carries the default route: other traffic can delay the cluster's. A network of its own is calmer."
 ETH = {"type": "eth", "active": 1, "comments": "", "advice": ""}
+DRILL = {"id": "drill", "values": {}, "next_s": None, "guests": [], "runs": []}
 INTERFACES = [
     ETH | {"iface": "eth0", "address": "10.0.0.1", "cidr": "10.0.0.1/24", "advice": BUSY},
     ETH | {"iface": "eth1", "address": "10.1.0.1", "cidr": "10.1.0.1/24"},
@@ -169,7 +170,7 @@ class FakeDaemon:
             ask.Status: lambda request: self.status(),
             event_ask.ClusterEvents: self.timeline.answer,
             job_ask.BackupCoverage: lambda request: [],
-            job_ask.BackupJobs: lambda request: {"jobs": self.backup_jobs},
+            job_ask.BackupJobs: lambda request: {"jobs": self.backup_jobs, "drill": DRILL, "notes": [], "digest": ""},
             ha_ask.Foresee: lambda request: self.fates,
             alert_ask.Alerts: lambda request: {"settings": self.alert_settings},
             storage_ask.Storages: lambda request: [],
