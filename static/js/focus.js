@@ -33,8 +33,10 @@ for (const name of ["htmx:wsAfterMessage", "htmx:afterSwap"]) {
   document.addEventListener(name, () => {
     if (place && [document.body, place.control].includes(document.activeElement)) {
       const control = foundAgain(place);
-      if (control !== document.activeElement) control?.focus({ preventScroll: true });
+      if (!control) return; // a guest that moves may return with a later update
+      if (control !== document.activeElement) control.focus({ preventScroll: true });
     }
     place = null;
   });
 }
+for (const name of ["pointerdown", "keydown"]) document.addEventListener(name, () => (place = null), true);

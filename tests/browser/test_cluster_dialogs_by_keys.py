@@ -15,7 +15,7 @@ from playwright.sync_api import Locator, expect
 
 from tests.browser.conftest import Visitor
 from tests.browser.keyed import DIALOGS, Keyed, enter
-from tests.browser.site import Site, go_again, signed_in
+from tests.browser.site import Site, go, go_again, signed_in
 from tests.browser.walk import navigate
 from tests.datacenter.fake_daemon import FINGERPRINT, PASSWORD
 
@@ -27,7 +27,7 @@ def test_the_dialogs_that_change_the_cluster(site: Site, visitor: Visitor) -> No
     keyed = Keyed(enter(page))
     job(site, keyed, "Create Cluster", {"clustername": "my_cluster"}, {"clustername": "office"})
     site.do("form", count=3)
-    go_again(page)
+    go(page, site.url)
     invitation(keyed)
     site.do("refuse", request="Rename", field="name", sentence="There is one of that name.")
     job(site, keyed, "Rename cluster", {"name": "taken"}, {"name": "works"}, "Rename")

@@ -20,13 +20,13 @@ FIRST_ADDRESS = f"{NETWORK}.101"
 def open_sheet(page: Page, here: Visit, node: str, name: str) -> None:
     signed_in(page, here[node].url, here.password)
     page.get_by_role("navigation", name="Datacenter", exact=True).get_by_role("link", name="Permissions").click()
-    page.get_by_role("navigation", name="Permissions").get_by_role("link", name=name, exact=True).click()
-    expect(pages.heading(page, name)).to_be_visible()
+    go_to(page, name)
 
 
 def go_to(page: Page, name: str) -> None:
-    page.get_by_role("navigation", name="Permissions").get_by_role("link", name=name, exact=True).click()
-    expect(pages.heading(page, name)).to_be_visible()
+    link = page.get_by_role("navigation", name="Permissions").get_by_role("link", name=name, exact=True)
+    link.click()
+    expect(link).to_have_attribute("aria-current", "page")
 
 
 def submit(page: Page, button: str) -> None:

@@ -174,6 +174,7 @@ class FakeDaemon:
             ha_ask.Foresee: lambda request: self.fates,
             alert_ask.Alerts: lambda request: {"settings": self.alert_settings},
             storage_ask.Storages: lambda request: [],
+            storage_ask.Pools: lambda request: [],
             storage_ask.StorageStates: self._storage_states,
             node_ask.BridgeList: lambda request: self.bridges,
             ask.StoreRead: self._read_options,
