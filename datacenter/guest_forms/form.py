@@ -144,7 +144,7 @@ def with_options(setting: schema.Setting, text: str, edits: Mapping[str, str]) -
         named = options_of(setting, part)  # two for `virtio=MAC`
         if named.keys() & edits.keys():
             parts += [f"{name}={value}" for name, value in named.items() if name not in edits]
-        else:
+        elif part.partition("=")[0].strip() not in edits:  # an empty option, such as `order=`, is not in `named`
             parts.append(part)
     for name, value in edits.items():
         # API clients expect `startup: order=1`, but `memory: 1024`.

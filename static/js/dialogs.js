@@ -22,7 +22,10 @@ document.addEventListener("htmx:afterSettle", ({ target, detail }) => {
 
 export function open(dialog) {
   dialog.removeAttribute("data-open");
-  dialog.addEventListener("close", () => leave(dialog));
+  dialog.addEventListener("close", () => {
+    dialog.remove();
+    returnFocus();
+  });
   // A dialog that must be answered stays until it is.
   if (dialog.hasAttribute("data-keep")) dialog.addEventListener("cancel", (event) => event.preventDefault());
   dialog.showModal();
@@ -30,9 +33,10 @@ export function open(dialog) {
   if (dialog.dataset.script) import(dialog.dataset.script).then(({ begin }) => begin(dialog));
 }
 
-function leave(dialog) {
-  dialog.remove();
-  document.body.dispatchEvent(new Event("quire:dialog-closed"));
+// The response to a saved dialog empties the slot, which fires no close event.
+document.addEventListener("htmx:oobAfterSwap", ({ target }) => target.id === "dialog-slot" && returnFocus());
+
+function returnFocus() {
   if (document.querySelector("dialog[open]")) return;
   // The close event comes a frame late: a control that has the focus by then keeps it.
   if (!document.activeElement.matches("body, #content")) return;

@@ -188,7 +188,7 @@ def answered(keyed: Keyed) -> None:
 
 
 def test_chosen_machines_get_a_tag(node: Services, visitor: Visitor) -> None:
-    page = signed_in(visitor(), f"{node.url}/datacenter/machines")
+    page = signed_in(visitor(viewport={"width": 1440, "height": 900}), f"{node.url}/datacenter/machines")
     keyed = Keyed(page)
     tick = page.get_by_label("Select web (100)")  # the walk above has restored another `web`
     tick.focus()

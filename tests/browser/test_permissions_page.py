@@ -59,6 +59,7 @@ def test_users_groups_and_rights_are_made_and_seen_elsewhere_at_once(visitor: Vi
         go_to(alpha, "Users")
         alpha.get_by_role("row", name="alice@pve").get_by_role("link", name="Effective permissions").click()
         expect(alpha.get_by_text("Role PVEAuditor of ops on /nodes")).to_be_visible()
+        alpha.get_by_role("link", name="Manage permissions").click()
 
         token_value_is_shown_once(alpha, here.password)
         remove_alice(alpha)

@@ -44,7 +44,7 @@ ARRIVED = """path => location.pathname + location.search === path && !document.q
   && [...document.querySelectorAll('#content link[rel=stylesheet]')].every((one) => one.sheet)"""
 UNSETTLED = """() => [location.href, ...[...document.querySelectorAll('.htmx-request, .htmx-added, #content link')]
   .map((one) => one.cloneNode().outerHTML)]"""
-OPENERS = "#content :is(button:visible, .dropdown .menu-item)[data-dialog]:enabled"
+OPENERS = "#content :is(button:visible, .dropdown:visible .menu-item)[data-dialog]:enabled"
 DIALOG = "dialog[open]"
 
 
