@@ -123,10 +123,10 @@ class Keyed:
 
     def open(self, opener: Locator, what: str = "") -> None:
         reveal(opener)
+        self.what = what or opener.inner_text()
         opener.focus()
         self.page.keyboard.press("Enter")
         self.arrived()
-        self.what = what or self.title()
 
     def arrived(self) -> None:
         expect(self.dialog).to_be_visible()

@@ -19,7 +19,7 @@ from tests.browser import looked
 from tests.browser.conftest import Visitor
 from tests.browser.furnished import furnished_node
 from tests.browser.services import Services
-from tests.browser.site import await_live, signed_in
+from tests.browser.site import authenticate, await_live, go
 from tests.browser.walk import Walk
 from tests.datacenter.fake_daemon import PASSWORD
 
@@ -34,7 +34,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
 
 def test_console_migration_and_snapshot_take_two_clicks_or_the_palette(node: Services, visitor: Visitor) -> None:
     """Here because it needs this module's real node. The tree and the palette are the same on every page."""
-    page = signed_in(visitor(), f"{node.url}/datacenter/options")
+    page = authenticate(visitor(), node.url)
 
     def by_mouse(action: str) -> None:
         page.locator('#tree [data-vmid="100"]').click(button="right")
@@ -46,6 +46,7 @@ def test_console_migration_and_snapshot_take_two_clicks_or_the_palette(node: Ser
         page.keyboard.press("Enter")
 
     for choose in (by_mouse, by_palette):
+        go(page, f"{node.url}/datacenter/options")  # a console would receive the keys
         for action in ("Migrate", "Snapshot"):
             choose(action)
             form = page.locator("#dialog-slot dialog[open] form")
