@@ -88,6 +88,7 @@ ROLL_BACK = Act(
     KEYS,
     lead=_("All changes to disks and configuration since this snapshot are lost."),
     dangerous=True,
+    prominent=True,
     may=_may_roll_back,
     why=WHY,
     applies=lambda row: not row["is_now"] and not row["busy"],

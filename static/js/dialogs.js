@@ -34,7 +34,7 @@ export function open(dialog) {
 }
 
 // The response to a saved dialog empties the slot, which fires no close event.
-document.addEventListener("htmx:oobAfterSwap", ({ target }) => target.id === "dialog-slot" && returnFocus());
+document.addEventListener("htmx:oobBeforeSwap", ({ target }) => target.id === "dialog-slot" && queueMicrotask(returnFocus));
 
 function returnFocus() {
   if (document.querySelector("dialog[open]")) return;

@@ -69,6 +69,8 @@ def furnish(node: Services) -> None:
     for vmid, name in enumerate(("web", "mail", "db", "half", "old"), 100):
         made = here.post("/nodes/alpha/qemu", vmid=vmid, name=name, start=int(name in ("web", "mail")))
         assert here.task_end(made) == "OK"
+    here.post("/pools", poolid="shop")
+    here.put("/pools/shop", vms="101")
     assert here.task_end(here.post("/nodes/alpha/qemu/101/status/suspend")) == "OK"
     here.put(
         "/nodes/alpha/qemu/100/config", memory=1024, net0="virtio,bridge=vmbr0"

@@ -21,8 +21,8 @@ WIDTHS = {360: 740, 1024: 768, 1440: 900}
 DIALOG_WIDTHS = (360, 1440)  # dialogs have a maximum width, so 1024 would show nothing new
 THEMES = ("light", "dark")
 DATACENTER = (
-    "summary", "cluster", "what-if", "options", "machines", "machines/removed", "networks",
-    "machines/foreign", "storage", "images",
+    "summary", "cluster", "what-if", "options", "options/compatibility", "machines",
+    "machines/removed", "networks", "machines/foreign", "storage", "images",
     "backup", "backup/guests", "backup/archives", "backup/calendar", "replication",
     "permissions", "permissions/groups", "permissions/pools", "permissions/roles",
     "permissions/acl", "permissions/tokens", "permissions/two-factor", "permissions/realms",

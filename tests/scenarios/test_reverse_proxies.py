@@ -136,4 +136,4 @@ def test_a_page_names_the_header_that_a_proxy_keeps_back(
 def signed_in(page: Page, node: Visited) -> None:
     page.get_by_label("Password").fill(node.password)
     page.get_by_role("button", name="Sign in", exact=True).click()
-    expect(pages.heading(page, "Cluster Nodes")).to_be_visible()
+    expect(pages.heading(page, "Summary")).to_be_visible()

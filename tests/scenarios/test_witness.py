@@ -121,7 +121,7 @@ def test_the_whole_life_of_a_witness(site: Site) -> None:
     line = site.line()
     ran = site.alpha.command("env", *_pvecm(site.alpha), "qdevice", "setup", line, timeout_s=180)
     assert ran.returncode == 0, ran.stdout + ran.stderr
-    assert "The witness at" in ran.stdout
+    assert "The QDevice at" in ran.stdout
     eventually("the program on the witness ends", lambda: "runs on" in site.said(), 30)
     for node in (site.alpha, site.beta):
         eventually("both count its vote", lambda node=node: votes_as_corosync_counts(node) == (1, 2, 3), SETTLES_S)
