@@ -310,7 +310,7 @@ def test_its_firewall_holds_on_every_node_logs_and_is_cloned_with_it(hosts: Visi
         assert [tried(port, "10.99.0.1", vmid=web.vmid) for port in (81, 82)] == ["refused", "silent"]
         eventually("it is logged", lambda: "DPT=22" in str(alpha.get(f"{web.path}/firewall/log")), SOON_S)
         told = alpha.get("/cluster/firewall/reach", to=web.vmid, dport=80, **{"from": "beta 10.99.0.1"})
-        assert (told["verdict"], told["steps"][1]["why"]) == ("ACCEPT", "Rule 0 of the group web says so.")
+        assert (told["verdict"], told["steps"][1]["why"]) == ("ACCEPT", "Matches rule 0 of the security group web.")
     finally:
         alpha.put("/cluster/firewall/options", enable=0)
     eventually("nothing is filtered", lambda: tried(22) == "refused", SOON_S)

@@ -209,7 +209,7 @@ def test_what_nobody_confirms_goes_back_in_time(whole: Office, tell: Callable[[s
         took_s = time.monotonic() - began_s
         eventually("the former addresses are in use", lambda: addresses_in_use(whole) == former, 30)
         ran = asked.result(30)
-    assert ran.returncode == 1 and "nobody confirmed it" in ran.stderr, ran.stdout + ran.stderr
+    assert ran.returncode == 1 and "not confirmed in time" in ran.stderr, ran.stdout + ran.stderr
     tell(
         f"unconfirmed: back after {took_s:.1f} s of {CONFIRM_S}; longest gap {gap_s(load):.2f} s; {whole.judged(load)}"
     )

@@ -91,7 +91,7 @@ def together(office: Office) -> None:
 
 def test_by_command_a_node_leaves_joins_with_a_token_and_its_content_and_undoes_the_join(office: Office) -> None:
     gamma = office["gamma"]
-    assert "stand-alone now" in by_command(gamma, "leave")
+    assert "now standalone" in by_command(gamma, "leave")
     alone(office)
     ask(gamma, StoreWrite(GUEST.format("gamma"), b"name: of-gamma\n"))
     before = own(office)

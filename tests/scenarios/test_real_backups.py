@@ -147,7 +147,7 @@ def test_a_backup_that_fails_in_the_middle_harms_nothing_and_is_told(alpha: Visi
         elif fault == "killed daemon":
             alpha.kill()
             alpha.start_again()
-        told = {"full": "nas is full|No space", "vanished": "No such file", "silent": "not answered"}.get(
+        told = {"full": "nas is full|No space", "vanished": "No such file", "silent": "not responded"}.get(
             fault, "daemon ended"
         )
         assert any(each in alpha.task_end(upid) for each in told.split("|")), alpha.task_log(upid)
@@ -268,5 +268,5 @@ def test_a_stopped_container_starts_again_while_its_backup_s_target_still_hangs(
         upid = begin(box, storage="nas", bwlimit=64, **{"stall-timeout": 3})
         await_writing(alpha, "")
         run(alpha, "fsfreeze", "--freeze", NAS)
-        assert "not answered" in alpha.task_end(upid)
+        assert "not responded" in alpha.task_end(upid)
         box.do("status/start")

@@ -171,7 +171,7 @@ def test_a_machine_of_virt_install_is_adopted_while_it_runs_moved_and_given_back
     uuid, beta = adopted(hosts, web, "old_web"), hosts["beta"]
     assert web.ask("mine") == ("mine", 1) and web.config()["name"] == "old-web"
     address = web.config()["net0"].removeprefix("virtio=").lower()
-    with pytest.raises(Refused, match="Convert it first"):
+    with pytest.raises(Refused, match="Convert it to a native VM"):
         web.do("snapshot", snapname="before")
     moved = web.migrate(beta)
     assert moved.ask("there") == ("there", 2)
