@@ -70,7 +70,7 @@ def test_a_member_with_an_unreadable_configuration_says_so_everywhere_and_stays_
     gamma.kill()
     gamma.start_again()  # it holds to its own copy from now on, the others to what they have read
     wrong = re.compile(
-        r"corosync\.conf, line \d+: this opens no section.* Version \d+ stays in effect until the file is fixed\."
+        r"corosync\.conf, line \d+: expected a section.* Version \d+ stays in effect until the file is fixed\."
     )
     for node in (alpha, gamma):
         eventually("it says so", lambda at=node: wrong.search(at.pvecm("status").stderr.replace("\n", " ")), SOON_S)
@@ -81,7 +81,7 @@ def test_a_member_with_an_unreadable_configuration_says_so_everywhere_and_stays_
             assert "Standalone node" not in shown
         [button] = re.findall(r"<button[^>]*hx-get=\"[^\"]*create[^>]*>", page(node, "/datacenter/cluster"))
         assert " disabled " in button
-        assert "in the cluster office already" in node.pvecm("create", "another").stderr
+        assert "already a member of the cluster office" in node.pvecm("create", "another").stderr
     eventually("all are members", lambda: alpha.online() == {"alpha", "beta", "gamma"}, SOON_S)
     mended = re.sub(r"config_version: (\d+)", lambda found: f"config_version: {int(found[1]) + 2}", sound)
     alpha.command("sh", "-c", 'printf %s "$1" > /etc/pve/corosync.conf', "sh", mended)

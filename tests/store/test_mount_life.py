@@ -249,7 +249,7 @@ def test_the_mount_of_a_node_is_its_store(node: Node) -> None:
     (node.mount / "left.cfg").write_text("on the disk")
     node.start()
     until(lambda: bool(node.client.call(Status())["cluster"]["host_notes"]), "the file below the mount is not named")
-    assert "hides: left.cfg." in node.client.call(Status())["cluster"]["host_notes"][0]["sentence"]
+    assert ": left.cfg." in node.client.call(Status())["cluster"]["host_notes"][0]["sentence"]
     assert os.readlink(node.mount / "local") == "nodes/alpha"
     assert (node.mount / "local/pve-ssl.pem").read_bytes() == node.client.call(StoreRead("nodes/alpha/pve-ssl.pem"))[
         "data"

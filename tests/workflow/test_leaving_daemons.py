@@ -211,7 +211,7 @@ def test_a_dead_node_is_removed_and_leaving_without_quorum_needs_force(trio):
     wait_until(lambda: len(state(beta)["nodes"]) == 2, 20, "beta knows")
     beta.stop()
     wait_until(lambda: not state(alpha)["store"]["writable"], 20, "alpha has lost its quorum")
-    assert "With force" in leave(alpha)
+    assert "Use force" in leave(alpha)
     assert leave(alpha, force=True).startswith("WARNINGS")
     assert state(alpha)["name"] == "" and state(alpha)["store"]["writable"]
     beta.is_ready = lambda: has_a_problem(beta)  # it comes back to a cluster whose other node is none of it any more
@@ -282,7 +282,7 @@ def test_a_copy_of_a_member_under_another_name_says_what_it_is_and_can_join_as_i
     delta.start_without_waiting()
     wait_until(lambda: has_a_problem(delta), READY_S, "delta says what it is")
     said = state(delta)["problem"]
-    assert "named delta" in said and "alpha" in said and "let it leave the cluster" in said
+    assert "named delta" in said and "alpha" in said and "run Leave Cluster on it" in said
     with pytest.raises(NoQuorum) as refused:
         write(delta, "keyboard: de\n")
     assert said in refused.value.message

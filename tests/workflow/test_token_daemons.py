@@ -63,7 +63,7 @@ def test_killed_on_either_side_a_join_with_a_token_is_taken_back_and_the_token_s
         asked = JoinCluster(
             shown["address"], shown["fingerprint"], token=shown["token"], cluster_uuid=shown["cluster_uuid"]
         )
-        assert "as it was before" in finish(beta, beta.client.call(asked)["upid"])
+        assert "removes the node again" in finish(beta, beta.client.call(asked)["upid"])
         wait_for_death(alpha)
         alpha.start()
         wait_until(lambda: alpha.client.call(TokenRows())[0]["state"] == "good", SOON_S, "its use is given back")

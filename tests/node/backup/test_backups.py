@@ -142,7 +142,7 @@ async def test_one_disk_comes_back_beside_the_one_that_is_there_or_in_its_place(
 
 
 async def test_a_drill_leaves_its_picture_and_nothing_else(office: Office) -> None:
-    with pytest.raises(NotFound, match="no backup"):
+    with pytest.raises(NotFound, match="not a backup"):
         await office.ask(ask.DrillBackup(100))
     volume = await office.back_up()
     await office.done(ask.DrillBackup(100))
@@ -181,7 +181,7 @@ async def test_what_is_no_backup_of_ours_is_refused_by_a_sentence(office: Office
         await office.ask(ask.RestoreBackup("local:backup/vzdump-qemu-7000-2024_01_31-21_00_00.vma.zst", "qemu", 200))
     with pytest.raises(Conflict, match="use qmrestore"):
         await office.ask(ask.RestoreBackup(volume, "lxc", 200))
-    with pytest.raises(InvalidInput, match="no backup"):
+    with pytest.raises(InvalidInput, match="not a backup"):
         await office.ask(ask.RestoreBackup("local:100/vm-100-disk-0.qcow2", "qemu", 200))
 
 
