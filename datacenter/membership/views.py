@@ -40,11 +40,13 @@ async def cluster_page(request: Any) -> HttpResponse:
 
 async def page_context(request: Any) -> dict[str, Any]:
     """What the page shows beside the cluster state."""
-    return {
-        "is_root": await permitted(Call.of(request), ROOT),
-        "removed": await gateway.call(RemovedNodes()),
-        "former": await gateway.call(FormerStores()),
-    }
+    context: dict[str, Any] = {"is_root": await permitted(Call.of(request), ROOT)}
+    for name, listing in (("removed", RemovedNodes()), ("former", FormerStores())):
+        try:
+            context[name] = await gateway.call(listing)
+        except InvalidInput:
+            context[name] = []  # corosync.conf is invalid, which the page's banner reports
+    return context
 
 
 @require_http_methods(["GET", "POST"])

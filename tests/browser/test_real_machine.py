@@ -93,7 +93,7 @@ def test_from_an_image_to_a_machine_that_is_broken_mended_cloned_removed_and_bro
     expect(other.get_by_role("button", name=re.compile("^Roll back.*whole"))).to_be_visible()
     answers(console, "broken", "disk=broken lines=2")
     send(opened(page, "Roll back"))
-    expect(other.locator("tr", has_text="Roll Back").first).to_contain_text("OK")
+    expect(other.locator("#task-list tr", has_text="Roll Back").first).to_contain_text("OK")
     answers(console, "", "disk=good lines=1")
 
     send(opened(page, "Clone"))
