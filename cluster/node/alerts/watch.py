@@ -19,6 +19,7 @@ from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Dispatcher, Mark
 from cluster.alerts.link_conditions import folded
 from cluster.alerts.message import Message, grouped
+from cluster.alerts.quorum_outage import QuorumOutage
 from cluster.alerts.retries import Retries, Retry
 from cluster.control.requests import as_plain
 from cluster.core.operations import Mkdir, Write
@@ -74,7 +75,7 @@ class Alerting:
         self._own: tuple[Condition, ...] = ()
         self._said: dict[int, tuple[Condition, ...]] = {}
         self._passing: list[Passing] = []
-        self._without_since_s: float | None = None
+        self._outage = QuorumOutage()
         self.sources: list[Callable[[], Iterable[Condition]]] = []
         self.sending: set[asyncio.Task[None]] = set()
         self.current: tuple[AlertState, ...] = ()
@@ -122,7 +123,8 @@ class Alerting:
             return
         facts = replace(self._facts, now_s=now_s, of_services=tuple(one for each in self.sources for one in each()))
         own = conditions.conditions(state, facts, current.thresholds, {one.key for one in self._own})
-        self._note_lost_quorum(own, now_s)
+        if outage := self._outage.update(self._options.name, any(one.kind == "quorum-lost" for one in own), now_s):
+            self._pass(outage)
         self._passing = [one for one in self._passing if one.until_s > now_s]
         own = tuple(one for one in (*own, *(each.condition for each in self._passing)) if not current.is_off(one.kind))
         if own != self._own:
@@ -151,18 +153,6 @@ class Alerting:
                        not unsent(one.condition.key), kept.is_silenced(one.condition, now_s))
             for one in self.dispatcher.current.values()
         )  # fmt: skip
-
-    def _note_lost_quorum(self, own: tuple[Condition, ...], now_s: float) -> None:
-        """In a part without quorum nobody can send: it is told afterwards."""
-        lost = any(one.kind == "quorum-lost" for one in own)
-        if lost and self._without_since_s is None:
-            self._without_since_s = now_s
-        elif not lost and self._without_since_s is not None:
-            since_s, self._without_since_s = self._without_since_s, None
-            me = self._options.name
-            when = f"from {_clock(since_s)} to {_clock(now_s)}"
-            sentence = f"{me} had no quorum {when}. This notification was delayed."
-            self._pass(Condition(f"quorum-lost/{me}/{int(since_s)}", "quorum-lost", me, sentence, once=True))
 
     def _pass(self, condition: Condition) -> None:
         self._passing = [*self._passing, Passing(condition, time.time() + LATE_S)][-SAID_MAX:]
@@ -297,7 +287,3 @@ class Alerting:
                 hidden.append(Section(kind, name, {"secret": secret}))
             work += [Mkdir("priv", parents=True), Write(settings.SECRETS, render(hidden))]
         await self._local_store.driver.propose(work, user=user, door="api")
-
-
-def _clock(time_s: float) -> str:
-    return time.strftime("%H:%M:%S UTC", time.gmtime(time_s))

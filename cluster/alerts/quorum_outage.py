@@ -1,0 +1,28 @@
+"""A node without quorum cannot send notifications, so it reports the outage after quorum returns. Pure."""
+
+from __future__ import annotations
+
+import time
+
+from cluster.alerts.condition import Condition
+from cluster.alerts.dispatch import HOLD_S
+
+
+class QuorumOutage:
+    def __init__(self) -> None:
+        self._since_s: float | None = None
+
+    def update(self, node: str, is_lost: bool, now_s: float) -> Condition | None:
+        """Returns the outage that has just ended, unless it was too short for an alert, as during a join."""
+        if is_lost:
+            self._since_s = now_s if self._since_s is None else self._since_s
+            return None
+        since_s, self._since_s = self._since_s, None
+        if since_s is None or now_s - since_s < HOLD_S:
+            return None
+        sentence = f"{node} had no quorum from {_clock(since_s)} to {_clock(now_s)}. This notification was delayed."
+        return Condition(f"quorum-lost/{node}/{int(since_s)}", "quorum-lost", node, sentence, once=True)
+
+
+def _clock(time_s: float) -> str:
+    return time.strftime("%H:%M:%S UTC", time.gmtime(time_s))
