@@ -91,8 +91,9 @@ def _sentences(
     said = [
         f"{configured} votes are configured and {quorum.total_votes} present; {quorum.quorum} are needed now.",
         f"With {votes} expected, {needed} would be needed: this partition would {'' if quorate else 'not '}be quorate.",
-        "The configuration stays read-only, because changes need a majority of the configured votes.",
     ]
+    if quorum.total_votes * 2 <= configured:
+        said.append("The configuration stays read-only, because changes need a majority of the configured votes.")
     if absent:
         names = ", ".join(one.node for one in absent)
         said.append(f"This is only safe if {names} {'is' if len(absent) == 1 else 'are'} powered off.")

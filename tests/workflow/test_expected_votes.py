@@ -21,6 +21,11 @@ def test_a_survivor_would_be_quorate_and_the_store_read_only_all_the_same() -> N
     check_plan(plan, force=False)
 
 
+def test_a_majority_is_not_warned_of_a_read_only_configuration() -> None:
+    plan = plan_expected(NODES, Quorum(True, 3, 2, 2, 3), [1, 2], {}, 2)
+    assert "read-only" not in " ".join(plan.sentences)
+
+
 def test_too_many_expected_votes_change_nothing() -> None:
     plan = plan_expected(NODES, ALONE, [1], {}, 2)
     assert (plan.needed_votes, plan.quorate) == (2, False)
