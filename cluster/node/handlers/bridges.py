@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from cluster.control.conversation import Handler
 from cluster.control.node_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove
 from cluster.control.requests import Request
+from cluster.node.simulation import hardware
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts
@@ -18,7 +19,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     async def listed(request: BridgeList) -> Any:
         demand(request.user, "Sys.Audit")
-        return await node.bridges.rows()
+        return await node.bridges.rows() or (hardware.BRIDGES if node.server else [])
 
     async def make(request: BridgeMake) -> Any:
         demand(request.user, "Sys.Modify")

@@ -16,6 +16,7 @@ from cluster.storage.measuring import Measured, Usage
 
 CORES, MEMORY = 16, 64 * GIB
 IDLE_CORES, IDLE_MEMORY = 0.3, 3 * GIB
+BRIDGES = ({"bridge": "vmbr0", "ports": ["eno1"], "own": 0, "nat": 0},)
 
 
 class SimulatedServer(Host):
