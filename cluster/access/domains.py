@@ -17,7 +17,7 @@ from cluster.formats.key_values import read_property_string
 from cluster.formats.sections import Section, is_true
 
 PATH = "domains.cfg"
-BUILT_IN = {"pam": "Linux PAM standard authentication", "pve": "Quire's own users"}
+BUILT_IN = {"pam": "Linux PAM standard authentication", "pve": "Quire authentication server"}
 REQUIRED = {
     "ldap": ("base_dn", "server1", "user_attr"),
     "ad": ("domain", "server1"),

@@ -135,6 +135,7 @@ FACTORS = Sheet(
             lead=_("Ten single-use codes for signing in if you lose your second factor. They are shown only once."),
             confirms="password",
             shows=lambda answer: "account/_recovery.html",
+            submit=_("Generate"),
         ),
     ),
     auth_methods.FACTOR_ACTS,
@@ -179,7 +180,10 @@ async def _sessions(request: Any) -> list[dict[str, Any]]:
     """The ticket is sent along to tell which session is this one."""
     user = request.quire_user
     found: list[dict[str, Any]] = await gateway.call(SessionList(user.username, user.username, user.ticket))
-    return [{**one, "which": _("Current session") if one["current"] else ""} for one in found]
+    return [
+        {**one, "label": f"{one['address']} → {one['node']}", "which": _("Current session") if one["current"] else ""}
+        for one in found
+    ]
 
 
 SESSIONS = Sheet(

@@ -125,6 +125,7 @@ def _fields(kind: str) -> tuple[Field, ...]:
             Field("port", _("Port"), "number", optional=True, placeholder=_("default"), beside=True),
             Field("mode", _("Encryption"), "choice", choices=modes, value="starttls"),
             Field("username", _("User name"), optional=True),
+            secret,
             Field("mailfrom", _("From address")),
             Field("mailto", _("Recipients"), hint=_("Comma-separated.")),
         )
@@ -133,11 +134,11 @@ def _fields(kind: str) -> tuple[Field, ...]:
             "ntfy": _("Include the topic. Example: https://ntfy.example/alerts"),
             "gotify": _("The server URL, without /message."),
         }.get(kind, "")
-        own = (Field("url", _("URL"), hint=hint),)
+        own = (Field("url", _("URL"), hint=hint), secret)
     if kind == "webhook":
         hint = _("JSON. Variables: {{ title }}, {{ text }}, {{ kind }}, {{ node }}, {{ cluster }}, {{ word }}")
         own = (*own, Field("template", _("Body template"), hint=hint, optional=True))
-    return (*own, secret, _COMMENT, _OFF, _LOCAL)
+    return (*own, _COMMENT, _OFF, _LOCAL)
 
 
 def _add(kind: str, words: str) -> Act:

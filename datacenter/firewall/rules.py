@@ -62,8 +62,9 @@ def _shown(rules: list[dict[str, Any]], about: Values) -> list[dict[str, Any]]:
 def _cells(rule: dict[str, Any]) -> dict[str, Any]:
     verdict = dict(ACTIONS).get(rule["action"], rule["action"])
     service = [rule[key].replace(",", ", ") for key in _SERVICE if key in rule]
+    summary = " ".join(filter(None, (rule["type"].upper(), rule["action"], *service, rule.get("source"))))
     return {
-        "label": gettext("Rule {position}").format(position=rule["pos"]),
+        "label": gettext("Rule {position}").format(position=rule["pos"]) + f": {summary}",
         "way": dict(WAYS)[rule["type"]],
         "rule": rule | {"template": "firewall/_rule.html", "verdict": verdict, "problem": problem(rule)},
         "match": rule | {"template": "firewall/_match.html", "service": service},

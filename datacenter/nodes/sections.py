@@ -8,6 +8,7 @@ from typing import Any, Literal
 
 from django.utils.translation import gettext_noop as _
 
+from datacenter.storage.sheets import KINDS, content_cell
 from datacenter.tasks.listing import task_of
 
 JOURNAL_LINES = 200
@@ -21,8 +22,10 @@ Kind = Literal[
     "usage",
     "storage-status",
     "service-status",
-    "task",
-    "task-status",
+    "label",
+    "storage-content",
+    "start-at-boot",
+    "long-text",
 ]
 
 
@@ -73,9 +76,9 @@ SECTIONS = (
         (
             Column(_("Name"), "storage"),
             Column(_("Status"), "reason", "storage-status"),
-            Column(_("Type"), "type"),
+            Column(_("Type"), "type", "label"),
             Column(_("Usage"), "used_fraction", "usage"),
-            Column(_("Content"), "content"),
+            Column(_("Content"), "content", "storage-content"),
         ),
         empty=_("No storage"),
         live=True,
@@ -88,8 +91,7 @@ SECTIONS = (
         (
             Column(_("Name"), "service"),
             Column(_("Status"), "state", "service-status"),
-            Column(_("Active state"), "active-state"),
-            Column(_("Start at boot"), "unit-state"),
+            Column(_("Start at boot"), "unit-state", "start-at-boot"),
             Column(_("Description"), "desc"),
         ),
         empty=_("No services"),
@@ -111,8 +113,8 @@ SECTIONS = (
         "certificates/info",
         (
             Column(_("File"), "filename"),
-            Column(_("Subject"), "subject"),
-            Column(_("Issuer"), "issuer"),
+            Column(_("Subject"), "subject", "long-text"),
+            Column(_("Issuer"), "issuer", "long-text"),
             Column(_("Valid until"), "notafter", "time"),
             Column(_("Fingerprint"), "fingerprint", "fingerprint"),
         ),
@@ -126,21 +128,7 @@ SECTIONS = (
         (Column(_("Quire version"), "quire_version"), Column(_("Kernel version"), "kversion")),
         hint=_("Install updates with apt, one node at a time."),
     ),
-    NodeSection(
-        "tasks",
-        _("Tasks"),
-        ACTIVITY,
-        "tasks",
-        (
-            Column(_("Task"), "task", "task"),
-            Column(_("Start time"), "starttime", "time"),
-            Column(_("End time"), "endtime", "time"),
-            Column(_("User"), "user"),
-            Column(_("Status"), "task", "task-status"),
-        ),
-        empty=_("No tasks"),
-        live=True,
-    ),
+    NodeSection("tasks", _("Tasks"), ACTIVITY, "tasks", empty=_("No tasks"), live=True),
     NodeSection(
         "journal",
         _("System Log"),
@@ -158,12 +146,18 @@ def named(name: str) -> NodeSection | None:
 
 
 def content(section: NodeSection, result: Any, version: str) -> dict[str, Any]:
-    """The template's context: `lines`, the `rows` of a table, or a single `record`."""
-    if not section.columns:
-        return {"lines": result[1:-1]}  # the first and the last are journal cursors
+    """The template's context: `tasks`, `lines`, the `rows` of a table, or a single `record`."""
     if section.name == "tasks":
-        return {"rows": [{**row, "task": task_of(row)} for row in result]}
+        return {"tasks": [task_of(row) for row in result]}
+    if section.name == "journal":
+        return {"lines": result[1:-1]}  # the first and the last are journal cursors
+    if section.name == "storage":
+        return {"rows": [_storage_row(row) for row in result]}
     if isinstance(result, list):
         return {"rows": result}
     # The API's `pveversion` is the Proxmox VE release that Quire is compatible with.
     return {"record": {**result, "quire_version": version}}
+
+
+def _storage_row(row: dict[str, Any]) -> dict[str, Any]:
+    return {**row, "type": KINDS.get(row["type"], row["type"]), "content": content_cell(row.get("content", ""))}

@@ -101,16 +101,18 @@ def _error(control: Control, text: str) -> str:
     return gettext("Commas are not allowed.") if control.key and "," in text else ""
 
 
-def _edit(name: str, labels: Input | Structured) -> Act:
+def _edit(name: str, labels: Input | Structured, lead: str) -> Act:
     controls = _controls(name, labels)
     return Act(
         f"edit-{name}",
         _("Edit"),
-        _("Edit option"),
+        labels.label,
         "PUT",
         "/cluster/options",
         fields=tuple(_field(name, control) for control in controls),
         keys=("option",),
+        lead=lead,
+        template="options/_dialog.html",
         given=partial(_parameters, name, controls),
         applies=lambda row: row["option"] == name,
         may=lambda own, _row: own.holds("Sys.Modify", "/"),
@@ -126,7 +128,7 @@ def _table(name: str, title: str, options: Labels, lead: str = "") -> Sheet:
         columns=(Column("label", _("Option"), "words"), Column("value", _("Value"), "drawn")),
         rows=partial(_rows, options),
         empty=("", ""),
-        of_row=tuple(_edit(name, labels) for name, labels in options.items()),
+        of_row=tuple(_edit(name, labels, lead) for name, labels in options.items()),
         lead=lead,
         compact=True,
     )

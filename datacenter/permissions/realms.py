@@ -18,7 +18,7 @@ from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
 
 # What the realms that are always there are called until somebody writes another comment.
-BUILT_IN = (_("Linux PAM standard authentication"), _("Quire's own users"))
+BUILT_IN = (_("Linux PAM standard authentication"), _("Quire authentication server"))
 
 FILE = "domains.cfg"
 WHY = _("Requires Realm.Allocate on /access/realm.")

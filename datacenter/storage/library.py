@@ -60,6 +60,7 @@ def _row(place: dict[str, str], volume: dict[str, Any]) -> dict[str, Any]:
         "node": place["node"], "storage": place["storage"], "where": _words(place),
         "volume": volume["volid"], "file": volume["volid"].rpartition("/")[2], "kind": KINDS[volume["content"]],
         "content": volume["content"], "size": volume["used"] or volume["size"], "made": volume["ctime"],
+        "label": f"{volume['volid'].rpartition('/')[2]} · {_words(place)}",
     }  # fmt: skip
 
 

@@ -65,16 +65,20 @@ async def storages(request: Any) -> list[dict[str, Any]]:
     return [_row(each, by_name.get(each["storage"], [])) for each in found]
 
 
+def content_cell(content: str) -> dict[str, Any]:
+    labels = [label for name, label in CONTENT if name in content.split(",")]
+    return {
+        "template": "storage/_content.html",
+        "labels": [_("All content types")] if len(labels) == len(CONTENT) else labels,
+    }
+
+
 def _row(storage: dict[str, Any], states: list[dict[str, Any]]) -> dict[str, Any]:
-    labels = [label for name, label in CONTENT if name in storage.get("content", "").split(",")]
     path = f"{storage['server']}:{storage['export']}" if storage["type"] == "nfs" else storage.get("path", "")
     return {
         **storage,
         **retention_values(storage.get("prune-backups", "")),
-        "uses": {
-            "template": "storage/_content.html",
-            "labels": [_("All content types")] if len(labels) == len(CONTENT) else labels,
-        },
+        "uses": content_cell(storage.get("content", "")),
         "kind": {"template": "storage/_type.html", "label": KINDS.get(storage["type"], storage["type"]), "path": path},
         "use": usage(states, shared=bool(storage.get("shared"))),
         "places": places(states),

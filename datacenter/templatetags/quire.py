@@ -36,8 +36,8 @@ LEVEL_WORDS = {
 }  # fmt: skip
 # The ways in which a change comes into the store.
 DOORS = {
-    "api": gettext_noop("API"), "mount": "/etc/pve", "node": gettext_noop("the node itself"),
-    "page": gettext_noop("a page"), "workflow": gettext_noop("a task"),
+    "api": gettext_noop("API"), "mount": "/etc/pve", "node": gettext_noop("System"),
+    "page": gettext_noop("Web UI"), "workflow": gettext_noop("Task"),
 }  # fmt: skip
 SIZES = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")
 

@@ -3,7 +3,7 @@ import { cpuShare, memoryShare } from "./query.js";
 import { now } from "./store.js";
 
 const { lang } = document.documentElement;
-const relative = new Intl.RelativeTimeFormat(lang, { style: "narrow" });
+const relative = new Intl.RelativeTimeFormat(lang, { style: "short" });
 const decimal = new Intl.NumberFormat(lang, { maximumFractionDigits: 1 });
 const dateTime = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "short" });
 const UNITS = [[86400, "day", "d"], [3600, "hour", "h"], [60, "minute", "min"]];
