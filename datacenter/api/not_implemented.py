@@ -6,21 +6,21 @@ otherwise. The first that fits is the reason given.
 
 from __future__ import annotations
 
-GUESTS = "Quire does not do this with guests yet"
-STORAGE = "Quire does not do this with a storage yet"
+GUESTS = "Quire does not support this guest operation yet"
+STORAGE = "Quire does not support this storage operation yet"
 DISKS = "Quire does not manage disks"
-PACKAGES = "Quire leaves packages to the host's package manager"
-HOST = "Quire does not change this setting of a host: change it on the host itself"
-CONSOLE = "Quire offers no console of a host"
+PACKAGES = "Quire does not manage packages: use the host's package manager"
+HOST = "Quire does not manage this host setting: change it directly on the host"
+CONSOLE = "Quire does not provide a host console"
 CEPH = "Quire does not manage Ceph"
-NETWORK = "Quire does not change a host's network but for bridges (/nodes/NODE/bridges): change it on the host itself"
-SDN = "Quire has no software-defined network"
-ACME = "Quire orders no certificates from an ACME server"
-NOTIFICATIONS = "Quire sends no notifications"
-METRICS = "Quire sends no metrics to other servers"
-MAPPING = "Quire maps no hardware to guests"
-POWER = "Quire does not switch hosts off or on"
-SUBSCRIPTION = "Quire needs no subscription"
+NETWORK = "Quire only manages bridges (/nodes/NODE/bridges): change other network settings directly on the host"
+SDN = "Quire does not support software-defined networking (SDN)"
+ACME = "Quire does not support ordering certificates through ACME"
+NOTIFICATIONS = "Quire does not support this notification API: use /cluster/alerts"
+METRICS = "Quire does not support external metric servers"
+MAPPING = "Quire does not support mapping host hardware to guests"
+POWER = "Quire does not support powering hosts on or off"
+SUBSCRIPTION = "Quire does not require a subscription"
 
 # "METHOD /path" or "/path" for all methods.
 REASONS: dict[str, str] = {
@@ -52,12 +52,12 @@ REASONS: dict[str, str] = {
     "/nodes/*/vncshell": CONSOLE,
     "/nodes/*/vncwebsocket": CONSOLE,
     "/nodes/*/spiceshell": CONSOLE,
-    "/nodes/*/rrd": "Quire draws no pictures of figures: read them with rrddata",
+    "/nodes/*/rrd": "Quire does not render graph images: use rrddata to read the metrics",
     "/cluster/acme": ACME,
     "/cluster/bulk-action": GUESTS,
     "/cluster/ceph": CEPH,
-    "/cluster/ha/groups": "Quire has rules in place of groups: /cluster/ha/rules",
-    "/cluster/jobs": "Quire syncs no realms by schedule",
+    "/cluster/ha/groups": "Quire uses HA rules instead of HA groups: see /cluster/ha/rules",
+    "/cluster/jobs": "Quire does not support scheduled realm synchronization",
     "/cluster/mapping": MAPPING,
     "/cluster/metrics": METRICS,
     "/cluster/notifications": NOTIFICATIONS,
