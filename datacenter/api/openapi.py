@@ -18,29 +18,29 @@ from datacenter.api.permission import PUBLIC
 REFERENCE = "#/components/schemas/{name}"
 FORM, JSON = "application/x-www-form-urlencoded", "application/json"
 ANSWER_TYPE = "application/json;charset=UTF-8"
-FILE = {"description": "The file.", "content": {"application/octet-stream": {"schema": {"type": "string"}}}}
+FILE = {"description": "The file contents.", "content": {"application/octet-stream": {"schema": {"type": "string"}}}}
 TRUTH = {"type": "integer", "enum": [0, 1]}
 # Refusals every endpoint may give; what they hold is `Refusal`.
 REFUSALS = {
-    "400": "A parameter is wrong; `errors` says which and why.",
-    "403": "Who is signed in may not.",
-    "404": "There is no such thing.",
-    "409": "It is not any more what the asker has seen: the digest is another.",
+    "400": "A parameter is invalid. `errors` lists each invalid parameter and the reason.",
+    "403": "The authenticated user does not have the required permission.",
+    "404": "The resource does not exist.",
+    "409": "The resource has changed since it was read: the digest does not match.",
     "424": "The node is not in a cluster.",
-    "500": "It could not be done; the message says why.",
-    "501": "This is not implemented.",
-    "503": "Something this needs does not answer, or there is too much to do.",
-    "504": "It is not known whether it was done.",
-    "595": "The other node cannot be reached.",
-    "596": "The other node is not who it should be.",
+    "500": "The operation failed. `message` contains the reason.",
+    "501": "The operation is not implemented.",
+    "503": "A required service is unavailable, or the server is busy.",
+    "504": "The outcome of the operation is unknown.",
+    "595": "The remote node is unreachable.",
+    "596": "The identity of the remote node could not be verified.",
 }
 
 # Said by the web server before the API is asked, with no body.
 AT_THE_DOOR = {
-    "401": "Nobody is signed in, or the anti-forgery token is missing. A failed sign-in says so in a body.",
-    "408": "The request came too slowly.",
-    "413": "The body is too large.",
-    "431": "The address or the headers are too long.",
+    "401": "The request is not authenticated, or the CSRF token is missing. A failed sign-in includes a response body.",
+    "408": "The server timed out waiting for the request.",
+    "413": "The request body is too large.",
+    "431": "The URL or the request headers are too long.",
 }
 
 
@@ -68,7 +68,11 @@ def document(endpoints: tuple[Endpoint, ...], version: str) -> bytes:
     return msgspec.json.encode(
         {
             "openapi": "3.1.0",
-            "info": {"title": "Quire", "version": version, "description": "The API of every node of the cluster."},
+            "info": {
+                "title": "Quire",
+                "version": version,
+                "description": "The Quire REST API, available on every node in the cluster.",
+            },
             "servers": [{"url": "/api2/json"}],
             "paths": paths,
             "components": {
@@ -124,7 +128,7 @@ def _answer(schema: dict[str, Any]) -> dict[str, Any]:
         "required": ["data"],
         "additionalProperties": False,
     }
-    return {"description": "It was done.", "content": {ANSWER_TYPE: {"schema": envelope}}}
+    return {"description": "The request succeeded.", "content": {ANSWER_TYPE: {"schema": envelope}}}
 
 
 def _refusals() -> dict[str, Any]:
