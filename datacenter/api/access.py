@@ -81,11 +81,13 @@ async def nothing(_call: Call, _asked: NoParameters) -> None:
 
 
 ENDPOINTS = (
-    Endpoint("GET", "/access/ticket", "Nothing; there for clients that look.", nothing, PUBLIC),
+    Endpoint(
+        "GET", "/access/ticket", "Return null. Clients can use this endpoint to probe the sign-in API.", nothing, PUBLIC
+    ),
     Endpoint(
         "POST",
         "/access/ticket",
-        "Sign in with a password, or renew a ticket by giving it as the password.",
+        "Sign in with a password, or renew a ticket by passing it as the password.",
         ticket,
         PUBLIC,
         TicketParameters,

@@ -51,10 +51,14 @@ async def convert(call: Call, asked: ConvertParameters) -> str:
 
 
 ENDPOINTS = (
-    Endpoint("GET", PATH, "What the host's libvirt and LXC have that is no guest.", listing, perm("/vms", "VM.Audit"),
-             OfNode, list[ForeignRow], on_node=True),
-    Endpoint("POST", PATH, "Adopt one as it is; answers with its id.", adopt, ROOT, AdoptParameters, int,
-             on_node=True),
-    post("/give-back", "Leave an adopted machine to libvirt again.", give_back, ROOT, OfGuest),
-    post("/convert", "Make an adopted machine one like any other.", convert, ROOT, ConvertParameters),
+    Endpoint(
+        "GET", PATH, "List the unmanaged libvirt VMs and LXC containers on a node.", listing, perm("/vms", "VM.Audit"),
+        OfNode, list[ForeignRow], on_node=True,
+    ),
+    Endpoint(
+        "POST", PATH, "Adopt an unmanaged guest without modifying it. Returns the guest ID.", adopt, ROOT,
+        AdoptParameters, int, on_node=True,
+    ),
+    post("/give-back", "Return an adopted VM to libvirt.", give_back, ROOT, OfGuest),
+    post("/convert", "Convert a stopped, adopted VM to a regular VM.", convert, ROOT, ConvertParameters),
 )  # fmt: skip

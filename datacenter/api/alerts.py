@@ -113,11 +113,17 @@ def _text(value: Any) -> str:
 
 _SETTING = "/cluster/alerts/settings/{type}/{id}"
 ENDPOINTS = (
-    Endpoint("GET", "/cluster/alerts/current", "What is wrong now.", alerts, AUDIT, returns=list[AlertRow]),
+    Endpoint("GET", "/cluster/alerts/current", "List the active alerts.", alerts, AUDIT, returns=list[AlertRow]),
     Endpoint(
-        "GET", "/cluster/alerts/settings", "Rules, targets and silences.", settings, AUDIT, returns=list[SettingRow]
+        "GET", "/cluster/alerts/settings", "List the alert rules, notification targets and silences.", settings, AUDIT,
+        returns=list[SettingRow],
     ),
-    Endpoint("PUT", _SETTING, "Make or replace a rule, target or silence.", put, MODIFY, SetParameters, secret=True),
-    Endpoint("DELETE", _SETTING, "Remove a rule, target or silence.", remove, MODIFY, SettingParameters),
-    Endpoint("POST", _SETTING, "Try a target: send to it now.", test, MODIFY, SettingParameters, Tested),
+    Endpoint(
+        "PUT", _SETTING, "Create or replace an alert rule, notification target or silence.", put, MODIFY, SetParameters,
+        secret=True,
+    ),
+    Endpoint(
+        "DELETE", _SETTING, "Delete an alert rule, notification target or silence.", remove, MODIFY, SettingParameters,
+    ),
+    Endpoint("POST", _SETTING, "Send a test notification to a target.", test, MODIFY, SettingParameters, Tested),
 )  # fmt: skip

@@ -21,7 +21,10 @@ from datacenter.api.volumes import LOOK_S, OneVolume, name_of
 
 STORAGE = "/nodes/{node}/storage/{storage}"
 FILES = f"{STORAGE}/file-restore"
-READ = Within("Datastore.Allocate on the storage; or Datastore.AllocateSpace, and VM.Backup on the backup's guest.")
+READ = Within(
+    "Datastore.Allocate on the storage, or both Datastore.AllocateSpace on the storage and VM.Backup on the"
+    " backup's guest."
+)
 Keep = Annotated[str, Meta(max_length=256, description="like keep-last=3,keep-daily=7")]
 Offset = Annotated[int, Meta(ge=0, le=2**60, description="a number of bytes")]
 
@@ -120,15 +123,31 @@ def _path(asked: OfFile) -> str:
         raise wrong_field("filepath", "must begin with a slash, or be in base64") from None
 
 
-_PRUNE = Within("Datastore.Allocate on the storage; for one guest Datastore.AllocateSpace, and VM.Backup on it.")
+_PRUNE = Within(
+    "Datastore.Allocate on the storage. To prune a single guest's backups: Datastore.AllocateSpace on the"
+    " storage and VM.Backup on the guest."
+)
 
 ENDPOINTS = (
-    Endpoint("GET", f"{STORAGE}/prunebackups", "Which backups retention would remove.", plan, SEES, PruneParameters,
-             list[PrunedRow], on_node=True),
-    Endpoint("DELETE", f"{STORAGE}/prunebackups", "Remove them.", prune, _PRUNE, PruneParameters, Upid, on_node=True),
-    Endpoint("GET", f"{FILES}/list", "A folder in a backup.", files, READ, OfFile, list[BackedUpFile], on_node=True),
-    Endpoint("GET", f"{FILES}/piece", "A megabyte of a file in a backup.", piece, READ, PieceOfFile, FilePiece,
-             on_node=True, secret=True),
-    Endpoint("GET", f"{FILES}/download", "A file in a backup, or a folder as a tar: its bytes, without an envelope.",
-             download, READ, WholeFile, bytes),
+    Endpoint(
+        "GET", f"{STORAGE}/prunebackups", "Preview which backups the retention settings would prune.", plan, SEES,
+        PruneParameters, list[PrunedRow], on_node=True,
+    ),
+    Endpoint(
+        "DELETE", f"{STORAGE}/prunebackups", "Prune backups according to the retention settings.", prune, _PRUNE,
+        PruneParameters, Upid, on_node=True,
+    ),
+    Endpoint(
+        "GET", f"{FILES}/list", "List the contents of a directory in a backup.", files, READ, OfFile,
+        list[BackedUpFile], on_node=True,
+    ),
+    Endpoint(
+        "GET", f"{FILES}/piece", "Read a one-megabyte chunk of a file in a backup.", piece, READ, PieceOfFile,
+        FilePiece, on_node=True, secret=True,
+    ),
+    Endpoint(
+        "GET", f"{FILES}/download",
+        "Download a file from a backup, or a directory as a tar archive. Returns raw bytes without a JSON" " envelope.",
+        download, READ, WholeFile, bytes,
+    ),
 )  # fmt: skip

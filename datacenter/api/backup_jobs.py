@@ -257,40 +257,49 @@ MODIFY = perm("/", "Sys.Modify")
 _ALL, _ONE, _INFO = "/cluster/backup", "/cluster/backup/{id}", "/cluster/backup-info"
 _EXCUSE = f"{_INFO}/excuses/{{vmid}}"
 OWN = (
-    Endpoint("POST", f"{_ONE}/run", "Run a job now, on every node that has a part in it.", run, MODIFY, OneJob,
+    Endpoint("POST", f"{_ONE}/run", "Run a backup job now on all nodes involved.", run, MODIFY, OneJob,
              list[Begun]),
     Endpoint(
-        "GET", f"{_INFO}/coverage", "How guests stand with their backups.", asks(ask.BackupCoverage),
-        Within("Lists the guests on which the caller has VM.Audit or VM.Backup."), CoverageParameters,
+        "GET", f"{_INFO}/coverage", "List the backup coverage of guests.", asks(ask.BackupCoverage),
+        Within("Only guests on which the caller has VM.Audit or VM.Backup are listed."), CoverageParameters,
         list[CoverageRow],
     ),
-    Endpoint("PUT", _EXCUSE, "Excuse a guest from backups.", asks(ask.ExcuseGuest), MODIFY, Excuse),
-    Endpoint("DELETE", _EXCUSE, "Take a guest's excuse back.", asks(ask.ExcuseGuest), MODIFY, OneGuest),
-    Endpoint("GET", "/cluster/jobs/drill", "When backups are tried.", drill, AUDIT, returns=JobRow),
-    Endpoint("PUT", "/cluster/jobs/drill", "Change when backups are tried.", change_drill, MODIFY, DrillParameters),
+    Endpoint("PUT", _EXCUSE, "Mark a guest as not requiring backups.", asks(ask.ExcuseGuest), MODIFY, Excuse),
+    Endpoint("DELETE", _EXCUSE, "Mark a guest as requiring backups again.", asks(ask.ExcuseGuest), MODIFY, OneGuest),
+    Endpoint("GET", "/cluster/jobs/drill", "Get the restore test schedule.", drill, AUDIT, returns=JobRow),
+    Endpoint("PUT", "/cluster/jobs/drill", "Update the restore test schedule.", change_drill, MODIFY, DrillParameters),
     Endpoint(
-        "GET", "/cluster/jobs/retention-analyze", "What retention leaves of the backups of a schedule.",
-        asks(ask.AnalyzeRetention), SIGNED_IN, RetentionParameters, list[RetainedDay],
+        "GET", "/cluster/jobs/retention-analyze",
+        "Simulate which backups the retention settings would keep for a schedule.", asks(ask.AnalyzeRetention),
+        SIGNED_IN, RetentionParameters, list[RetainedDay],
     ),
     Endpoint(
-        "GET", "/cluster/jobs/calendar", "The hours in which jobs will keep nodes busy.", asks(ask.JobCalendar), AUDIT,
-        CalendarParameters, list[BusyHour],
+        "GET", "/cluster/jobs/calendar", "Forecast the hours in which scheduled jobs will run on each node.",
+        asks(ask.JobCalendar), AUDIT, CalendarParameters, list[BusyHour],
     ),
 )  # fmt: skip
 ENDPOINTS: tuple[Endpoint, ...] = (
-    Endpoint("GET", _ALL, "Backup jobs.", jobs, AUDIT, returns=list[JobRow]),
-    Endpoint("POST", _ALL, "Make a backup job; it takes Datastore.Allocate on its storage.", add, MODIFY, NewJob),
-    Endpoint("GET", _ONE, "A backup job.", job, AUDIT, OneJob, JobRow),
-    Endpoint("PUT", _ONE, "Change a backup job.", change, MODIFY, ChangedJob),
-    Endpoint("DELETE", _ONE, "Remove a backup job; its backups stay.", asks(ask.RemoveBackupJob), MODIFY, OneJob),
-    Endpoint("GET", f"{_ONE}/included_volumes", "What a job saves.", included, AUDIT, OneJob, Included),
+    Endpoint("GET", _ALL, "List the backup jobs.", jobs, AUDIT, returns=list[JobRow]),
     Endpoint(
-        "GET", f"{_INFO}/not-backed-up", "Guests that are in no backup job.", not_backed_up, AUDIT,
+        "POST", _ALL, "Create a backup job. Also requires Datastore.Allocate on the job's storage.", add, MODIFY,
+        NewJob,
+    ),
+    Endpoint("GET", _ONE, "Get a backup job.", job, AUDIT, OneJob, JobRow),
+    Endpoint("PUT", _ONE, "Update a backup job.", change, MODIFY, ChangedJob),
+    Endpoint(
+        "DELETE", _ONE, "Delete a backup job. Existing backups are kept.", asks(ask.RemoveBackupJob), MODIFY, OneJob,
+    ),
+    Endpoint(
+        "GET", f"{_ONE}/included_volumes", "List the guests and volumes included in a backup job.", included, AUDIT,
+        OneJob, Included,
+    ),
+    Endpoint(
+        "GET", f"{_INFO}/not-backed-up", "List the guests that are not in any backup job.", not_backed_up, AUDIT,
         returns=list[GuestWithoutBackup],
     ),
     Endpoint(
-        "GET", "/cluster/jobs/schedule-analyze", "When a schedule comes next.", analyze, SIGNED_IN, ScheduleParameters,
-        list[ScheduledTime],
+        "GET", "/cluster/jobs/schedule-analyze", "List the next run times of a schedule.", analyze, SIGNED_IN,
+        ScheduleParameters, list[ScheduledTime],
     ),
     *OWN,
 )  # fmt: skip

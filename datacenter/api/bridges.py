@@ -60,10 +60,21 @@ async def remove(call: Call, asked: OfBridge) -> None:
 
 
 ENDPOINTS = (
-    Endpoint("GET", PATH, "A node's bridges.", listing, NODE_AUDIT, OfNode, list[BridgeRow], on_node=True),
-    Endpoint("POST", PATH, "Make a bridge, on trial.", make, MODIFY, NewBridge, Upid, on_node=True),
-    Endpoint("POST", f"{PATH}/{{bridge}}/confirm", "Keep a bridge.", confirm, MODIFY, OfBridge, on_node=True),
+    Endpoint("GET", PATH, "List the bridges on a node.", listing, NODE_AUDIT, OfNode, list[BridgeRow], on_node=True),
     Endpoint(
-        "DELETE", f"{PATH}/{{bridge}}", "Remove a bridge that was made here.", remove, MODIFY, OfBridge, on_node=True
+        "POST",
+        PATH,
+        "Create a bridge. The change is reverted unless it is confirmed within the timeout.",
+        make,
+        MODIFY,
+        NewBridge,
+        Upid,
+        on_node=True,
+    ),
+    Endpoint(
+        "POST", f"{PATH}/{{bridge}}/confirm", "Confirm a newly created bridge.", confirm, MODIFY, OfBridge, on_node=True
+    ),
+    Endpoint(
+        "DELETE", f"{PATH}/{{bridge}}", "Delete a bridge that Quire created.", remove, MODIFY, OfBridge, on_node=True
     ),
 )

@@ -164,21 +164,31 @@ async def by_token(_call: Call, asked: TokenMemberParameters) -> dict[str, Any]:
 
 CONFIG = "/cluster/config"
 ENDPOINTS = (
-    Endpoint("GET", f"{CONFIG}/check", "Whether this node is in order, or fit to be a member.", check, AUDIT,
-             returns=list[FindingRow]),
+    Endpoint(
+        "GET", f"{CONFIG}/check", "Check whether this node is healthy or ready to become a cluster member.", check,
+        AUDIT, returns=list[FindingRow],
+    ),
     # Not forwarded: the daemon queries all nodes, to compare them.
     Endpoint("GET", "/nodes/{node}/checks", "Run the host checks of a node.", check_host, NODE_AUDIT, NodeParameters,
              list[FindingRow]),
-    Endpoint("POST", f"{CONFIG}/check", "Look whether this node can create a cluster, or join one.", begin, ROOT,
+    Endpoint("POST", f"{CONFIG}/check", "Start a preflight check for creating or joining a cluster.", begin, ROOT,
              CheckParameters, Begun),
-    Endpoint("GET", f"{CONFIG}/check/{{id}}", "What such a look has found; with `after`, when there is more.", follow,
-             AUDIT, FollowParameters, CheckRow),
-    Endpoint("GET", f"{CONFIG}/verify", "Compare all nodes.", verify, AUDIT, returns=Verified),
-    Endpoint("DELETE", f"{CONFIG}/leftovers", "Move what a former cluster left here into a backup.", remove_leftovers,
-             ROOT, returns=SetAside),
-    Endpoint("POST", f"{CONFIG}/preflight", "Look at a node that would join; asked by that node.", as_member, ROOT,
-             MemberParameters, LookedAt),
+    Endpoint(
+        "GET", f"{CONFIG}/check/{{id}}", "Get the results of a preflight check. With `after`, wait for new results.",
+        follow, AUDIT, FollowParameters, CheckRow,
+    ),
+    Endpoint("GET", f"{CONFIG}/verify", "Verify that all nodes are consistent.", verify, AUDIT, returns=Verified),
+    Endpoint(
+        "DELETE", f"{CONFIG}/leftovers", "Move the files left on this node by a previous cluster into a backup.",
+        remove_leftovers, ROOT, returns=SetAside,
+    ),
+    Endpoint(
+        "POST", f"{CONFIG}/preflight", "Run preflight checks on a joining node. Called by the joining node.", as_member,
+        ROOT, MemberParameters, LookedAt,
+    ),
     # Public: who joins with a token has nothing else to show.
-    Endpoint("POST", f"{CONFIG}/tokens/preflight", "The same, for a join token.", by_token, PUBLIC,
-             TokenMemberParameters, LookedAt),
+    Endpoint(
+        "POST", f"{CONFIG}/tokens/preflight", "Run preflight checks on a joining node, authenticated by a join token.",
+        by_token, PUBLIC, TokenMemberParameters, LookedAt,
+    ),
 )  # fmt: skip

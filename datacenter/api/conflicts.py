@@ -75,15 +75,16 @@ def _row(one: dict[str, Any]) -> dict[str, Any]:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/quire/store/conflicts", "Changes the cluster did not keep, newest first.", listing, ROOT,
-        ListParameters, list[ConflictRow],
+        "GET", "/quire/store/conflicts", "List the configuration changes that the cluster discarded, newest first.",
+        listing, ROOT, ListParameters, list[ConflictRow],
     ),
     Endpoint(
-        "GET", "/quire/store/conflicts/{conflict}", "One of them, with what it would have written.", show, ROOT,
-        ConflictParameters, WholeConflictRow, secret=True,
+        "GET", "/quire/store/conflicts/{conflict}",
+        "Get a discarded change, including the content it would have written.", show, ROOT, ConflictParameters,
+        WholeConflictRow, secret=True,
     ),
     Endpoint(
-        "POST", "/quire/store/conflicts/{conflict}", "Make such a change now, over whatever is there.", make_again,
-        ROOT, MakeParameters, DoneRow,
+        "POST", "/quire/store/conflicts/{conflict}", "Reapply a discarded change, overwriting the current content.",
+        make_again, ROOT, MakeParameters, DoneRow,
     ),
 )  # fmt: skip

@@ -167,7 +167,7 @@ def _interface(told: dict[str, Any]) -> dict[str, Any]:
 
 def _as_for_machines(method: str, below: str, **different: Any) -> Endpoint:
     model = _OF_MACHINES[method, guests.PATH + below]
-    summary = model.summary.replace("machine", "container").replace("serial port", "console")
+    summary = model.summary.replace("VM", "container").replace("serial port", "console").replace("libvirt", "LXC")
     return replace(model, **{"path": PATH + below, "summary": summary, **different})
 
 
@@ -190,7 +190,7 @@ ENDPOINTS = (
     _of_one("GET", "/migrate", handler=planned),
     _of_one("POST", "/migrate", handler=migrate, parameters=ContainerMigration),
     Endpoint(
-        "GET", f"{GUEST}/interfaces", "A running container's addresses.", interfaces, AUDIT, OfGuest,
-        list[ContainerInterface] | None, on_node=True,
+        "GET", f"{GUEST}/interfaces", "List the network interfaces and addresses of a running container.", interfaces,
+        AUDIT, OfGuest, list[ContainerInterface] | None, on_node=True,
     ),
 )  # fmt: skip

@@ -37,9 +37,12 @@ async def purge(call: Call, asked: OfGuest) -> str:
 
 
 ENDPOINTS = (
-    Endpoint("GET", PATH, "Machines deleted in the last seven days, with the space they take.", listing, SIGNED_IN,
+    Endpoint("GET", PATH, "List the guests deleted in the last seven days and their storage usage.", listing, SIGNED_IN,
              OfNode, list[DeletedRow], on_node=True),
-    Endpoint("POST", f"{PATH}/{{vmid}}/restore", "Bring a deleted machine back, as it was.", restore, ALLOCATE, OfGuest,
+    Endpoint("POST", f"{PATH}/{{vmid}}/restore", "Restore a deleted guest from the trash.", restore, ALLOCATE, OfGuest,
              on_node=True),
-    Endpoint("DELETE", f"{PATH}/{{vmid}}", "Delete a machine for good.", purge, ALLOCATE, OfGuest, Upid, on_node=True),
+    Endpoint(
+        "DELETE", f"{PATH}/{{vmid}}", "Permanently delete a guest from the trash.", purge, ALLOCATE, OfGuest, Upid,
+        on_node=True,
+    ),
 )  # fmt: skip

@@ -77,18 +77,20 @@ async def pull(call: Call, asked: PullParameters) -> str:
     return str((await gateway.call(PullImage(asked.storage, asked.reference, asked.filename or "", call.user)))["upid"])
 
 
-_NETWORK = "Sys.AccessNetwork on the node, or Sys.Audit and Sys.Modify on /"
+_NETWORK = "Sys.AccessNetwork on the node, or both Sys.Audit and Sys.Modify on /"
 ENDPOINTS = (
     Endpoint(
-        "GET", "/nodes/{node}/query-url-metadata", "What a server says of a file.", look, Within(f"{_NETWORK}."),
-        LookParameters, FileRow, on_node=True,
+        "GET", "/nodes/{node}/query-url-metadata", "Query the file name, size and MIME type of a URL.", look,
+        Within(f"{_NETWORK}."), LookParameters, FileRow, on_node=True,
     ),
     Endpoint(
-        "POST", "/nodes/{node}/storage/{storage}/download-url", "Have a node fetch a file.", download,
-        Within(f"Datastore.AllocateTemplate on the storage; and {_NETWORK}."), DownloadParameters, Upid, on_node=True,
+        "POST", "/nodes/{node}/storage/{storage}/download-url", "Download a file from a URL to a storage.", download,
+        Within(f"Datastore.AllocateTemplate on the storage, plus either {_NETWORK}."), DownloadParameters, Upid,
+        on_node=True,
     ),
     Endpoint(
-        "POST", "/nodes/{node}/storage/{storage}/oci-registry-pull", "Have a node fetch an OCI image.", pull,
-        Within(f"Datastore.AllocateTemplate on the storage; and {_NETWORK}."), PullParameters, Upid, on_node=True,
+        "POST", "/nodes/{node}/storage/{storage}/oci-registry-pull", "Pull an OCI image from a registry to a storage.",
+        pull, Within(f"Datastore.AllocateTemplate on the storage, plus either {_NETWORK}."), PullParameters, Upid,
+        on_node=True,
     ),
 )  # fmt: skip

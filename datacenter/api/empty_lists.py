@@ -82,7 +82,7 @@ async def nothing(_call: Call, _asked: Any) -> list[Any]:
 
 def _endpoint(path: str, permission: Permission, row_name: str, fields: dict[str, type]) -> Endpoint:
     row: Any = msgspec.defstruct(row_name, list(fields.items()), bases=(OpenRow,), kw_only=True)
-    summary = f"None: {path.rpartition('/')[2]} are not part of this product yet."
+    summary = "Return an empty list. Quire does not support this feature yet."
     returns = list[row]
     return Endpoint("GET", path, summary, nothing, permission, _parameters(path, row_name), returns)
 

@@ -103,7 +103,8 @@ def _parting(one: dict[str, Any]) -> dict[str, Any]:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/cluster/events", "What all nodes recorded, with causes and each node's view.", events, AUDIT,
+        "GET", "/cluster/events",
+        "List the events of all nodes, with their causes and each node's view of the cluster.", events, AUDIT,
         EventParameters, Events,
     ),
 )  # fmt: skip

@@ -56,9 +56,11 @@ async def set_expected(call: Call, asked: SetParameters) -> dict[str, Any]:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/cluster/config/expected", "What expecting so many votes would mean.", plan, AUDIT, PlanParameters, Plan
+        "GET", "/cluster/config/expected", "Preview the effect of changing the expected votes.", plan, AUDIT,
+        PlanParameters, Plan,
     ),
     Endpoint(
-        "PUT", "/cluster/config/expected", "Expect fewer votes for a while.", set_expected, ROOT, SetParameters, Plan
+        "PUT", "/cluster/config/expected", "Temporarily lower the expected votes.", set_expected, ROOT, SetParameters,
+        Plan,
     ),
 )  # fmt: skip

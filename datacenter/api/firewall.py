@@ -21,6 +21,7 @@ from datacenter.api.types import Count, Filter, Text
 
 _IN_PATH: Fields = {"pos": Count, "group": Filter, "name": Filter, "cidr": Text}
 _ACTS: dict[str, Any] = {"POST": "add", "PUT": "change", "DELETE": "remove"}
+_VERBS = {"POST": "Create", "PUT": "Update", "DELETE": "Delete"}
 # Of each part: the parameter that names its section, and the one that names a row.
 _NAMED_BY: dict[Part, tuple[str, str]] = {
     "options": ("", ""), "rules": ("group", "pos"), "aliases": ("", "name"), "entries": ("name", "cidr"),
@@ -162,39 +163,50 @@ def endpoint(
 
 
 def _change(scope: Scope, method: str, below: str, part: Part, what: str, fields: Fields) -> Endpoint:
-    summary = f"{_ACTS[method].capitalize()} {what}."
+    summary = f"{_VERBS[method]} {what}."
     return endpoint(scope, method, below, summary, _changing(scope, part, method), fields | takes.CHANGE)
 
 
 def _list(scope: Scope, below: str, part: Part, what: str, new: Fields, changed: Fields) -> Iterator[Endpoint]:
     one = f"{below}/{{{_NAMED_BY[part][1]}}}"
     ignored: Fields = {"type": Filter, "full": bool} if scope is NODE else {}  # published by 0.1.0
-    yield endpoint(scope, "GET", below, f"The {part}.", _reading(scope, part, one=False), ignored, list[OpenRow])
-    yield endpoint(scope, "GET", one, f"{what.capitalize()}.", _reading(scope, part, one=True), {}, OpenRow)
+    summary = "List the entries of an IP set." if part == "entries" else f"List the firewall {part}."
+    yield endpoint(scope, "GET", below, summary, _reading(scope, part, one=False), ignored, list[OpenRow])
+    yield endpoint(scope, "GET", one, f"Get {what}.", _reading(scope, part, one=True), {}, OpenRow)
     for method, path, fields in (("POST", below, new), ("PUT", one, changed), ("DELETE", one, {})):
         yield _change(scope, method, path, part, what, fields)
 
 
 def _endpoints(scope: Scope) -> Iterator[Endpoint]:
-    yield endpoint(scope, "GET", "/options", "The options.", _reading(scope, "options", one=True), {}, OpenRow)
-    yield _change(scope, "PUT", "/options", "options", "options", scope.options | takes.DELETE)
-    yield from _list(scope, "/rules", "rules", "a rule", takes.NEW_RULE, takes.CHANGED_RULE)
+    yield endpoint(
+        scope, "GET", "/options", "Get the firewall options.", _reading(scope, "options", one=True), {}, OpenRow
+    )
+    yield _change(scope, "PUT", "/options", "options", "the firewall options", scope.options | takes.DELETE)
+    yield from _list(scope, "/rules", "rules", "a firewall rule", takes.NEW_RULE, takes.CHANGED_RULE)
     if scope is NODE:
         return
-    yield from _list(scope, "/aliases", "aliases", "an alias", takes.ALIAS, takes.ALIAS | {"rename": Filter})
-    yield endpoint(scope, "GET", "/ipset", "The sets.", _reading(scope, "sets", one=False), {}, list[OpenRow])
-    yield _change(scope, "POST", "/ipset", "sets", "or rename a set", takes.SECTION | {"name*": Filter})
-    yield _change(scope, "DELETE", "/ipset/{name}", "sets", "a set", {"force": bool})
-    yield from _list(scope, "/ipset/{name}", "entries", "an entry", takes.ENTRY, takes.ENTRY)
+    yield from _list(scope, "/aliases", "aliases", "a firewall alias", takes.ALIAS, takes.ALIAS | {"rename": Filter})
+    yield endpoint(scope, "GET", "/ipset", "List the IP sets.", _reading(scope, "sets", one=False), {}, list[OpenRow])
+    yield _change(scope, "POST", "/ipset", "sets", "or rename an IP set", takes.SECTION | {"name*": Filter})
+    yield _change(scope, "DELETE", "/ipset/{name}", "sets", "an IP set", {"force": bool})
+    yield from _list(scope, "/ipset/{name}", "entries", "an IP set entry", takes.ENTRY, takes.ENTRY)
     filters: Fields = {"type": Filter, "full": bool}  # `full` was published by 0.1.0, and is ignored
-    yield endpoint(scope, "GET", "/refs", "What rules may name.", _references(scope), filters, list[OpenRow])
+    yield endpoint(
+        scope,
+        "GET",
+        "/refs",
+        "List the aliases and IP sets that rules can reference.",
+        _references(scope),
+        filters,
+        list[OpenRow],
+    )
 
 
 ENDPOINTS = (
     *(each for scope in (CLUSTER, NODE, *GUESTS) for each in _endpoints(scope)),
-    endpoint(CLUSTER, "GET", "/macros", "The macros.", macros, {}, list[OpenRow], SIGNED_IN),
-    endpoint(CLUSTER, "GET", "/groups", "The groups of rules.", groups, {}, list[OpenRow], SIGNED_IN),
-    _change(CLUSTER, "POST", "/groups", "groups", "or rename a group", takes.SECTION | {"group*": Filter}),
-    _change(CLUSTER, "DELETE", "/groups/{group}", "groups", "a group", {}),
-    *_list(CLUSTER, "/groups/{group}", "rules", "a rule", takes.NEW_RULE, takes.CHANGED_RULE),
+    endpoint(CLUSTER, "GET", "/macros", "List the firewall macros.", macros, {}, list[OpenRow], SIGNED_IN),
+    endpoint(CLUSTER, "GET", "/groups", "List the security groups.", groups, {}, list[OpenRow], SIGNED_IN),
+    _change(CLUSTER, "POST", "/groups", "groups", "or rename a security group", takes.SECTION | {"group*": Filter}),
+    _change(CLUSTER, "DELETE", "/groups/{group}", "groups", "a security group", {}),
+    *_list(CLUSTER, "/groups/{group}", "rules", "a firewall rule", takes.NEW_RULE, takes.CHANGED_RULE),
 )

@@ -18,8 +18,11 @@ from datacenter.api.types import Address, Count, Filter, GuestId, ObjectPath, Te
 
 Port = Annotated[int, msgspec.Meta(ge=1, le=65535, description="a number from 1 to 65535")]
 LOG = {"start": Count, "limit": Count, "since": Time, "until": Time, "newest": bool}
-CHANGE = Within("Sys.Modify on the place; on a guest VM.Config.Network.")
-CONNECT = Within("Sys.AccessNetwork on the node, or Sys.Audit and Sys.Modify on /; VM.Console on the container.")
+CHANGE = Within("Sys.Modify on the path given in `place`, or VM.Config.Network if the path is a guest.")
+CONNECT = Within(
+    "Sys.AccessNetwork on the node, or both Sys.Audit and Sys.Modify on /. Connecting from a container"
+    " requires VM.Console on the container."
+)
 _DETAILS = {"SRC": "source", "DST": "dest", "PROTO": "proto", "SPT": "sport", "DPT": "dport"}
 
 
@@ -78,16 +81,30 @@ async def attempt(call: Call, asked: Any) -> Any:
 
 ENDPOINTS = (
     *(
-        endpoint(scope, "GET", "/log", "Packets that were logged.", log, LOG, list[OpenRow],
+        endpoint(scope, "GET", "/log", "Read the firewall log.", log, LOG, list[OpenRow],
                  perm(scope.place, "Sys.Syslog" if scope is NODE else "VM.Console"), on_node=True)
         for scope in (NODE, *GUESTS)
     ),
-    endpoint(NODE, "GET", "/status", "Whether the rules are in force on a node.", status, {}, OpenRow, on_node=True),
-    endpoint(NODE, "POST", "/try", "Connect by TCP from a node or its container.", attempt,
+    endpoint(
+        NODE, "GET", "/status", "Check whether the firewall rules are active on a node.", status, {}, OpenRow,
+        on_node=True,
+    ),
+    endpoint(NODE, "POST", "/try", "Test a TCP connection from a node or one of its containers.", attempt,
              {"dest*": Address, "dport*": Port, "vmid": GuestId}, str, CONNECT, on_node=True),
-    endpoint(CLUSTER, "GET", "/trials", "Changes that are on trial.", trials, {}, list[OpenRow], SIGNED_IN),
-    endpoint(CLUSTER, "POST", "/trials", "Keep what is on trial.", keep, {"place": ObjectPath}, None, CHANGE),
-    endpoint(CLUSTER, "DELETE", "/trials", "Take it back at once.", take_back, {"place": ObjectPath}, None, CHANGE),
-    Endpoint("GET", f"{CLUSTER.path}/reach", "Whether one reaches another, and by which rule.", reach, AUDIT,
-             ReachParameters, OpenRow),
+    endpoint(
+        CLUSTER, "GET", "/trials", "List the firewall changes that are pending confirmation.", trials, {},
+        list[OpenRow], SIGNED_IN,
+    ),
+    endpoint(
+        CLUSTER, "POST", "/trials", "Confirm a pending firewall change.", keep, {"place": ObjectPath}, None, CHANGE,
+    ),
+    endpoint(
+        CLUSTER, "DELETE", "/trials", "Revert a pending firewall change immediately.", take_back, {"place": ObjectPath},
+        None, CHANGE,
+    ),
+    Endpoint(
+        "GET", f"{CLUSTER.path}/reach",
+        "Check whether the firewall allows traffic from a source to a destination, and which rule applies.", reach,
+        AUDIT, ReachParameters, OpenRow,
+    ),
 )  # fmt: skip

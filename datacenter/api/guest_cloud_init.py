@@ -47,9 +47,14 @@ async def dump(call: Call, asked: DumpParameters) -> str:
 
 
 ENDPOINTS = (
-    Endpoint("GET", PATH, "What cloud-init's disc says, and what has changed since.", changes, AUDIT, OfGuest,
+    Endpoint("GET", PATH, "List the current and pending values of the cloud-init drive.", changes, AUDIT, OfGuest,
              list[ChangeRow]),
-    Endpoint("PUT", PATH, "Make cloud-init's disc anew.", renew, perm("/vms/{vmid}", "VM.Config.Cloudinit"), OfGuest,
-             on_node=True),
-    Endpoint("GET", f"{PATH}/dump", "A document of cloud-init's disc.", dump, AUDIT, DumpParameters, str, on_node=True),
+    Endpoint(
+        "PUT", PATH, "Regenerate the cloud-init drive.", renew, perm("/vms/{vmid}", "VM.Config.Cloudinit"), OfGuest,
+        on_node=True,
+    ),
+    Endpoint(
+        "GET", f"{PATH}/dump", "Get the generated cloud-init user, network or meta data.", dump, AUDIT, DumpParameters,
+        str, on_node=True,
+    ),
 )  # fmt: skip

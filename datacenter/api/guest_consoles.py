@@ -81,11 +81,16 @@ async def no_socket(_call: Call, _asked: SocketParameters) -> Any:
 
 
 ENDPOINTS = (
-    Endpoint("POST", f"{GUEST}/vncproxy", "Ask for a machine's screen.", screen, CONSOLE, ScreenParameters, Screen,
-             secret=True),
-    Endpoint("POST", f"{GUEST}/termproxy", "Ask for a machine's serial port as text.", terminal, CONSOLE,
+    Endpoint(
+        "POST", f"{GUEST}/vncproxy", "Create a VNC console ticket for a VM.", screen, CONSOLE, ScreenParameters, Screen,
+        secret=True,
+    ),
+    Endpoint("POST", f"{GUEST}/termproxy", "Create a terminal ticket for a VM's serial port.", terminal, CONSOLE,
              TerminalParameters, Terminal, secret=True),
-    Endpoint("POST", f"{GUEST}/spiceproxy", "Refused: screens are shown by VNC.", spice, CONSOLE, SpiceParameters),
-    Endpoint("GET", f"{GUEST}/vncwebsocket", "The WebSocket of a console that was asked for.", no_socket, CONSOLE,
+    Endpoint(
+        "POST", f"{GUEST}/spiceproxy", "Return an error, because SPICE is not supported. Use `vncproxy` instead.",
+        spice, CONSOLE, SpiceParameters,
+    ),
+    Endpoint("GET", f"{GUEST}/vncwebsocket", "Open the WebSocket for a console ticket.", no_socket, CONSOLE,
              SocketParameters, Port),
 )  # fmt: skip

@@ -82,9 +82,11 @@ async def feature(call: Call, asked: FeatureParameters) -> Feature:
 
 
 ENDPOINTS = (
-    Endpoint("PUT", f"{GUEST}/resize", "Make a disk larger.", resize, DISK, ResizeParameters, Upid, on_node=True),
-    Endpoint("PUT", f"{GUEST}/unlink", "Take disks out of a machine.", unlink, DISK, UnlinkParameters, on_node=True),
-    post("/move_disk", "Move a disk to another storage or machine.", move, DISK, MoveParameters),
-    Endpoint("GET", f"{GUEST}/feature", "Whether a machine can be cloned, copied or kept.", feature, AUDIT,
+    Endpoint(
+        "PUT", f"{GUEST}/resize", "Increase the size of a disk.", resize, DISK, ResizeParameters, Upid, on_node=True,
+    ),
+    Endpoint("PUT", f"{GUEST}/unlink", "Detach disks from a VM.", unlink, DISK, UnlinkParameters, on_node=True),
+    post("/move_disk", "Move a disk to another storage or VM.", move, DISK, MoveParameters),
+    Endpoint("GET", f"{GUEST}/feature", "Check whether a VM supports snapshots, cloning or copying.", feature, AUDIT,
              FeatureParameters, Feature, on_node=True),
 )  # fmt: skip

@@ -243,14 +243,16 @@ def typed(key: str, value: str, type_: str = "qemu") -> Any:
 
 ENDPOINTS = (
     Endpoint(
-        "POST", PATH, "Make a machine.", create, MAKE, NewGuest, Upid, on_node=True,
+        "POST", PATH, "Create a VM.", create, MAKE, NewGuest, Upid, on_node=True,
     ),
-    Endpoint("GET", f"{GUEST}/config", "A machine's settings.", config, AUDIT, ConfigParameters, ConfigRow),
-    Endpoint("PUT", f"{GUEST}/config", "Change settings.", change, CONFIG, ChangedGuest, on_node=True),
-    post("/config", "Change settings as a task.", change_later, CONFIG, ChangedGuest),
-    Endpoint("GET", f"{GUEST}/pending", "Settings, with what waits for the next start.", pending, AUDIT, OfGuest,
-             list[PendingRow]),
-    post("/clone", "Clone a machine or a template.", clone, CLONE, CloneParameters),
-    post("/template", "Make a machine a template.", template, ALLOCATE, TemplateParameters),
-    Endpoint("DELETE", GUEST, "Delete a machine.", destroy, ALLOCATE, DestroyParameters, Upid, on_node=True),
+    Endpoint("GET", f"{GUEST}/config", "Get the configuration of a VM.", config, AUDIT, ConfigParameters, ConfigRow),
+    Endpoint("PUT", f"{GUEST}/config", "Update the configuration of a VM.", change, CONFIG, ChangedGuest, on_node=True),
+    post("/config", "Update the configuration of a VM in a background task.", change_later, CONFIG, ChangedGuest),
+    Endpoint(
+        "GET", f"{GUEST}/pending", "Get the configuration of a VM, including changes pending until the next start.",
+        pending, AUDIT, OfGuest, list[PendingRow],
+    ),
+    post("/clone", "Clone a VM or template.", clone, CLONE, CloneParameters),
+    post("/template", "Convert a VM to a template.", template, ALLOCATE, TemplateParameters),
+    Endpoint("DELETE", GUEST, "Delete a VM.", destroy, ALLOCATE, DestroyParameters, Upid, on_node=True),
 )  # fmt: skip

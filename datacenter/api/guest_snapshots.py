@@ -87,12 +87,17 @@ async def describe(call: Call, asked: DescribeParameters) -> None:
 
 ONE = f"{GUEST}/snapshot/{{snapname}}"
 ENDPOINTS = (
-    Endpoint("GET", f"{GUEST}/snapshot", "A machine's snapshots.", snapshots, AUDIT, OfGuest, list[SnapshotRow],
+    Endpoint("GET", f"{GUEST}/snapshot", "List the snapshots of a VM.", snapshots, AUDIT, OfGuest, list[SnapshotRow],
              on_node=True),
-    post("/snapshot", "Keep a machine as it is now.", take, SNAPSHOT, TakeParameters),
+    post("/snapshot", "Create a snapshot of a VM.", take, SNAPSHOT, TakeParameters),
     Endpoint("DELETE", ONE, "Delete a snapshot.", delete, SNAPSHOT, DeleteParameters, Upid, on_node=True),
-    Endpoint("POST", f"{ONE}/rollback", "Take a machine back to a snapshot.", rollback, BACK, RollbackParameters, Upid,
+    Endpoint("POST", f"{ONE}/rollback", "Roll back a VM to a snapshot.", rollback, BACK, RollbackParameters, Upid,
              on_node=True),
-    Endpoint("GET", f"{ONE}/config", "What a machine was at a snapshot.", config, LOOK, OfSnapshot, OpenRow),
-    Endpoint("PUT", f"{ONE}/config", "Describe a snapshot.", describe, SNAPSHOT, DescribeParameters, on_node=True),
+    Endpoint(
+        "GET", f"{ONE}/config", "Get the VM configuration stored in a snapshot.", config, LOOK, OfSnapshot, OpenRow,
+    ),
+    Endpoint(
+        "PUT", f"{ONE}/config", "Update the description of a snapshot.", describe, SNAPSHOT, DescribeParameters,
+        on_node=True,
+    ),
 )  # fmt: skip

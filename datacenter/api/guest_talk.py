@@ -18,17 +18,17 @@ from datacenter.api.permission import perm
 LISTENS = perm("/vms/{vmid}", "VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted", any=True)
 CONSOLE = perm("/vms/{vmid}", "VM.Console")
 _TOLD = {
-    "get-fsinfo": "A machine's file systems, as it has them.",
-    "get-host-name": "What a machine calls itself.",
-    "get-memory-block-info": "How large a machine's memory blocks are.",
-    "get-memory-blocks": "A machine's memory blocks.",
-    "get-osinfo": "Which system runs in a machine.",
-    "get-time": "A machine's clock.",
-    "get-timezone": "A machine's time zone.",
-    "get-users": "Who is signed in to a machine.",
-    "get-vcpus": "A machine's processors, as it sees them.",
-    "info": "What a machine's agent can do.",
-    "network-get-interfaces": "A machine's network interfaces with their addresses.",
+    "get-fsinfo": "List the file systems reported by the guest agent.",
+    "get-host-name": "Get the host name reported by the guest agent.",
+    "get-memory-block-info": "Get the memory block size reported by the guest agent.",
+    "get-memory-blocks": "List the memory blocks reported by the guest agent.",
+    "get-osinfo": "Get the operating system details reported by the guest agent.",
+    "get-time": "Get the system time reported by the guest agent.",
+    "get-timezone": "Get the time zone reported by the guest agent.",
+    "get-users": "List the signed-in users reported by the guest agent.",
+    "get-vcpus": "List the vCPUs reported by the guest agent.",
+    "info": "List the commands that the guest agent supports.",
+    "network-get-interfaces": "List the network interfaces and addresses reported by the guest agent.",
 }
 
 
@@ -61,7 +61,9 @@ ENDPOINTS = (
         Endpoint("GET", f"{GUEST}/agent/{name}", text, _asking(name), LISTENS, OfGuest, Answer, on_node=True)
         for name, text in _TOLD.items()
     ),
-    Endpoint("POST", f"{GUEST}/agent/ping", "Whether a machine's agent answers.", _asking("ping"), LISTENS, OfGuest,
-             Answer, on_node=True),
-    Endpoint("PUT", f"{GUEST}/sendkey", "Press a key of a machine.", press, CONSOLE, KeyParameters, on_node=True),
+    Endpoint(
+        "POST", f"{GUEST}/agent/ping", "Check whether the guest agent responds.", _asking("ping"), LISTENS, OfGuest,
+        Answer, on_node=True,
+    ),
+    Endpoint("PUT", f"{GUEST}/sendkey", "Send a key press to a VM.", press, CONSOLE, KeyParameters, on_node=True),
 )  # fmt: skip

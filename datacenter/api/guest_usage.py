@@ -34,6 +34,6 @@ async def rrddata(call: Call, asked: UsageParameters) -> list[dict[str, Any]]:
 
 
 ENDPOINTS = (
-    Endpoint("GET", f"{GUEST}/rrddata", "A machine's figures over time.", rrddata, AUDIT, UsageParameters,
+    Endpoint("GET", f"{GUEST}/rrddata", "Get the resource usage history of a VM.", rrddata, AUDIT, UsageParameters,
              list[MachinePoint], on_node=True),
 )  # fmt: skip

@@ -155,13 +155,13 @@ def post(path: str, summary: str, handler: Any, permission: Permission, paramete
 
 
 ENDPOINTS = (
-    Endpoint("GET", PATH, "The machines of a node.", machines, SIGNED_IN, ListParameters, list[GuestRow]),
-    Endpoint("GET", f"{GUEST}/status/current", "How a machine stands.", current, AUDIT, OfGuest, GuestRow),
-    post("/status/start", "Start a machine.", start, POWER, StartParameters),
-    post("/status/stop", "Pull a machine's plug.", stop, POWER, StopParameters),
-    post("/status/shutdown", "Ask a machine to end.", shutdown, POWER, ShutdownParameters),
-    post("/status/reboot", "End a machine and start it, with what was pending.", reboot, POWER, Timed),
-    post("/status/reset", "Press a machine's reset button.", reset, POWER, Timed),
-    post("/status/suspend", "Let a machine wait.", suspend, POWER, SuspendParameters),
-    post("/status/resume", "Let a machine that waits go on.", resume, POWER, ResumeParameters),
+    Endpoint("GET", PATH, "List the VMs on a node.", machines, SIGNED_IN, ListParameters, list[GuestRow]),
+    Endpoint("GET", f"{GUEST}/status/current", "Get the current status of a VM.", current, AUDIT, OfGuest, GuestRow),
+    post("/status/start", "Start a VM.", start, POWER, StartParameters),
+    post("/status/stop", "Stop a VM immediately, without a graceful shutdown.", stop, POWER, StopParameters),
+    post("/status/shutdown", "Shut down a VM gracefully.", shutdown, POWER, ShutdownParameters),
+    post("/status/reboot", "Reboot a VM and apply its pending changes.", reboot, POWER, Timed),
+    post("/status/reset", "Hard-reset a VM.", reset, POWER, Timed),
+    post("/status/suspend", "Suspend a VM.", suspend, POWER, SuspendParameters),
+    post("/status/resume", "Resume a suspended VM.", resume, POWER, ResumeParameters),
 )

@@ -92,25 +92,49 @@ async def try_device(call: Call, asked: Any) -> Any:
 
 NODE, DEVICE, NAME = "/nodes/{name}", "/fence-devices/{name}", {"name*": NodeName}
 ENDPOINTS = (
-    endpoint("GET", "/status/current", "Quorum, master, agents and resources.", current, {}, list[HaRow]),
-    endpoint("GET", "/status/manager_status", "What master and agents have written.", manager_status, {}, OpenRow),
-    endpoint("GET", "/status/overview", "Nodes, times, and what each guest's node's death would bring.", overview, {},
-             OpenRow),
-    endpoint("POST", "/status/disarm-ha", "Release every lease and watchdog.", disarm,
+    endpoint(
+        "GET", "/status/current", "Get the status of the quorum, HA master, agents and resources.", current, {},
+        list[HaRow],
+    ),
+    endpoint(
+        "GET", "/status/manager_status", "Get the raw status written by the HA master and agents.", manager_status, {},
+        OpenRow,
+    ),
+    endpoint(
+        "GET", "/status/overview",
+        "Get an HA overview: nodes, timings and the expected outcome for each guest if its node fails.", overview, {},
+        OpenRow,
+    ),
+    endpoint("POST", "/status/disarm-ha", "Disarm HA, releasing all leases and watchdogs.", disarm,
              {"resource-mode*": Literal["freeze", "ignore"]}),
-    endpoint("POST", "/status/arm-ha", "Protect the guests again.", arm, {}),
-    endpoint("POST", f"{NODE}/maintenance", "Move a node's protected guests away.", begin_maintenance, NAME),
-    endpoint("DELETE", f"{NODE}/maintenance", "Bring them back.", end_maintenance, NAME),
-    endpoint("POST", f"{NODE}/is-off", "Vouch that a silent node is off: its guests start elsewhere.", confirm_off,
-             NAME | {"confirm*": Filter}),
-    endpoint("GET", "/what-if", "Which guest would start where if these nodes died.", what_if, {"off*": Listing},
-             list[OpenRow]),
-    endpoint("GET", "/decisions", "Why guests were moved.", decisions, {}, list[OpenRow]),
-    endpoint("GET", "/decisions/{serial}", "One decision with its inputs, made again.", replay, {"serial*": Count},
-             OpenRow),
-    endpoint("GET", "/fence-devices", "What can switch each node off.", devices, {}, list[OpenRow]),
-    endpoint("PUT", DEVICE, "Say what switches a node off.", change_device,
+    endpoint("POST", "/status/arm-ha", "Re-arm HA so that guests are protected again.", arm, {}),
+    endpoint(
+        "POST", f"{NODE}/maintenance", "Enable HA maintenance mode on a node and move its HA resources to other nodes.",
+        begin_maintenance, NAME,
+    ),
+    endpoint(
+        "DELETE", f"{NODE}/maintenance", "Disable HA maintenance mode on a node and move its HA resources back.",
+        end_maintenance, NAME,
+    ),
+    endpoint(
+        "POST", f"{NODE}/is-off",
+        "Confirm that an unresponsive node is powered off, so that its guests start on other nodes.", confirm_off,
+        NAME | {"confirm*": Filter},
+    ),
+    endpoint(
+        "GET", "/what-if", "Simulate the failure of the given nodes and list where each guest would start.", what_if,
+        {"off*": Listing}, list[OpenRow],
+    ),
+    endpoint("GET", "/decisions", "List the HA placement decisions and their reasons.", decisions, {}, list[OpenRow]),
+    endpoint(
+        "GET", "/decisions/{serial}", "Get an HA decision with its inputs, and replay it.", replay, {"serial*": Count},
+        OpenRow,
+    ),
+    endpoint("GET", "/fence-devices", "List the fence devices of all nodes.", devices, {}, list[OpenRow]),
+    endpoint("PUT", DEVICE, "Set the fence device of a node.", change_device,
              NAME | {"agent*": Filter, "options": LongText, "password": Password}, permission=ROOT),
-    endpoint("DELETE", DEVICE, "Forget a node's fence device.", remove_device, NAME, permission=ROOT),
-    endpoint("POST", f"{DEVICE}/status", "Ask the device whether its node is on.", try_device, NAME, str),
+    endpoint("DELETE", DEVICE, "Delete the fence device of a node.", remove_device, NAME, permission=ROOT),
+    endpoint(
+        "POST", f"{DEVICE}/status", "Query the power state of a node through its fence device.", try_device, NAME, str,
+    ),
 )  # fmt: skip

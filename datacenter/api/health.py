@@ -50,7 +50,7 @@ async def tell(_call: Call, _asked: NoParameters) -> dict[str, Any]:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/quire/health", "How the cluster is, why, and what could be arranged better.", tell, AUDIT,
+        "GET", "/quire/health", "Get the cluster health status, with reasons and recommendations.", tell, AUDIT,
         returns=HealthRow,
     ),
 )  # fmt: skip

@@ -49,7 +49,7 @@ async def rrddata(_call: Call, asked: HistoryParameters) -> list[dict[str, Any]]
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/nodes/{node}/rrddata", "A node's figures over time.", rrddata, NODE_AUDIT, HistoryParameters,
-        list[Point],
+        "GET", "/nodes/{node}/rrddata", "Get the resource usage history of a node.", rrddata, NODE_AUDIT,
+        HistoryParameters, list[Point],
     ),
 )  # fmt: skip

@@ -258,26 +258,37 @@ _CUSTOM = "/nodes/{node}/certificates/custom"
 _CHANGE = perm("/nodes/{node}", "Sys.Modify")
 ENDPOINTS = (
     Endpoint(
-        "POST", _CUSTOM, "Serve a certificate of your own.", set_certificate, _CHANGE, CustomCertificateParameters,
+        "POST", _CUSTOM, "Install a custom TLS certificate.", set_certificate, _CHANGE, CustomCertificateParameters,
         Certificate,
     ),
     Endpoint(
-        "DELETE", _CUSTOM, "Serve the cluster's certificate again.", remove_certificate, _CHANGE, RestartParameters
+        "DELETE", _CUSTOM, "Delete the custom TLS certificate and revert to the cluster's certificate.",
+        remove_certificate, _CHANGE, RestartParameters,
     ),
-    _on_node("time", "The host's clock and time zone.", clock, NODE_AUDIT, Clock),
-    _on_node("dns", "The host's name servers.", dns, NODE_AUDIT, Dns),
-    _on_node("hosts", "The host's own list of names.", names, NODE_AUDIT, Names),
-    _on_node("services", "Services a cluster leans on.", services, NODE_AUDIT, list[Service]),
-    _on_node("services/{service}/state", "One service.", service_state, NODE_AUDIT, Service, ServiceParameters),
+    _on_node("time", "Get the time and time zone of a node.", clock, NODE_AUDIT, Clock),
+    _on_node("dns", "Get the DNS settings of a node.", dns, NODE_AUDIT, Dns),
+    _on_node("hosts", "Get the contents of /etc/hosts on a node.", names, NODE_AUDIT, Names),
+    _on_node("services", "List the system services that the cluster depends on.", services, NODE_AUDIT, list[Service]),
     _on_node(
-        "apt/update", "Packages that wait for a newer version.", updates, _CHANGE,
+        "services/{service}/state", "Get the state of a service.", service_state, NODE_AUDIT, Service,
+        ServiceParameters,
+    ),
+    _on_node(
+        "apt/update", "List the available package updates.", updates, _CHANGE,
         list[PackageRow],
     ),
-    _on_node("apt/versions", "Packages a cluster leans on.", versions, NODE_AUDIT, list[InstalledPackage]),
-    _on_node("network/{iface}", "One interface.", interface, NODE_AUDIT, Interface, InterfaceParameters),
-    _on_node("syslog", "The host's journal in parts.", syslog, SYSLOG, list[LogLine], SyslogParameters),
-    _on_node("journal", "The host's journal.", journal, SYSLOG, list[str], JournalParameters),
-    _on_node("certificates/info", "The node's certificates.", certificates, SIGNED_IN, list[Certificate]),
-    _on_node("subscription", "There is none.", subscription, SIGNED_IN, Subscription),
-    _on_node("config", "The node's own options.", config, NODE_AUDIT, NodeConfig, ConfigParameters),
+    _on_node(
+        "apt/versions", "List the versions of the packages that the cluster depends on.", versions, NODE_AUDIT,
+        list[InstalledPackage],
+    ),
+    _on_node("network/{iface}", "Get a network interface.", interface, NODE_AUDIT, Interface, InterfaceParameters),
+    _on_node("syslog", "Read the system journal with pagination.", syslog, SYSLOG, list[LogLine], SyslogParameters),
+    _on_node("journal", "Read the system journal.", journal, SYSLOG, list[str], JournalParameters),
+    _on_node("certificates/info", "List the certificates of a node.", certificates, SIGNED_IN, list[Certificate]),
+    _on_node(
+        "subscription",
+        "Get the subscription status. Always `notfound`, because Quire does not require a subscription.", subscription,
+        SIGNED_IN, Subscription,
+    ),
+    _on_node("config", "Get the configuration of a node.", config, NODE_AUDIT, NodeConfig, ConfigParameters),
 )  # fmt: skip

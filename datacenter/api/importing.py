@@ -38,11 +38,13 @@ async def plan(call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/cluster/config/join/taken", "What a joining node's own files could collide with.", taken, ROOT,
+        "GET", "/cluster/config/join/taken",
+        "List the files, storages and guest IDs that could conflict with those of a joining node.", taken, ROOT,
         returns=Taken,
     ),
     Endpoint(
-        "GET", "/cluster/config/join/import", "What this node would bring along where nothing collides.", plan, ROOT,
+        "GET", "/cluster/config/join/import",
+        "Preview the configuration that this node would import when joining, assuming no conflicts.", plan, ROOT,
         returns=list[Imported],
     ),
 )  # fmt: skip

@@ -130,16 +130,21 @@ async def join(call: Call, asked: InvitedParameters) -> str:
 
 TOKENS = "/cluster/config/tokens"
 ENDPOINTS = (
-    Endpoint("GET", TOKENS, "The join tokens.", rows, AUDIT, returns=list[ListedToken]),
-    Endpoint("POST", TOKENS, "Make a join token.", create, ROOT, NewToken, MadeToken, secret=True),
+    Endpoint("GET", TOKENS, "List the join tokens.", rows, AUDIT, returns=list[ListedToken]),
+    Endpoint("POST", TOKENS, "Create a join token.", create, ROOT, NewToken, MadeToken, secret=True),
     Endpoint("DELETE", TOKENS, "Revoke a join token.", revoke, ROOT, NamedToken),
     Endpoint(
-        "POST", "/cluster/config/join/token", "Join this node to another's cluster by join information with a token.",
-        join, ROOT, InvitedParameters, str,
+        "POST", "/cluster/config/join/token",
+        "Join this node to an existing cluster, using join information that contains a token.", join, ROOT,
+        InvitedParameters, str,
     ),
     # Public, both: who joins with a token has nothing else to show.
-    Endpoint("POST", f"{TOKENS}/open", "What a join token opens.", opened, PUBLIC, ShownToken, Opened),
     Endpoint(
-        "POST", f"{TOKENS}/nodes/{{node}}", "Add a node by a token.", add, PUBLIC, AddWithToken, Addition, secret=True
+        "POST", f"{TOKENS}/open", "Get the cluster's join information, authenticated by a join token.", opened, PUBLIC,
+        ShownToken, Opened,
+    ),
+    Endpoint(
+        "POST", f"{TOKENS}/nodes/{{node}}", "Add a node to the cluster, authenticated by a join token.", add, PUBLIC,
+        AddWithToken, Addition, secret=True,
     ),
 )  # fmt: skip

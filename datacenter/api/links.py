@@ -140,25 +140,29 @@ async def revert(call: Call, _asked: NoParameters) -> None:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/cluster/config/links/history", "What the latency of a link between two nodes was.", history, AUDIT,
+        "GET", "/cluster/config/links/history", "Get the latency history of a link between two nodes.", history, AUDIT,
         HistoryParameters, LatencyHistory,
     ),
     Endpoint(
-        "PUT", "/cluster/config/links", "Change links of the running cluster, on trial.", change, ROOT,
+        "PUT", "/cluster/config/links", "Update the links of the running cluster, pending confirmation.", change, ROOT,
         ChangeParameters, str,
     ),
     Endpoint(
-        "GET", "/cluster/config/links/plan", "What changing links would come to.", plan, AUDIT, ChangeParameters, Plan
+        "GET", "/cluster/config/links/plan", "Preview the steps and warnings for a link change.", plan, AUDIT,
+        ChangeParameters, Plan,
     ),
-    Endpoint("GET", "/cluster/config/links/trial", "The change of links on trial.", trial, AUDIT, returns=Trial | None),
-    Endpoint("POST", "/cluster/config/links/trial", "Keep the change of links on trial.", confirm, ROOT),
-    Endpoint("DELETE", "/cluster/config/links/trial", "Take back the change of links on trial.", revert, ROOT),
     Endpoint(
-        "GET", "/cluster/config/links", "Every node's links towards its peers, measured.", links, AUDIT,
+        "GET", "/cluster/config/links/trial", "Get the link change that is pending confirmation.", trial, AUDIT,
+        returns=Trial | None,
+    ),
+    Endpoint("POST", "/cluster/config/links/trial", "Confirm the pending link change.", confirm, ROOT),
+    Endpoint("DELETE", "/cluster/config/links/trial", "Revert the pending link change.", revert, ROOT),
+    Endpoint(
+        "GET", "/cluster/config/links", "List the links from every node to its peers, with measurements.", links, AUDIT,
         returns=list[LinkRow],
     ),
     Endpoint(
-        "GET", "/nodes/{node}/links", "A node's links towards its peers, measured now.", node_links, NODE_AUDIT,
-        NodeParameters, list[LinkRow], on_node=True,
+        "GET", "/nodes/{node}/links", "List the links from a node to its peers, with current measurements.", node_links,
+        NODE_AUDIT, NodeParameters, list[LinkRow], on_node=True,
     ),
 )  # fmt: skip

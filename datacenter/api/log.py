@@ -41,7 +41,7 @@ async def cluster_log(call: Call, asked: LogParameters) -> list[dict[str, Any]]:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/cluster/log", "What happened lately, newest first.", cluster_log, SIGNED_IN, LogParameters,
+        "GET", "/cluster/log", "List recent cluster log entries, newest first.", cluster_log, SIGNED_IN, LogParameters,
         list[LogRow],
     ),
 )  # fmt: skip

@@ -202,23 +202,38 @@ async def qdevice(_call: Call, _asked: NoParameters) -> dict[str, str]:
 
 
 ENDPOINTS = (
-    Endpoint("GET", "/cluster/config/qdevice", "The QDevice.", qdevice, AUDIT, returns=dict[str, str]),
-    Endpoint("POST", "/cluster/config", "Create a cluster with this node in it.", create, ROOT, CreateParameters, str),
+    Endpoint("GET", "/cluster/config/qdevice", "Get the QDevice status.", qdevice, AUDIT, returns=dict[str, str]),
+    Endpoint(
+        "POST",
+        "/cluster/config",
+        "Create a cluster with this node as its first member.",
+        create,
+        ROOT,
+        CreateParameters,
+        str,
+    ),
     Endpoint(
         "GET",
         "/cluster/config/join",
-        "What a node needs to know to join.",
+        "Get the information that a node needs to join the cluster.",
         join_information,
         AUDIT,
         JoinInfoParameters,
         JoinInformation,
     ),
-    Endpoint("POST", "/cluster/config/join", "Join this node to another's cluster.", join, ROOT, JoinParameters, str),
-    Endpoint("GET", "/cluster/config/nodes", "The configured nodes.", nodes, AUDIT, returns=list[ConfiguredNode]),
+    Endpoint("POST", "/cluster/config/join", "Join this node to an existing cluster.", join, ROOT, JoinParameters, str),
+    Endpoint(
+        "GET",
+        "/cluster/config/nodes",
+        "List the nodes in the corosync configuration.",
+        nodes,
+        AUDIT,
+        returns=list[ConfiguredNode],
+    ),
     Endpoint(
         "POST",
         "/cluster/config/nodes/{node}",
-        "Add a node; asked by the node that joins.",
+        "Add a node to the cluster. Called by the joining node.",
         add_node,
         ROOT,
         AddParameters,
@@ -229,11 +244,20 @@ ENDPOINTS = (
     Endpoint(
         "POST",
         "/cluster/config/nodes/{node}/undo",
-        "Take back the adding of a node that never came online.",
+        "Undo the addition of a node that never came online.",
         undo_add_node,
         PUBLIC,
         UndoParameters,
     ),
-    Endpoint("GET", "/cluster/config/apiversion", "The version of joining.", api_version, AUDIT, returns=int),
-    Endpoint("GET", "/cluster/config/totem", "The totem section.", totem, AUDIT, returns=dict[str, Any] | None),
+    Endpoint(
+        "GET", "/cluster/config/apiversion", "Get the version of the cluster join API.", api_version, AUDIT, returns=int
+    ),
+    Endpoint(
+        "GET",
+        "/cluster/config/totem",
+        "Get the totem section of the corosync configuration.",
+        totem,
+        AUDIT,
+        returns=dict[str, Any] | None,
+    ),
 )

@@ -17,7 +17,9 @@ from datacenter.api.permission import Within, perm
 from datacenter.api.types import Count, NameList, NodeName, Upid
 
 MIGRATE = perm("/vms/{vmid}", "VM.Migrate")
-EACH = Within("VM.Migrate on each of them; without `vms` those for which the caller has it.")
+EACH = Within(
+    "VM.Migrate on each guest. Without `vms`, only guests on which the caller has this privilege are migrated."
+)
 EMPTY = Within("Sys.Modify on /nodes and VM.Migrate on /vms.")
 MAINTENANCE, PLACEMENT = "/nodes/{node}/maintenance", "/nodes/{node}/placement"
 Minutes = Annotated[int, Meta(ge=1, le=2880, description="a number from 1 to 2880")]
@@ -144,17 +146,31 @@ async def balance(call: Call, asked: BalanceParameters) -> None:
 
 
 ENDPOINTS = (
-    Endpoint("GET", f"{GUEST}/migrate", "Where a machine can go, and what it takes.", planned, MIGRATE, PlanParameters,
-             PlanRow, on_node=True),
-    post("/migrate", "Move a machine to another node.", migrate, MIGRATE, MigrateParameters),
-    Endpoint("POST", "/nodes/{node}/migrateall", "Move a node's machines to another.", migrate_all, EACH,
+    Endpoint(
+        "GET", f"{GUEST}/migrate", "Check which nodes a VM can migrate to and what the migration requires.", planned,
+        MIGRATE, PlanParameters, PlanRow, on_node=True,
+    ),
+    post("/migrate", "Migrate a VM to another node.", migrate, MIGRATE, MigrateParameters),
+    Endpoint("POST", "/nodes/{node}/migrateall", "Migrate the guests on a node to another node.", migrate_all, EACH,
              MigrateAllParameters, Upid, on_node=True),
-    Endpoint("GET", MAINTENANCE, "Where each machine of a node would go.", emptying, perm("/vms", "VM.Migrate"),
-             EmptyingParameters, list[EmptyingRow], on_node=True),
-    Endpoint("POST", MAINTENANCE, "Empty a node.", begin, EMPTY, BeginParameters, Upid, on_node=True),
-    Endpoint("DELETE", MAINTENANCE, "Bring a node's machines back.", end, EMPTY, EndParameters, Upid, on_node=True),
-    Endpoint("GET", PLACEMENT, "How full a node is, and which machine should leave it.", placement,
-             perm("/vms", "VM.Audit"), OfNode, PlacementRow, on_node=True),
-    Endpoint("PUT", PLACEMENT, "Let a node follow its own advice, or not.", balance, EMPTY, BalanceParameters, None,
-             on_node=True),
+    Endpoint(
+        "GET", MAINTENANCE, "Preview the migration target of each guest if the node enters maintenance mode.", emptying,
+        perm("/vms", "VM.Migrate"), EmptyingParameters, list[EmptyingRow], on_node=True,
+    ),
+    Endpoint(
+        "POST", MAINTENANCE, "Enter maintenance mode and migrate the node's guests to other nodes.", begin, EMPTY,
+        BeginParameters, Upid, on_node=True,
+    ),
+    Endpoint(
+        "DELETE", MAINTENANCE, "Exit maintenance mode and, by default, migrate the node's guests back.", end, EMPTY,
+        EndParameters, Upid, on_node=True,
+    ),
+    Endpoint(
+        "GET", PLACEMENT, "Get the memory usage of a node and a recommendation for which guest to migrate away.",
+        placement, perm("/vms", "VM.Audit"), OfNode, PlacementRow, on_node=True,
+    ),
+    Endpoint(
+        "PUT", PLACEMENT, "Enable or disable automatically applying a node's migration recommendations.", balance,
+        EMPTY, BalanceParameters, None, on_node=True,
+    ),
 )  # fmt: skip

@@ -18,7 +18,9 @@ from datacenter.api.pass_through import listed
 from datacenter.api.permission import Within
 from datacenter.api.types import Count, NameList, Upid
 
-EACH = Within("VM.PowerMgmt on each of them; without `vms` those for which the caller has it.")
+EACH = Within(
+    "VM.PowerMgmt on each guest. Without `vms`, only guests on which the caller has this privilege are affected."
+)
 AtOnce = Annotated[int, Meta(ge=1, le=64, description="a number from 1 to 64")]
 
 
@@ -55,8 +57,12 @@ def guest_ids(text: str | None) -> list[int]:
 
 
 ENDPOINTS = (
-    Endpoint("POST", "/nodes/{node}/startall", "Start the guests that start with the node.", start_all, EACH,
-             StartAllParameters, Upid, on_node=True),
-    Endpoint("POST", "/nodes/{node}/stopall", "End a node's guests.", stop_all, EACH, StopAllParameters, Upid,
-             on_node=True),
+    Endpoint(
+        "POST", "/nodes/{node}/startall", "Start the guests on a node that are set to start at boot.", start_all, EACH,
+        StartAllParameters, Upid, on_node=True,
+    ),
+    Endpoint(
+        "POST", "/nodes/{node}/stopall", "Shut down the guests on a node.", stop_all, EACH, StopAllParameters, Upid,
+        on_node=True,
+    ),
 )  # fmt: skip

@@ -182,20 +182,22 @@ def interface_row(row: dict[str, Any]) -> dict[str, Any]:
 
 
 ENDPOINTS = (
-    Endpoint("GET", "/nodes", "The nodes.", nodes, SIGNED_IN, returns=list[ListedNode]),
+    Endpoint("GET", "/nodes", "List the nodes.", nodes, SIGNED_IN, returns=list[ListedNode]),
     Endpoint(
-        "GET", "/nodes/{node}/version", "A node's version.", node_version, SIGNED_IN, NodeParameters, VersionRow,
-        on_node=True,
+        "GET", "/nodes/{node}/version", "Get the version of a node.", node_version, SIGNED_IN, NodeParameters,
+        VersionRow, on_node=True,
     ),
     Endpoint(
-        "GET", "/nodes/{node}/status", "A node's figures.", status, NODE_AUDIT, NodeParameters, NodeStatus, on_node=True
+        "GET", "/nodes/{node}/status", "Get the status and resource usage of a node.", status, NODE_AUDIT,
+        NodeParameters, NodeStatus, on_node=True,
     ),
     Endpoint(
-        "GET", "/nodes/{node}/network", "A node's interfaces.", network, SIGNED_IN, NetworkParameters, list[Interface],
-        on_node=True,
+        "GET", "/nodes/{node}/network", "List the network interfaces of a node.", network, SIGNED_IN, NetworkParameters,
+        list[Interface], on_node=True,
     ),
     Endpoint(
-        "GET", "/nodes/{node}/store", "A node's copy of the store: trouble, last scrub, quarantine.", store, NODE_AUDIT,
-        NodeParameters, StoreCopy, on_node=True,
+        "GET", "/nodes/{node}/store",
+        "Get the status of a node's configuration store replica: problems, last scrub and quarantined copies.", store,
+        NODE_AUDIT, NodeParameters, StoreCopy, on_node=True,
     ),
 )  # fmt: skip

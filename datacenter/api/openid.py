@@ -39,11 +39,11 @@ async def login(call: Call, asked: LoginParameters) -> Any:
 
 ENDPOINTS = (
     Endpoint(
-        "POST", "/access/openid/auth-url", "Where to send a browser to prove who it is.", address, PUBLIC,
-        AddressParameters, str, secret=True,
+        "POST", "/access/openid/auth-url", "Get the OpenID Connect authorization URL to redirect the browser to.",
+        address, PUBLIC, AddressParameters, str, secret=True,
     ),
     Endpoint(
-        "POST", "/access/openid/login", "Sign in with what the provider's answer brought back.", login, PUBLIC,
-        LoginParameters, TicketRow, secret=True,
+        "POST", "/access/openid/login", "Sign in with the authorization code returned by the OpenID Connect provider.",
+        login, PUBLIC, LoginParameters, TicketRow, secret=True,
     ),
 )  # fmt: skip

@@ -82,7 +82,7 @@ async def change_options(call: Call, asked: Any) -> None:
     await gateway.call(StoreWrite(FILE, text.encode(), digest=digest, check=True, user=call.user, door="api"))
 
 
-IdText = Annotated[str, Meta(pattern="^[1-9][0-9]{2,8}$", description="a guest's id, as text")]
+IdText = Annotated[str, Meta(pattern="^[1-9][0-9]{2,8}$", description="The guest ID as a string.")]
 
 
 async def next_id(call: Call, asked: NextIdParameters) -> str:
@@ -114,10 +114,10 @@ async def _read(call: Call) -> tuple[KeyValues, str]:
 
 
 ENDPOINTS = (
-    Endpoint("GET", "/cluster/options", "The data center's options.", options, SIGNED_IN, returns=Options),
+    Endpoint("GET", "/cluster/options", "Get the datacenter options.", options, SIGNED_IN, returns=Options),
     Endpoint(
-        "PUT", "/cluster/options", "Change options; the others stay.", change_options, perm("/", "Sys.Modify"),
-        ChangeParameters,
+        "PUT", "/cluster/options", "Update the datacenter options. Omitted options are unchanged.", change_options,
+        perm("/", "Sys.Modify"), ChangeParameters,
     ),
-    Endpoint("GET", "/cluster/nextid", "The next free id of a guest.", next_id, SIGNED_IN, NextIdParameters, IdText),
+    Endpoint("GET", "/cluster/nextid", "Get the next free guest ID.", next_id, SIGNED_IN, NextIdParameters, IdText),
 )  # fmt: skip

@@ -117,16 +117,26 @@ async def visible_pools(call: Call) -> list[dict[str, Any]]:
 
 
 _ONE, _ALLOCATE = "/pools/{poolid}", perm("/pool/{poolid}", "Pool.Allocate")
-_NAMED = Within("Pool.Allocate on /pool/<poolid>; and on what is put in or taken out the right to give rights.")
+_NAMED = Within(
+    "Pool.Allocate on /pool/<poolid>. Adding or removing a member also requires Permissions.Modify on the"
+    " member, or VM.Allocate on a guest or Datastore.Allocate on a storage."
+)
 
 ENDPOINTS: tuple[Endpoint, ...] = (
-    Endpoint("GET", "/pools", "The pools.", pools, SIGNED_IN, PoolListParameters, list[PoolRow]),
-    Endpoint("POST", "/pools", "Make a pool.", add, _NAMED, NewPool),
-    Endpoint("PUT", "/pools", "Change a pool, or what is in it.", change, _NAMED, ChangedPool),
-    Endpoint("DELETE", "/pools", "Remove an empty pool.", remove, _NAMED, OnePool),
+    Endpoint("GET", "/pools", "List the pools.", pools, SIGNED_IN, PoolListParameters, list[PoolRow]),
+    Endpoint("POST", "/pools", "Create a pool.", add, _NAMED, NewPool),
+    Endpoint("PUT", "/pools", "Update a pool or its members.", change, _NAMED, ChangedPool),
+    Endpoint("DELETE", "/pools", "Delete an empty pool.", remove, _NAMED, OnePool),
     Endpoint(
-        "GET", _ONE, "One pool.", one_pool, perm("/pool/{poolid}", "Pool.Audit"), PoolParameters, PoolRow, deep=True
+        "GET",
+        _ONE,
+        "Get a pool and its members.",
+        one_pool,
+        perm("/pool/{poolid}", "Pool.Audit"),
+        PoolParameters,
+        PoolRow,
+        deep=True,
     ),
-    Endpoint("PUT", _ONE, "Change a pool, or what is in it.", change, _ALLOCATE, ChangedPool, deep=True),
-    Endpoint("DELETE", _ONE, "Remove an empty pool.", remove, _ALLOCATE, OnePool, deep=True),
+    Endpoint("PUT", _ONE, "Update a pool or its members.", change, _ALLOCATE, ChangedPool, deep=True),
+    Endpoint("DELETE", _ONE, "Delete an empty pool.", remove, _ALLOCATE, OnePool, deep=True),
 )

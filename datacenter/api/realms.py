@@ -112,15 +112,23 @@ async def sync(call: Call, asked: SyncParameters) -> str:
 _MAY = perm("/access/realm", "Realm.Allocate")
 
 ENDPOINTS: tuple[Endpoint, ...] = (
-    Endpoint("GET", "/access/domains", "The realms one can sign in to.", realms, PUBLIC, returns=list[RealmRow]),
-    Endpoint("POST", "/access/domains", "Add a realm.", add, _MAY, NewRealm),
-    Endpoint("GET", "/access/domains/{realm}", "A realm's settings.", asks(ask.RealmShow), _MAY, OneRealm, RealmShown),
-    Endpoint("PUT", "/access/domains/{realm}", "Change a realm.", change, _MAY, ChangedRealm),
-    Endpoint("DELETE", "/access/domains/{realm}", "Remove a realm.", asks(ask.RealmRemove), _MAY, OneRealm),
+    Endpoint("GET", "/access/domains", "List the authentication realms.", realms, PUBLIC, returns=list[RealmRow]),
+    Endpoint("POST", "/access/domains", "Create a realm.", add, _MAY, NewRealm),
+    Endpoint(
+        "GET",
+        "/access/domains/{realm}",
+        "Get the configuration of a realm.",
+        asks(ask.RealmShow),
+        _MAY,
+        OneRealm,
+        RealmShown,
+    ),
+    Endpoint("PUT", "/access/domains/{realm}", "Update a realm.", change, _MAY, ChangedRealm),
+    Endpoint("DELETE", "/access/domains/{realm}", "Delete a realm.", asks(ask.RealmRemove), _MAY, OneRealm),
     Endpoint(
         "POST",
         "/access/domains/{realm}/sync",
-        "Take over the users and groups of a realm's directory, as a task.",
+        "Synchronize users and groups from a realm's directory in a background task.",
         sync,
         both(perm("/access/realm/{realm}", "Realm.AllocateUser"), perm("/access/groups", "User.Modify")),
         SyncParameters,

@@ -153,11 +153,14 @@ async def undo_removal(call: Call, asked: NodeParameters) -> list[str]:
 
 
 ENDPOINTS = (
-    Endpoint("DELETE", "/cluster/config/nodes/{node}", "Remove another node.", remove_node, ROOT, RemovalParameters),
+    Endpoint(
+        "DELETE", "/cluster/config/nodes/{node}", "Remove another node from the cluster.", remove_node, ROOT,
+        RemovalParameters,
+    ),
     Endpoint(
         "GET",
         "/cluster/config/nodes/{node}/removal",
-        "What removing a node would mean for votes and quorum, and what names it.",
+        "Preview the effect of removing a node on votes and quorum, and list the references to the node.",
         removal_plan,
         AUDIT,
         NodeParameters,
@@ -166,38 +169,40 @@ ENDPOINTS = (
     Endpoint(
         "POST",
         "/cluster/config/nodes/{node}/removal",
-        "Remove another node as a task.",
+        "Remove another node from the cluster in a background task.",
         begin_removal,
         ROOT,
         RemovalParameters,
         str,
     ),
     Endpoint(
-        "GET", "/cluster/config/removed", "The nodes that were removed or left.", removed_nodes, AUDIT,
-        returns=list[Removed],
+        "GET", "/cluster/config/removed", "List the nodes that left or were removed from the cluster.", removed_nodes,
+        AUDIT, returns=list[Removed],
     ),
     Endpoint(
         "POST",
         "/cluster/config/removed/{node}/undo",
-        "Take a removal back, within a day; the answer is what could not be put back.",
+        "Undo a node removal within one day. Returns warnings for anything that could not be restored.",
         undo_removal,
         ROOT,
         NodeParameters,
         list[str],
     ),
     Endpoint(
-        "GET", "/cluster/config/undo-join", "What this node was before it joined, and the copies of its own store.",
+        "GET", "/cluster/config/undo-join",
+        "Get the join that can still be undone, and the saved copies of this node's configuration store.",
         former_stores, ROOT, returns=Former,
     ),
     Endpoint(
-        "POST", "/cluster/config/undo-join", "Leave, and be again what this node was before it joined, within a day.",
-        undo_join, ROOT, LeaveParameters, str,
+        "POST", "/cluster/config/undo-join",
+        "Leave the cluster and restore this node's previous state, within one day of joining.", undo_join, ROOT,
+        LeaveParameters, str,
     ),
     Endpoint(
-        "POST", "/cluster/config/leave", "Take this node out of its cluster.", leave, ROOT, SeparateParameters, str
+        "POST", "/cluster/config/leave", "Remove this node from its cluster.", leave, ROOT, SeparateParameters, str
     ),
     Endpoint(
-        "GET", "/cluster/config/leave", "What leaving would do; tries whether absent nodes answer.", leaving_plan, ROOT,
-        SeparateParameters, Foretold,
+        "GET", "/cluster/config/leave", "Preview leaving the cluster, and check whether absent nodes respond.",
+        leaving_plan, ROOT, SeparateParameters, Foretold,
     ),
 )  # fmt: skip

@@ -46,19 +46,19 @@ async def _plan(call: Call, asked: planning.Rename) -> dict[str, Any]:
 
 ENDPOINTS = (
     Endpoint(
-        "POST", "/cluster/config/nodes/{node}/rename", "Give a node another name, as a task.", rename_node, ROOT,
+        "POST", "/cluster/config/nodes/{node}/rename", "Rename a node in a background task.", rename_node, ROOT,
         NodeParameters, str,
     ),
     Endpoint(
-        "GET", "/cluster/config/nodes/{node}/rename", "What renaming a node would do.", node_plan, ROOT,
+        "GET", "/cluster/config/nodes/{node}/rename", "Preview the steps for renaming a node.", node_plan, ROOT,
         NodeParameters, Foretold,
     ),
     Endpoint(
-        "POST", "/cluster/config/rename", "Give the cluster another name, as a task.", rename_cluster, ROOT,
+        "POST", "/cluster/config/rename", "Rename the cluster in a background task.", rename_cluster, ROOT,
         ClusterParameters, str,
     ),
     Endpoint(
-        "GET", "/cluster/config/rename", "What renaming the cluster would do.", cluster_plan, ROOT, ClusterParameters,
-        Foretold,
+        "GET", "/cluster/config/rename", "Preview the steps for renaming the cluster.", cluster_plan, ROOT,
+        ClusterParameters, Foretold,
     ),
 )  # fmt: skip

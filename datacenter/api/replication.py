@@ -16,7 +16,7 @@ from datacenter.api.types import Count, Digest, Filter, GuestId, NameList, NodeN
 
 JOBS, STATUS, AT_NODE = "/cluster/replication", "/cluster/replication-status", "/nodes/{node}/replication"
 JOB, JOB_AT_NODE = f"{JOBS}/{{id}}", f"{AT_NODE}/{{id}}"
-SEEN = Within("Lists the jobs of guests on which the caller has VM.Audit.")
+SEEN = Within("Only jobs of guests on which the caller has VM.Audit are listed.")
 AUDIT, REPLICATE = Within("VM.Audit on the job's guest."), Within("VM.Replicate on the job's guest.")
 SETTINGS = ("comment", "disable", "rate", "remove_job", "schedule", "source")
 OF_SECTION = ("id", "type", "guest", "jobnum", "target", "digest", *SETTINGS)
@@ -158,19 +158,32 @@ async def now(call: Call, asked: OfJobAtNode) -> None:
 
 
 ENDPOINTS = (
-    Endpoint("GET", JOBS, "The jobs that copy guests to other nodes.", listed, SEEN, returns=list[JobRow]),
-    Endpoint("POST", JOBS, "Have a guest copied to a node.", add, REPLICATE, AddParameters),
-    Endpoint("GET", JOB, "One job.", one, AUDIT, OfJob, JobRow),
-    Endpoint("PUT", JOB, "Change a job.", change, REPLICATE, ChangeParameters),
-    Endpoint("DELETE", JOB, "Remove a job, and its copy.", remove, REPLICATE, RemoveParameters),
-    Endpoint("GET", STATUS, "How all jobs stand, also those of nodes that are offline.", every_status, SEEN,
-             returns=list[StatusRow]),
-    Endpoint("GET", AT_NODE, "How the jobs of a node's guests stand.", of_node, SEEN, OfGuests, list[StatusRow],
-             on_node=True),
-    Endpoint("GET", JOB_AT_NODE, "What there is of a job.", below, AUDIT, OfJobAtNode, list[OpenRow]),
-    Endpoint("GET", f"{JOB_AT_NODE}/status", "How a job stands.", status, AUDIT, OfJobAtNode, StatusRow, on_node=True),
-    Endpoint("GET", f"{JOB_AT_NODE}/log", "The log of a job's last run.", log, AUDIT, LogParameters, list[LogRow],
-             on_node=True),
-    Endpoint("POST", f"{JOB_AT_NODE}/schedule_now", "Run a job as soon as can be.", now, REPLICATE, OfJobAtNode,
-             on_node=True),
+    Endpoint("GET", JOBS, "List the replication jobs.", listed, SEEN, returns=list[JobRow]),
+    Endpoint("POST", JOBS, "Create a job that replicates a guest to another node.", add, REPLICATE, AddParameters),
+    Endpoint("GET", JOB, "Get a replication job.", one, AUDIT, OfJob, JobRow),
+    Endpoint("PUT", JOB, "Update a replication job.", change, REPLICATE, ChangeParameters),
+    Endpoint(
+        "DELETE", JOB, "Delete a replication job and, by default, its replica.", remove, REPLICATE, RemoveParameters,
+    ),
+    Endpoint(
+        "GET", STATUS, "List the status of all replication jobs, including those on offline nodes.", every_status, SEEN,
+        returns=list[StatusRow],
+    ),
+    Endpoint(
+        "GET", AT_NODE, "List the status of the replication jobs for the guests on a node.", of_node, SEEN, OfGuests,
+        list[StatusRow], on_node=True,
+    ),
+    Endpoint("GET", JOB_AT_NODE, "List the subpaths of a replication job.", below, AUDIT, OfJobAtNode, list[OpenRow]),
+    Endpoint(
+        "GET", f"{JOB_AT_NODE}/status", "Get the status of a replication job.", status, AUDIT, OfJobAtNode, StatusRow,
+        on_node=True,
+    ),
+    Endpoint(
+        "GET", f"{JOB_AT_NODE}/log", "Read the log of a replication job's last run.", log, AUDIT, LogParameters,
+        list[LogRow], on_node=True,
+    ),
+    Endpoint(
+        "POST", f"{JOB_AT_NODE}/schedule_now", "Schedule a replication job to run as soon as possible.", now, REPLICATE,
+        OfJobAtNode, on_node=True,
+    ),
 )  # fmt: skip

@@ -56,7 +56,7 @@ def _lines(value: Any, indent: str = "") -> list[str]:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/nodes/{node}/report", "A node in one text, for who is asked for help.", report, NODE_AUDIT,
-        NodeParameters, str, on_node=True,
+        "GET", "/nodes/{node}/report", "Generate a plain-text system report of a node for support requests.", report,
+        NODE_AUDIT, NodeParameters, str, on_node=True,
     ),
 )  # fmt: skip

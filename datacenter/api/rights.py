@@ -108,49 +108,50 @@ _ROLES = perm("/access", "Sys.Modify")
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/groups", "The groups one may see.", asks(ask.GroupList), SIGNED_IN, NoParameters,
+        "GET", "/access/groups", "List the groups visible to the caller.", asks(ask.GroupList), SIGNED_IN, NoParameters,
         list[GroupRow],
     ),
-    Endpoint("POST", "/access/groups", "Make a group.", asks(ask.GroupAdd), _GROUPS, NewGroup),
+    Endpoint("POST", "/access/groups", "Create a group.", asks(ask.GroupAdd), _GROUPS, NewGroup),
     Endpoint(
-        "GET", "/access/groups/{groupid}", "A group with its members.", asks(ask.GroupShow),
+        "GET", "/access/groups/{groupid}", "Get a group and its members.", asks(ask.GroupShow),
         perm("/access/groups/{groupid}", "Sys.Audit", "Group.Allocate", any=True), OneGroup, GroupShown,
     ),
-    Endpoint("PUT", "/access/groups/{groupid}", "Change a group.", asks(ask.GroupChange), _GROUPS, ChangedGroup),
+    Endpoint("PUT", "/access/groups/{groupid}", "Update a group.", asks(ask.GroupChange), _GROUPS, ChangedGroup),
     Endpoint(
-        "DELETE", "/access/groups/{groupid}", "Remove a group with its rights.", asks(ask.GroupRemove), _GROUPS,
+        "DELETE", "/access/groups/{groupid}", "Delete a group and its permissions.", asks(ask.GroupRemove), _GROUPS,
         OneGroup,
     ),
-    Endpoint("GET", "/access/roles", "Every role.", asks(ask.RoleList), SIGNED_IN, NoParameters, list[RoleRow]),
-    Endpoint("POST", "/access/roles", "Make a role.", asks(ask.RoleAdd), _ROLES, NewRole),
+    Endpoint("GET", "/access/roles", "List the roles.", asks(ask.RoleList), SIGNED_IN, NoParameters, list[RoleRow]),
+    Endpoint("POST", "/access/roles", "Create a role.", asks(ask.RoleAdd), _ROLES, NewRole),
     Endpoint(
-        "GET", "/access/roles/{roleid}", "A role's privileges.", asks(ask.RoleShow), SIGNED_IN, OneRole,
+        "GET", "/access/roles/{roleid}", "Get the privileges of a role.", asks(ask.RoleShow), SIGNED_IN, OneRole,
         dict[str, Flag],
     ),
-    Endpoint("PUT", "/access/roles/{roleid}", "Change a role.", asks(ask.RoleChange), _ROLES, ChangedRole),
+    Endpoint("PUT", "/access/roles/{roleid}", "Update a role.", asks(ask.RoleChange), _ROLES, ChangedRole),
     Endpoint(
-        "DELETE", "/access/roles/{roleid}", "Remove a role nobody has.", asks(ask.RoleRemove), _ROLES, OneRole
+        "DELETE", "/access/roles/{roleid}", "Delete a role that is not in use.", asks(ask.RoleRemove), _ROLES, OneRole
     ),
     Endpoint(
-        "GET", "/access/acl", "Who has which role where, of what one may see.", asks(ask.AclList), SIGNED_IN,
+        "GET", "/access/acl", "List the ACL entries visible to the caller.", asks(ask.AclList), SIGNED_IN,
         NoParameters, list[AclRow],
     ),
     Endpoint(
-        "PUT", "/access/acl", "Give roles on a path, or take them away.", asks(ask.AclChange),
+        "PUT", "/access/acl", "Grant or revoke roles on a path.", asks(ask.AclChange),
         Within(
-            "Permissions.Modify on the path; or Datastore.Allocate, VM.Allocate, Pool.Allocate below /storage, /vms,"
-            " /pool, for roles of no more than one's own privileges."
-        ),
-        ChangedAcl,
+            "Permissions.Modify on the path. Alternatively, Datastore.Allocate below /storage, VM.Allocate below"
+        " /vms or Pool.Allocate below /pool, limited to roles whose privileges the caller holds."
+        ), ChangedAcl,
     ),
     Endpoint(
-        "GET", "/access/permissions", "What somebody may, by path.", permissions,
-        Within("Oneself and one's own tokens; others with Sys.Audit on /access."), WhoseRights,
-        dict[str, dict[str, Flag]],
+        "GET", "/access/permissions", "Get the effective permissions of a user or API token, by path.", permissions,
+        Within("Users can query themselves and their own API tokens. Querying others requires Sys.Audit on /access."),
+        WhoseRights, dict[str, dict[str, Flag]],
     ),
     Endpoint(
-        "GET", "/access/reasons", "What somebody may, by path, and by which roles given where. Quire's own.",
-        asks(ask.PermissionReasons), Within("Oneself and one's own tokens; others with Sys.Audit on /access."),
+        "GET", "/access/reasons",
+        "List the effective permissions of a user or API token by path, with the ACL entries that grant them."
+        " Specific to Quire.", asks(ask.PermissionReasons),
+        Within("Users can query themselves and their own API tokens. Querying others requires Sys.Audit on /access."),
         WhoseReasons, list[ReasonRow],
     ),
 )  # fmt: skip

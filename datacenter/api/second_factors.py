@@ -17,8 +17,10 @@ from datacenter.api.types import FactorId, Flag, LongText, Text, TicketOrPasswor
 from datacenter.api.users import OWN_OR_OVER, OneUser
 
 OLD_NAMES = {"u2f": "u2f", "totp": "oath", "yubico": "yubico"}
-MAY_SEE = Within("The user itself, or User.Modify or Sys.Audit on /access/groups or on a group the user is in.")
-MAY_CHANGE = Within(OWN_OR_OVER.text + " No API token.")
+MAY_SEE = Within(
+    "The caller is the user, or has User.Modify or Sys.Audit on /access/groups or on one of the user's groups."
+)
+MAY_CHANGE = Within(OWN_OR_OVER.text + " API tokens are not allowed.")
 
 
 class OneFactor(OneUser, kw_only=True):
@@ -98,23 +100,24 @@ _ALL, _ONE = "/access/tfa/{userid}", "/access/tfa/{userid}/{id}"
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/tfa", "The second factors one may see.", asks(ask.FactorsList), SIGNED_IN, NoParameters,
-        list[FactorsRow],
+        "GET", "/access/tfa", "List the second factors of all users visible to the caller.", asks(ask.FactorsList),
+        SIGNED_IN, NoParameters, list[FactorsRow],
     ),
-    Endpoint("GET", _ALL, "A user's second factors.", asks(ask.FactorsOf), MAY_SEE, OneUser, list[FactorRow]),
+    Endpoint("GET", _ALL, "List the second factors of a user.", asks(ask.FactorsOf), MAY_SEE, OneUser, list[FactorRow]),
     Endpoint(
-        "POST", _ALL, "Add a second factor; the password is the caller's own.", asks(ask.FactorAdd), MAY_CHANGE,
+        "POST", _ALL, "Add a second factor. `password` is the caller's password.", asks(ask.FactorAdd), MAY_CHANGE,
         NewFactor, FactorMade, secret=True,
     ),
-    Endpoint("GET", _ONE, "One second factor.", one, MAY_SEE, OneFactor, FactorRow | None),
-    Endpoint("PUT", _ONE, "Change a second factor.", asks(ask.FactorChange), MAY_CHANGE, ChangedFactor),
-    Endpoint("DELETE", _ONE, "Remove a second factor.", asks(ask.FactorRemove), MAY_CHANGE, RemovedFactor),
+    Endpoint("GET", _ONE, "Get a second factor.", one, MAY_SEE, OneFactor, FactorRow | None),
+    Endpoint("PUT", _ONE, "Update a second factor.", asks(ask.FactorChange), MAY_CHANGE, ChangedFactor),
+    Endpoint("DELETE", _ONE, "Delete a second factor.", asks(ask.FactorRemove), MAY_CHANGE, RemovedFactor),
     Endpoint(
-        "GET", "/access/users/{userid}/tfa", "The kinds of a user's second factors, and what the realm asks for.",
-        kinds, MAY_SEE, KindsParameters, KindsRow,
+        "GET", "/access/users/{userid}/tfa",
+        "Get the types of a user's second factors and the type that the realm requires.", kinds, MAY_SEE,
+        KindsParameters, KindsRow,
     ),
     Endpoint(
-        "PUT", "/access/users/{userid}/unlock-tfa", "Let a user's locked second factors be tried again.",
+        "PUT", "/access/users/{userid}/unlock-tfa", "Unlock a user's second factors.",
         asks(ask.FactorsUnlock), MAY_CHANGE, OneUser, Flag,
     ),
 )  # fmt: skip

@@ -9,7 +9,10 @@ from datacenter.api.permission import Within
 from datacenter.api.types import FactorId, Flag, TicketOrPassword, UserId
 from datacenter.api.users import confirmation
 
-MAY = Within("The user itself, or User.Modify on /access/groups or on a group the user is in. No API token.")
+MAY = Within(
+    "The caller is the user, or has User.Modify on /access/groups or on one of the user's groups. API tokens"
+    " are not allowed."
+)
 
 
 class Whose(Parameters, kw_only=True):
@@ -36,7 +39,7 @@ class SessionRow(Row, kw_only=True):
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/sessions", "A user's sessions, newest first.", asks(ask.SessionList), MAY, Whose,
+        "GET", "/access/sessions", "List the sessions of a user, newest first.", asks(ask.SessionList), MAY, Whose,
         list[SessionRow],
     ),
     Endpoint("DELETE", "/access/sessions", "End all sessions of a user.", asks(ask.SessionEndAll), MAY, EndedAll),

@@ -165,11 +165,18 @@ def _node_row(state: ClusterState, node: NodeState) -> dict[str, Any]:
 
 
 ENDPOINTS = (
-    Endpoint("GET", "/cluster/status", "The cluster and its nodes.", cluster_status, AUDIT, returns=list[StatusRow]),
+    Endpoint(
+        "GET",
+        "/cluster/status",
+        "Get the status of the cluster and its nodes.",
+        cluster_status,
+        AUDIT,
+        returns=list[StatusRow],
+    ),
     Endpoint(
         "GET",
         "/cluster/resources",
-        "What there is in the cluster.",
+        "List the cluster resources: nodes, guests, storages and pools.",
         resources,
         SIGNED_IN,
         ResourcesParameters,

@@ -249,19 +249,26 @@ SEES = perm("/storage/{storage}", "Datastore.Audit", "Datastore.AllocateSpace", 
 _ONE = "/storage/{storage}"
 
 ENDPOINTS: tuple[Endpoint, ...] = (
-    Endpoint("GET", "/storage", "Storages as defined.", storages, SIGNED_IN, StorageListParameters, list[StorageRow]),
-    Endpoint("POST", "/storage", "Add a storage of the type dir or nfs.", add, ALLOCATE, NewStorage, MadeStorage),
     Endpoint(
-        "GET", _ONE, "One storage.", one_storage, perm(_ONE, "Datastore.Allocate"), StorageParameters, StorageRow
+        "GET", "/storage", "List the storage definitions.", storages, SIGNED_IN, StorageListParameters,
+        list[StorageRow],
     ),
-    Endpoint("PUT", _ONE, "Change a storage's settings.", change, ALLOCATE, ChangedStorage, MadeStorage),
-    Endpoint("DELETE", _ONE, "Remove a storage; what lies on it stays.", remove, ALLOCATE, RemovedStorage),
+    Endpoint("POST", "/storage", "Add a storage of type `dir` or `nfs`.", add, ALLOCATE, NewStorage, MadeStorage),
     Endpoint(
-        "GET", "/nodes/{node}/storage", "A node's storages, and how full they are.", node_storages, SIGNED_IN,
+        "GET", _ONE, "Get the configuration of a storage.", one_storage, perm(_ONE, "Datastore.Allocate"),
+        StorageParameters, StorageRow,
+    ),
+    Endpoint("PUT", _ONE, "Update the configuration of a storage.", change, ALLOCATE, ChangedStorage, MadeStorage),
+    Endpoint(
+        "DELETE", _ONE, "Delete a storage definition. The data on the storage is kept.", remove, ALLOCATE,
+        RemovedStorage,
+    ),
+    Endpoint(
+        "GET", "/nodes/{node}/storage", "List the storages on a node and their usage.", node_storages, SIGNED_IN,
         NodeStorageParameters, list[NodeStorage],
     ),
     Endpoint(
-        "GET", "/nodes/{node}/storage/{storage}/status", "How full a storage is.", status, SEES, OneNodeStorage,
-        StorageStatus,
+        "GET", "/nodes/{node}/storage/{storage}/status", "Get the status and usage of a storage.", status, SEES,
+        OneNodeStorage, StorageStatus,
     ),
 )  # fmt: skip

@@ -199,29 +199,33 @@ async def outcome(_call: Call, asked: OutcomeParameters) -> dict[str, Any]:
 
 
 ENDPOINTS = (
-    Endpoint("GET", "/quire/store/list", "What is in a folder.", listing, AUDIT, PathParameters, list[EntryRow]),
     Endpoint(
-        "GET", "/quire/store/changes", "Who changed what, newest first; of a path and below.", changes, AUDIT,
-        ChangesParameters, list[ChangeRow],
+        "GET", "/quire/store/list", "List a directory in the configuration store.", listing, AUDIT, PathParameters,
+        list[EntryRow],
     ),
     Endpoint(
-        "GET", "/quire/store/file", "A file as it is, or as it was at a revision.", file, AUDIT, FileParameters,
-        FileRow, secret=True,
+        "GET", "/quire/store/changes", "List the change history of a path and its descendants, newest first.", changes,
+        AUDIT, ChangesParameters, list[ChangeRow],
     ),
     Endpoint(
-        "GET", "/quire/store/diff", "A path at two revisions, or what one change did.", diff, AUDIT, DiffParameters,
-        DiffRow, secret=True,
+        "GET", "/quire/store/file", "Read the current version of a file, or the version at a given revision.", file,
+        AUDIT, FileParameters, FileRow, secret=True,
     ),
     Endpoint(
-        "PUT", "/quire/store/file", "Replace or create a file; with a digest only if it still has that one.", write,
+        "GET", "/quire/store/diff", "Compare a path between two revisions, or show the diff of a single change.", diff,
+        AUDIT, DiffParameters, DiffRow, secret=True,
+    ),
+    Endpoint(
+        "PUT", "/quire/store/file",
+        "Create or replace a file. With `digest`, the write succeeds only if the file's digest still matches.", write,
         ROOT, WriteParameters, DoneRow,
     ),
     Endpoint(
-        "POST", "/quire/store/restore", "Make a file, a folder or the whole tree what it was at a revision.", restore,
+        "POST", "/quire/store/restore", "Restore a file, a directory or the entire store to a given revision.", restore,
         ROOT, RestoreParameters, DoneRow,
     ),
     Endpoint(
-        "GET", "/quire/store/requests/{request}", "What became of a change asked for under an id.", outcome,
+        "GET", "/quire/store/requests/{request}", "Get the outcome of a change by its request ID.", outcome,
         SIGNED_IN, OutcomeParameters, OutcomeRow,
     ),
 )  # fmt: skip

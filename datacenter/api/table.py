@@ -186,7 +186,7 @@ def _index(path: str) -> Endpoint:
             f"{title}IndexParameters", [(name, _type_of(name)) for name in in_path], bases=(Parameters,), kw_only=True
         )
     returns = list[row]  # type: ignore[valid-type]
-    return Endpoint("GET", path, "What there is below.", index, SIGNED_IN, kind, returns)
+    return Endpoint("GET", path, "List the subpaths of this path.", index, SIGNED_IN, kind, returns)
 
 
 def _type_of(name: str) -> Any:

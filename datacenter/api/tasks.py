@@ -82,7 +82,7 @@ class LogLine(Row):
 
 class LogParameters(TaskParameters, kw_only=True):
     start: Count = 0
-    limit: Annotated[Count, msgspec.Meta(description="how many lines; 0 is all")] = 50
+    limit: Annotated[Count, msgspec.Meta(description="Maximum number of lines; 0 returns all lines.")] = 50
     download: Annotated[bool, msgspec.Meta(description="all lines, whatever the limit says")] = False
 
 
@@ -193,24 +193,25 @@ def _cluster_row(task: TaskState) -> dict[str, Any]:
     return _common(task) | {"endtime": task.end_time_s, "status": task.status, "saved": 1}
 
 
-MAY_READ = Within("Who began it, or Sys.Audit on /nodes/{node}.")
-MAY_STOP = Within("Who began it, or Sys.Modify on /nodes/{node}.")
+MAY_READ = Within("The caller started the task, or has Sys.Audit on /nodes/{node}.")
+MAY_STOP = Within("The caller started the task, or has Sys.Modify on /nodes/{node}.")
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/cluster/tasks", "Recent tasks of all nodes.", cluster_tasks, SIGNED_IN, returns=list[ClusterTask]
+        "GET", "/cluster/tasks", "List the recent tasks on all nodes.", cluster_tasks, SIGNED_IN,
+        returns=list[ClusterTask],
     ),
     Endpoint(
-        "GET", "/nodes/{node}/tasks", "A node's tasks.", node_tasks, SIGNED_IN, ListParameters, list[NodeTask],
-        on_node=True,
+        "GET", "/nodes/{node}/tasks", "List the tasks on a node.", node_tasks, SIGNED_IN, ListParameters,
+        list[NodeTask], on_node=True,
     ),
     Endpoint(
-        "GET", "/nodes/{node}/tasks/{upid}/status", "A task's state.", task_status, MAY_READ, TaskParameters,
+        "GET", "/nodes/{node}/tasks/{upid}/status", "Get the status of a task.", task_status, MAY_READ, TaskParameters,
         TaskStanding, on_node=True,
     ),
     Endpoint(
-        "GET", "/nodes/{node}/tasks/{upid}/log", "A task's log.", task_log, MAY_READ, LogParameters, list[LogLine],
-        on_node=True,
+        "GET", "/nodes/{node}/tasks/{upid}/log", "Read the log of a task.", task_log, MAY_READ, LogParameters,
+        list[LogLine], on_node=True,
     ),
     Endpoint(
         "DELETE", "/nodes/{node}/tasks/{upid}", "Stop a task.", stop_task, MAY_STOP, TaskParameters, on_node=True

@@ -93,7 +93,7 @@ def _form(path: str, content_type: str) -> Form:
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "POST", "/nodes/{node}/storage/{storage}/upload", "Bring a file to a storage.", without_file,
+        "POST", "/nodes/{node}/storage/{storage}/upload", "Upload a file to a storage.", without_file,
         perm("/storage/{storage}", "Datastore.AllocateTemplate"), UploadParameters, str,
     ),
 )  # fmt: skip

@@ -12,8 +12,8 @@ from datacenter.api.permission import Within
 from datacenter.api.types import Text, TicketOrPassword, Time, TokenName, Words
 from datacenter.api.users import OWN_OR_OVER, OneUser, TokenInfo, TokenRow, confirmation
 
-MAY_REMOVE = Within(OWN_OR_OVER.text + " No token with separated privileges.")
-MAY_CHANGE = Within(MAY_REMOVE.text + " In a browser with the caller's own password once more.")
+MAY_REMOVE = Within(OWN_OR_OVER.text + " API tokens with privilege separation are not allowed.")
+MAY_CHANGE = Within(MAY_REMOVE.text + " In a browser session, the caller must re-enter their password.")
 
 
 class OneToken(OneUser, kw_only=True):
@@ -50,15 +50,15 @@ class TokenChanged(TokenInfo, kw_only=True):
 _ALL, _ONE = "/access/users/{userid}/token", "/access/users/{userid}/token/{tokenid}"
 
 ENDPOINTS: tuple[Endpoint, ...] = (
-    Endpoint("GET", _ALL, "A user's tokens.", asks(ask.TokenList), OWN_OR_OVER, OneUser, list[TokenRow]),
-    Endpoint("GET", _ONE, "One token.", asks(ask.TokenShow), OWN_OR_OVER, OneToken, TokenInfo),
+    Endpoint("GET", _ALL, "List the API tokens of a user.", asks(ask.TokenList), OWN_OR_OVER, OneUser, list[TokenRow]),
+    Endpoint("GET", _ONE, "Get an API token.", asks(ask.TokenShow), OWN_OR_OVER, OneToken, TokenInfo),
     Endpoint(
-        "POST", _ONE, "Make a token; its value is shown this once.", asks(ask.TokenAdd), MAY_CHANGE, NewToken,
-        TokenMade, secret=True,
+        "POST", _ONE, "Create an API token. Its secret is returned only once.", asks(ask.TokenAdd), MAY_CHANGE,
+        NewToken, TokenMade, secret=True,
     ),
     Endpoint(
-        "PUT", _ONE, "Change a token, or give it a new value.", asks(ask.TokenChange), MAY_CHANGE, ChangedToken,
+        "PUT", _ONE, "Update an API token or regenerate its secret.", asks(ask.TokenChange), MAY_CHANGE, ChangedToken,
         TokenChanged, secret=True,
     ),
-    Endpoint("DELETE", _ONE, "Remove a token with its rights.", asks(ask.TokenRemove), MAY_REMOVE, OneToken),
+    Endpoint("DELETE", _ONE, "Delete an API token and its permissions.", asks(ask.TokenRemove), MAY_REMOVE, OneToken),
 )  # fmt: skip

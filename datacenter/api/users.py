@@ -13,8 +13,8 @@ from datacenter.api.pass_through import asks
 from datacenter.api.permission import SIGNED_IN, Within
 from datacenter.api.types import Flag, NameList, NewPassword, Text, TicketOrPassword, Time, UserId
 
-OWN_OR_OVER = Within("The user itself, or User.Modify on /access/groups or on a group the user is in.")
-OVER = Within("User.Modify on /access/groups or on a group the user is in; root@pam itself for root@pam.")
+OWN_OR_OVER = Within("The caller is the user, or has User.Modify on /access/groups or on one of the user's groups.")
+OVER = Within("User.Modify on /access/groups or on one of the user's groups. Only root@pam can modify root@pam.")
 
 
 class Listing(Parameters, kw_only=True):
@@ -72,7 +72,7 @@ class TokenRow(TokenInfo, kw_only=True):
 
 class UserFacts(Row, kw_only=True):
     enable: Flag
-    expire: Annotated[int, Meta(description="a Unix time; 0 is never")]
+    expire: Annotated[int, Meta(description="Expiration time as a Unix timestamp; 0 means no expiration.")]
     firstname: str | UnsetType = UNSET
     lastname: str | UnsetType = UNSET
     email: str | UnsetType = UNSET
@@ -98,26 +98,29 @@ _ONE = "/access/users/{userid}"
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/users", "The users one may see.", asks(ask.UserList), SIGNED_IN, Listing, list[UserRow]
+        "GET", "/access/users", "List the users visible to the caller.", asks(ask.UserList), SIGNED_IN, Listing,
+        list[UserRow],
     ),
     Endpoint(
-        "POST", "/access/users", "Make a user.", asks(ask.UserAdd),
+        "POST", "/access/users", "Create a user.", asks(ask.UserAdd),
         Within("Realm.AllocateUser on /access/realm/<realm>, and User.Modify on the groups or on /access/groups."),
         NewUser,
     ),
     Endpoint(
-        "GET", _ONE, "A user, with groups and tokens.", asks(ask.UserShow),
-        Within("The user itself, or User.Modify or Sys.Audit on /access/groups or on a group the user is in."),
-        OneUser, UserShown,
+        "GET", _ONE, "Get a user, including groups and API tokens.", asks(ask.UserShow),
+        Within("The caller is the user, or has User.Modify or Sys.Audit on /access/groups or on one of the user's"
+        " groups."), OneUser, UserShown,
     ),
-    Endpoint("PUT", _ONE, "Change a user.", asks(ask.UserChange), OVER, ChangedUser),
+    Endpoint("PUT", _ONE, "Update a user.", asks(ask.UserChange), OVER, ChangedUser),
     Endpoint(
-        "DELETE", _ONE, "Remove a user with its tokens, second factors and rights.", asks(ask.UserRemove),
-        Within("Realm.AllocateUser on /access/realm/<realm>, and User.Modify over the user."), OneUser,
+        "DELETE", _ONE, "Delete a user, including API tokens, second factors and permissions.", asks(ask.UserRemove),
+        Within("Realm.AllocateUser on /access/realm/<realm>, and User.Modify on /access/groups or on one of the user's"
+        " groups."), OneUser,
     ),
     Endpoint(
-        "PUT", "/access/password", "Set a password; the confirmation is the caller's own.", asks(ask.PasswordChange),
-        Within("The user itself, or Realm.AllocateUser on its realm and User.Modify over it. No API token."),
-        NewOwnPassword,
+        "PUT", "/access/password", "Set a user's password. `confirmation-password` is the caller's password.",
+        asks(ask.PasswordChange),
+        Within("The caller is the user, or has both Realm.AllocateUser on the user's realm and User.Modify on"
+        " /access/groups or on one of the user's groups. API tokens are not allowed."), NewOwnPassword,
     ),
 )  # fmt: skip

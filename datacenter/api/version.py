@@ -24,4 +24,4 @@ async def version(_call: Call, _asked: NoParameters) -> dict[str, Any]:
     return {name: known[name] for name in SAID}
 
 
-ENDPOINTS = (Endpoint("GET", "/version", "The version of the API.", version, SIGNED_IN, returns=VersionRow),)
+ENDPOINTS = (Endpoint("GET", "/version", "Get the API version.", version, SIGNED_IN, returns=VersionRow),)

@@ -132,20 +132,31 @@ def name_of(asked: OneVolume) -> str:
 
 _CONTENT = "/nodes/{node}/storage/{storage}/content"
 _ONE = f"{_CONTENT}/{{volume}}"
-_READ = Within("Datastore.Allocate on the storage; for files Datastore.Audit, for a guest's volumes a right on it.")
-_FREE = Within("Datastore.Allocate on the storage; for a backup Datastore.AllocateSpace, and VM.Backup on its guest.")
+_READ = Within(
+    "Datastore.Allocate on the storage. For ISOs, templates and imports, Datastore.Audit or"
+    " Datastore.AllocateSpace is sufficient. For a disk image: Datastore.Audit, and VM.Config.Disk on its"
+    " guest. For a backup: Datastore.AllocateSpace, and VM.Backup on its guest."
+)
+_FREE = Within(
+    "Datastore.Allocate on the storage. For a backup: Datastore.AllocateSpace on the storage and VM.Backup"
+    " on its guest."
+)
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", _CONTENT, "What lies on a storage.", content, SEES, ContentParameters, list[VolumeRow], on_node=True
+        "GET", _CONTENT, "List the volumes on a storage.", content, SEES, ContentParameters, list[VolumeRow],
+        on_node=True,
     ),
     Endpoint(
-        "POST", _CONTENT, "Make an empty image.", allocate, perm("/storage/{storage}", "Datastore.AllocateSpace"),
-        NewImage, str, on_node=True,
+        "POST", _CONTENT, "Create an empty disk image.", allocate,
+        perm("/storage/{storage}", "Datastore.AllocateSpace"), NewImage, str, on_node=True,
     ),
-    Endpoint("GET", _ONE, "A volume.", show, _READ, OneVolume, VolumeFacts, on_node=True, deep=True),
     Endpoint(
-        "PUT", _ONE, "A backup's notes, and its protection.", change, _READ, ChangedVolume, on_node=True, deep=True
+        "GET", _ONE, "Get the attributes of a volume.", show, _READ, OneVolume, VolumeFacts, on_node=True, deep=True,
     ),
-    Endpoint("DELETE", _ONE, "Remove a volume.", remove, _FREE, RemovedVolume, str | None, on_node=True, deep=True),
+    Endpoint(
+        "PUT", _ONE, "Update the notes and protection of a backup.", change, _READ, ChangedVolume, on_node=True,
+        deep=True,
+    ),
+    Endpoint("DELETE", _ONE, "Delete a volume.", remove, _FREE, RemovedVolume, str | None, on_node=True, deep=True),
 )  # fmt: skip

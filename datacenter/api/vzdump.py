@@ -200,18 +200,27 @@ _SEES = Within("Datastore.Audit or Datastore.AllocateSpace on the storage.")
 _PICTURE = Within("VM.Backup or VM.Console on the guest.")
 
 ENDPOINTS: tuple[Endpoint, ...] = (
-    Endpoint("POST", PATH, "Back guests up.", back_up, _RUN, RunParameters, str, on_node=True),
-    Endpoint("GET", f"{PATH}/defaults", "What holds for a backup that says nothing.", defaults, _SEES,
+    Endpoint("POST", PATH, "Back up guests.", back_up, _RUN, RunParameters, str, on_node=True),
+    Endpoint("GET", f"{PATH}/defaults", "Get the default backup settings.", defaults, _SEES,
              DefaultsParameters, DefaultsRow, on_node=True),
-    Endpoint("GET", f"{PATH}/extractconfig", "A guest's settings in a backup.", settings, READ, OfBackup, str,
-             on_node=True),
-    Endpoint("POST", f"{PATH}/drill", "Prove a backup: restore it, start it apart, throw it away.", drill, _RUN,
-             DrillParameters, Upid, on_node=True),
-    Endpoint("GET", f"{PATH}/drill", "What a guest showed at its last drill.", picture, _PICTURE, OfGuest, DrillPicture,
-             on_node=True),
-    Endpoint("GET", "/cluster/backup-info/guests", "Each guest's last backup and drill.", records, SIGNED_IN,
-             returns=list[BackupRecord]),
-    Endpoint("POST", f"{GUEST}/restore-disk", "Restore one disk of a machine.", restore_disk,
+    Endpoint(
+        "GET", f"{PATH}/extractconfig", "Get the guest configuration stored in a backup.", settings, READ, OfBackup,
+        str, on_node=True,
+    ),
+    Endpoint(
+        "POST", f"{PATH}/drill",
+        "Run a restore test: restore a backup to a temporary guest, start it in isolation, then delete the guest.",
+        drill, _RUN, DrillParameters, Upid, on_node=True,
+    ),
+    Endpoint(
+        "GET", f"{PATH}/drill", "Get the screenshot or console output from a guest's last restore test.", picture,
+        _PICTURE, OfGuest, DrillPicture, on_node=True,
+    ),
+    Endpoint(
+        "GET", "/cluster/backup-info/guests", "List the last backup and restore test of each guest.", records,
+        SIGNED_IN, returns=list[BackupRecord],
+    ),
+    Endpoint("POST", f"{GUEST}/restore-disk", "Restore a single VM disk from a backup.", restore_disk,
              perm("/vms/{vmid}", "VM.Backup", "VM.Config.Disk"), DiskParameters, Upid, on_node=True),
     *backup_content.ENDPOINTS,
 )  # fmt: skip

@@ -56,7 +56,8 @@ async def what_if(_call: Call, asked: WhatIfParameters) -> dict[str, Any]:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", "/quire/what-if", "Who would go on if nodes or links were off, or the nodes were split.", what_if, AUDIT,
-        WhatIfParameters, SupposedCluster,
+        "GET", "/quire/what-if",
+        "Simulate node failures, link failures or a network partition, and report which nodes would keep quorum.",
+        what_if, AUDIT, WhatIfParameters, SupposedCluster,
     ),
 )  # fmt: skip

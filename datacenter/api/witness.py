@@ -70,10 +70,13 @@ async def told(_call: Call, _asked: NoParameters) -> dict[str, Any]:
 
 
 ENDPOINTS = (
-    Endpoint("POST", "/cluster/config/qdevice", "Give the cluster a witness.", set_up, ROOT, SetUpParameters, str),
-    Endpoint("DELETE", "/cluster/config/qdevice", "Take the cluster's witness away.", remove, ROOT, returns=str),
     Endpoint(
-        "GET", "/cluster/config/qdevice/status", "The witness, and who is connected to it.", told, AUDIT,
-        returns=WitnessRow,
+        "POST", "/cluster/config/qdevice", "Set up a witness (QDevice) for the cluster.", set_up, ROOT, SetUpParameters,
+        str,
+    ),
+    Endpoint("DELETE", "/cluster/config/qdevice", "Remove the cluster's witness (QDevice).", remove, ROOT, returns=str),
+    Endpoint(
+        "GET", "/cluster/config/qdevice/status", "Get the status of the witness and the nodes connected to it.", told,
+        AUDIT, returns=WitnessRow,
     ),
 )  # fmt: skip

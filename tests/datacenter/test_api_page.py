@@ -12,7 +12,7 @@ PLACE = "/datacenter/api"
 async def test_the_page_shows_a_path_s_parameters_permission_and_answer(visitor: Visitor) -> None:
     page = text(await visitor.get(f"{PLACE}?path=/nodes/%7Bnode%7D/tasks"))
     assert "Sys.Audit" in text(await visitor.get(f"{PLACE}?path=/nodes/%7Bnode%7D/status"))
-    for shown in ("typefilter", "archive | active | all", "Any signed-in user", "starttime", "A node&#x27;s tasks."):
+    for shown in ("typefilter", "archive | active | all", "Any signed-in user", "starttime", "List the tasks"):
         assert shown in page or shown.replace("archive | active | all", "active | all | archive") in page
     assert 'value="alpha"' in page and "Try it" in page
 
