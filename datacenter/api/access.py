@@ -34,7 +34,7 @@ class TicketParameters(Parameters, kw_only=True):
 
 
 class TicketRow(Row, kw_only=True):
-    """Where only rights were to be verified, no ticket."""
+    """The sign-in result. No ticket is returned if the request only verifies privileges."""
 
     username: str
     ticket: str | UnsetType = UNSET

@@ -25,7 +25,7 @@ class ConvertParameters(OfGuest, kw_only=True):
 
 
 class ForeignRow(OpenRow, kw_only=True):
-    """`obstacles` say why it cannot be adopted."""
+    """An unmanaged guest. `obstacles` lists the reasons why it cannot be adopted."""
 
     uuid: str
     name: str

@@ -22,7 +22,12 @@ Kind = Literal[
 Type = Literal["rule", "smtp", "webhook", "ntfy", "gotify", "silence"]
 Id = Annotated[
     str,
-    Meta(min_length=1, max_length=64, pattern=r"\A[A-Za-z0-9][A-Za-z0-9._-]*\Z", description="letters, digits, . - _"),
+    Meta(
+        min_length=1,
+        max_length=64,
+        pattern=r"\A[A-Za-z0-9][A-Za-z0-9._-]*\Z",
+        description="a name (letters, digits, . - _)",
+    ),
 ]
 MODIFY = perm("/", "Sys.Modify")
 
@@ -52,7 +57,8 @@ class SetParameters(SettingParameters, kw_only=True):
 
 
 class AlertRow(Row, kw_only=True):
-    """`told` says whether a target was told of it; `silenced` that nobody is for now."""
+    """An active alert. `told` indicates whether a notification was sent to a target; `silenced` indicates that
+    notifications are currently suppressed."""
 
     key: str
     kind: str
@@ -64,7 +70,8 @@ class AlertRow(Row, kw_only=True):
 
 
 class SettingRow(OpenRow):
-    """A rule, target or silence with the settings of its type; of a secret only that there is one."""
+    """A rule, target or silence, with the settings for its type. `secret` indicates whether a secret is set; the secret
+    itself is not returned."""
 
     type: str
     id: str

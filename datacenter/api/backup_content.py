@@ -25,7 +25,7 @@ READ = Within(
     "Datastore.Allocate on the storage, or both Datastore.AllocateSpace on the storage and VM.Backup on the"
     " backup's guest."
 )
-Keep = Annotated[str, Meta(max_length=256, description="like keep-last=3,keep-daily=7")]
+Keep = Annotated[str, Meta(max_length=256, description="a retention policy, like keep-last=3,keep-daily=7")]
 Offset = Annotated[int, Meta(ge=0, le=2**60, description="a number of bytes")]
 
 
@@ -62,7 +62,7 @@ class PrunedRow(Row, kw_only=True):
 
 
 class BackedUpFile(Row, kw_only=True):
-    """`type`: a folder (d), a file (f), a disk or file system (v), a link or anything else (l)."""
+    """An entry in a backup. `type` is d (directory), f (file), v (disk or file system) or l (link or other)."""
 
     filepath: str
     text: str
@@ -73,7 +73,7 @@ class BackedUpFile(Row, kw_only=True):
 
 
 class FilePiece(Row, kw_only=True):
-    """`data` is in base64; `size` is that of the whole."""
+    """A chunk of a file. `data` is base64-encoded; `size` is the total size of the file."""
 
     name: str
     size: int

@@ -31,9 +31,11 @@ TRUTHS = ("enabled", "all", "repeat-missed", "cluster-store", "remove", "protect
 NUMBERS = ("bwlimit", "ionice", "lockwait", "stopwait", "zstd", "pigz", "maxfiles", "window", "stall-timeout")
 OBJECTS = {"prune-backups": "", "fleecing": "enabled", "performance": ""}  # with the key that a bare value has
 
-Schedule = Annotated[str, Meta(max_length=128, description="a calendar event of at most 128 characters: sat 21:00")]
+Schedule = Annotated[
+    str, Meta(max_length=128, description="a calendar event of at most 128 characters, like sat 21:00")
+]
 Tags = Annotated[
-    str, Meta(pattern=r"\A[\w.+,; -]{0,1024}\Z", description="tags, with commas between them", extra={"list": True})
+    str, Meta(pattern=r"\A[\w.+,; -]{0,1024}\Z", description="a comma-separated list of tags", extra={"list": True})
 ]
 Iterations = Annotated[int, Meta(ge=1, le=100, description="a whole number from 1 to 100")]
 Days = Annotated[int, Meta(ge=1, le=31, description="a number of days from 1 to 31")]
@@ -100,7 +102,8 @@ class CalendarParameters(Parameters, kw_only=True):
 
 
 class JobRow(OpenRow):
-    """With the job's settings; `last-runs` has the last of each node, with `end` 0 while it runs."""
+    """A backup job and its settings. `last-runs` lists the latest run on each node; `end` is 0 while a run is in
+    progress."""
 
     id: str
     type: str
@@ -138,7 +141,8 @@ class GuestWithoutBackup(Row, kw_only=True):
 
 
 class CoverageRow(OpenRow):
-    """With `excuse`, and what /cluster/backup-info/guests has. `sound` says that nothing is to be done."""
+    """The backup coverage of a guest. Also includes `excuse` (the reason for an exclusion) and the fields of
+    /cluster/backup-info/guests. `sound` indicates that no action is required."""
 
     vmid: int
     name: str
@@ -155,7 +159,7 @@ class ScheduledTime(Row):
 
 
 class RetainedDay(Row):
-    """`by` is the option that keeps the day's newest backup."""
+    """Backup retention for one day. `by` is the retention option that keeps the newest backup of that day."""
 
     day: str
     made: int
@@ -164,7 +168,7 @@ class RetainedDay(Row):
 
 
 class BusyHour(Row):
-    """`busy` has seconds by node."""
+    """The scheduled jobs forecast for one hour. `busy` is the expected run time on each node, in seconds."""
 
     day: str
     hour: int

@@ -17,7 +17,7 @@ from datacenter.api.types import Flag, Upid
 PATH = "/nodes/{node}/bridges"
 MODIFY = perm("/nodes/{node}", "Sys.Modify")
 
-InterfaceName = Annotated[str, Meta(min_length=1, max_length=15, description="an interface's name")]
+InterfaceName = Annotated[str, Meta(min_length=1, max_length=15, description="an interface name")]
 
 
 class OfBridge(OfNode, kw_only=True):
@@ -32,8 +32,8 @@ class NewBridge(OfBridge, kw_only=True):
 
 
 class BridgeRow(Row, kw_only=True):
-    """An `own` one is kept by Quire; one with `until` is on trial up to that moment. A `nat` one is private
-    to its node."""
+    """A network bridge. `own` marks a bridge managed by Quire. If `until` is present, the bridge is pending
+    confirmation until that time. `nat` marks a bridge that is private to its node."""
 
     bridge: str
     ports: list[str]

@@ -62,9 +62,9 @@ class TokenMemberParameters(MemberParameters, kw_only=True):
 
 
 class FindingRow(Row):
-    """`severity` is ok, info, warning or error; `fix` names what can be done by a program: remove-leftovers (DELETE
-    /cluster/config/leftovers), choose-address, or empty. Host checks add `command`, a shell command that applies the
-    advice on `node`, or empty."""
+    """A check result. `severity` is ok, info, warning or error. `fix` identifies a fix that a client can apply:
+    remove-leftovers (DELETE /cluster/config/leftovers), choose-address, or empty. Host checks also return `command`, a
+    shell command that applies the advice on `node`, or an empty string."""
 
     code: str
     severity: str
@@ -89,21 +89,21 @@ class CheckRow(Row):
 
 
 class Verified(Row):
-    """Of each node what it said; `online` alone for one that did not answer."""
+    """The state reported by each node. For a node that did not respond, only `online` is reported."""
 
     nodes: list[dict[str, Any]]
     findings: list[FindingRow]
 
 
 class SetAside(Row):
-    """`backup` is the folder's name among this node's backups, empty where there was nothing."""
+    """`backup` is the name of the directory among this node's backups, or empty if there was nothing to back up."""
 
     backup: str
     files: list[str]
 
 
 class LookedAt(Row):
-    """`nodes` are facts, ways and `apart_s` of each member (cluster/core/survey.py)."""
+    """`nodes` contains each member's system information, connectivity test results and clock offset (`apart_s`)."""
 
     nodes: list[dict[str, Any]]
     now_s: float

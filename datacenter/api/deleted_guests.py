@@ -15,7 +15,8 @@ ALLOCATE = perm("/vms/{vmid}", "VM.Allocate")
 
 
 class DeletedRow(Row, kw_only=True):
-    """`deleted` and `until` are moments, `used` is what its disks take on the storages, in bytes."""
+    """A guest in the trash. `deleted` and `until` are timestamps; `used` is the storage space used by its disks, in
+    bytes."""
 
     vmid: int
     name: str

@@ -19,9 +19,7 @@ from datacenter.api.storage import OneNodeStorage
 from datacenter.api.types import NodeName, Text, Upid
 
 LOOK_S = 60.0
-Url = Annotated[
-    str, Meta(pattern=r"\Ahttps?://[^\s]+\Z", max_length=4096, description="an address with http:// or https://")
-]
+Url = Annotated[str, Meta(pattern=r"\Ahttps?://[^\s]+\Z", max_length=4096, description="an http:// or https:// URL")]
 
 
 class LookParameters(Parameters, kw_only=True):
@@ -48,7 +46,7 @@ class PullParameters(OneNodeStorage, kw_only=True):
 
 
 class FileRow(Row, kw_only=True):
-    """`size` is missing where the server does not say."""
+    """Metadata of a remote file. `size` is omitted if the server does not report it."""
 
     filename: str
     mimetype: str

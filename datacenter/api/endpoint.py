@@ -32,7 +32,7 @@ class Row(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
 
 class OpenRow(msgspec.Struct, kw_only=True):
-    """A row that may have more fields than are listed."""
+    """An object that may contain additional properties."""
 
 
 @dataclass(frozen=True, slots=True)

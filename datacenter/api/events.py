@@ -25,8 +25,8 @@ class EventParameters(Parameters, kw_only=True):
 
 
 class EventRow(Row):
-    """`cause` is a sentence, empty where nothing recorded explains the event; `sees` are the nodes the recording one
-    was together with from then on."""
+    """A cluster event. `cause` is a sentence that explains the event, or empty if no cause was recorded. `sees` lists
+    the nodes that the recording node was connected to after the event."""
 
     id: str
     time: float
@@ -50,7 +50,7 @@ class EventRow(Row):
 
 
 class EventView(Row, kw_only=True):
-    """One node's own view: whether it answers now, and since when it is unknown if it does not."""
+    """One node's view: whether the node currently responds and, if not, since when its state has been unknown."""
 
     name: str
     online: Flag
@@ -65,7 +65,8 @@ class EventPart(Row):
 
 
 class EventParting(Row, kw_only=True):
-    """A time in which nodes that were alive did not see each other; `to` is absent while it lasts."""
+    """A network partition: a period in which running nodes could not reach each other. `end` is omitted while the
+    partition is ongoing."""
 
     start: float
     end: float | UnsetType = UNSET

@@ -26,7 +26,8 @@ class SetParameters(PlanParameters, kw_only=True):
 
 
 class Absent(Row):
-    """A node that is not a member; it is not off when something answers at one of its addresses."""
+    """A node that is not in the current membership. If any of its addresses responds, the node is not considered
+    powered off."""
 
     node: str
     votes: int

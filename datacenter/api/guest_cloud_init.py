@@ -22,7 +22,7 @@ class DumpParameters(OfGuest, kw_only=True):
 
 
 class ChangeRow(Row, kw_only=True):
-    """`value` is what the disc has, `pending` what it gets when it is made anew."""
+    """`value` is the current value on the cloud-init drive; `pending` is the value after the drive is regenerated."""
 
     key: str
     value: Any = UNSET

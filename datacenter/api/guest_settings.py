@@ -127,7 +127,7 @@ class ConfigRow(OpenRow, kw_only=True):
 
 
 class PendingRow(Row, kw_only=True):
-    """`key` and `value` alone say that nothing is pending."""
+    """A configuration option. If only `key` and `value` are present, no change is pending."""
 
     key: str
     value: Any = UNSET

@@ -18,7 +18,7 @@ from datacenter.api.types import OptionText, Upid
 SNAPSHOT = perm("/vms/{vmid}", "VM.Snapshot")
 BACK = perm("/vms/{vmid}", "VM.Snapshot", "VM.Snapshot.Rollback", any=True)
 LOOK = perm("/vms/{vmid}", "VM.Snapshot", "VM.Audit", any=True)
-Name = Annotated[str, Meta(max_length=40, description="a snapshot's name, of at most 40 characters")]
+Name = Annotated[str, Meta(max_length=40, description="a snapshot name of at most 40 characters")]
 
 
 class TakeParameters(OfGuest, kw_only=True):
@@ -44,7 +44,7 @@ class DescribeParameters(OfSnapshot, kw_only=True):
 
 
 class SnapshotRow(Row, kw_only=True):
-    """The last one is `current`: what the guest is now, and after which snapshot."""
+    """A snapshot. The last entry, `current`, represents the current state of the guest and its parent snapshot."""
 
     name: str
     description: str

@@ -35,12 +35,12 @@ _TOLD = {
 class KeyParameters(OfGuest, kw_only=True):
     """`skiplock` is known from Proxmox VE and asks for nothing here."""
 
-    key: Annotated[str, Meta(max_length=64, description="keys as QEMU names them: ret, ctrl-alt-delete")]
+    key: Annotated[str, Meta(max_length=64, description="QEMU key names, like ret or ctrl-alt-delete")]
     skiplock: bool = False
 
 
 class Answer(OpenRow, kw_only=True):
-    """As the agent gives it."""
+    """The unmodified response of the guest agent."""
 
     result: Any
 

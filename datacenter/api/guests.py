@@ -74,7 +74,7 @@ class ResumeParameters(OfGuest, kw_only=True):
 
 
 class GuestRow(OpenRow, kw_only=True):
-    """A machine with its figures; `template` and `lock` are there only where they say something."""
+    """A guest and its usage statistics. `template` and `lock` are present only if set."""
 
     vmid: int
     status: Literal["running", "stopped", "unknown"]

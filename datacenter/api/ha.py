@@ -17,13 +17,16 @@ from datacenter.api.types import Digest, Filter, NodeName, Text, WordList
 
 PATH = "/cluster/ha"
 CHANGE = perm("/", "Sys.Console")
-Sid = Annotated[str, Meta(pattern=r"\A(?:(?:vm|ct):)?[0-9]{1,9}\Z", max_length=12, description="like vm:100, or 100")]
+Sid = Annotated[
+    str,
+    Meta(pattern=r"\A(?:(?:vm|ct):)?[0-9]{1,9}\Z", max_length=12, description="an HA resource ID, like vm:100 or 100"),
+]
 RuleName = Annotated[
-    str, Meta(pattern=r"\A[A-Za-z][A-Za-z0-9_.-]+\Z", max_length=128, description="a name: letters, digits, . - _")
+    str, Meta(pattern=r"\A[A-Za-z][A-Za-z0-9_.-]+\Z", max_length=128, description="a name (letters, digits, . - _)")
 ]
 Tries = Annotated[int, Meta(ge=0, le=100, description="a whole number from 0 to 100")]
-Comment = Annotated[str, Meta(max_length=4096, description="a text of at most 4096 characters")]
-Listing = Annotated[str, Meta(max_length=65536, description="names, with commas between them", extra={"list": True})]
+Comment = Annotated[str, Meta(max_length=4096, description="text of at most 4096 characters")]
+Listing = Annotated[str, Meta(max_length=65536, description="a comma-separated list of names", extra={"list": True})]
 RuleType = Literal["node-affinity", "resource-affinity"]
 
 # `after` is Quire's own.

@@ -16,7 +16,7 @@ from datacenter.api.snapshot import cluster_state
 
 
 class ReasonRow(Row):
-    """`since_s` is unix, null where it is not known."""
+    """A reason for the health status. `since_s` is a Unix timestamp, or null if unknown."""
 
     level: str
     kind: str
@@ -33,7 +33,8 @@ class AdviceRow(Row):
 
 
 class HealthRow(Row):
-    """`level` is good, warning, bad, unknown, or plain for a node on its own; reasons come worst first."""
+    """The health status. `level` is good, warning, bad, unknown, or plain for a standalone node. `reasons` is sorted by
+    severity, most severe first."""
 
     level: str
     word: str

@@ -111,7 +111,8 @@ class Service(Row):
 
 
 class PackageRow(Row):
-    """`Version` is what the host's package manager would install, `OldVersion` what is installed."""
+    """A package update. `Version` is the version that the host's package manager would install; `OldVersion` is the
+    installed version."""
 
     package: str = field(name="Package")
     title: str = field(name="Title")

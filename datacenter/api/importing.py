@@ -12,7 +12,7 @@ from datacenter.api.permission import ROOT
 
 
 class Taken(Row):
-    """SHA-1 of files by path and of storages by the head of their section, and the numbers of guests."""
+    """The SHA-1 digests of files (by path) and storages (by section header), and the guest IDs in use."""
 
     files: dict[str, str]
     storages: dict[str, str]
@@ -20,7 +20,7 @@ class Taken(Row):
 
 
 class Imported(Row):
-    """`becomes`: kept, renamed, re-numbered or dropped."""
+    """An item to import. `becomes` is the outcome: kept, renamed, re-numbered or dropped."""
 
     path: str
     what: str

@@ -57,7 +57,7 @@ class InvitedParameters(JoiningParameters, kw_only=True):
 
 
 class MadeToken(Row):
-    """`invitation` is the join string with the token in it; nobody can read it again."""
+    """A new join token. `invitation` is the join string, which contains the token and cannot be retrieved again."""
 
     name: str
     uses: int

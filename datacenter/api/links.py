@@ -29,8 +29,8 @@ class NodeParameters(Parameters, kw_only=True):
 
 
 class LinkRow(Row):
-    """One link of `node` towards `peer` as `node` measures it. Latencies are microseconds, `loss` a share of one; what
-    a node has not told is null."""
+    """A link from `node` to `peer`, as measured by `node`. Latencies are in microseconds and `loss` is a fraction from
+    0 to 1. Values that the node has not reported are null."""
 
     node: str
     peer: str
@@ -57,7 +57,8 @@ class HistoryParameters(Parameters, kw_only=True):
 
 
 class LatencyRow(Row):
-    """One step, from `time` (unix) on: the mean and the greatest latency, null where nothing is known."""
+    """The mean and maximum latency in the interval that starts at `time` (Unix timestamp), or null if there is no
+    data."""
 
     time: int
     latency_us: int | None
@@ -66,7 +67,7 @@ class LatencyRow(Row):
 
 
 class LatencyHistory(Row):
-    """`there` as `node` measured it, `back` as `peer` did."""
+    """The latency history of a link. `there` is measured by `node`, and `back` by `peer`."""
 
     step_s: int
     there: list[LatencyRow]
@@ -110,7 +111,7 @@ class Plan(Row):
 
 
 class Trial(Row):
-    """The change of links on trial, who began it, and until when (unix) it may be confirmed."""
+    """A link change that is pending confirmation: the user who started it and the deadline (Unix timestamp)."""
 
     user: str
     deadline_s: float

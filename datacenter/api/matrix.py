@@ -13,16 +13,23 @@ from datacenter.api.permission import PUBLIC, SIGNED_IN, Combined, Permission, P
 from datacenter.api.table import ENDPOINTS
 
 DOCUMENT = Path(__file__).resolve().parents[2] / "docs/permissions.md"
-BEGINNING = """# Who may call what
+BEGINNING = """# API permissions
 
-Every endpoint of the API, with what it takes and which roles have that. Made from the descriptions by
-`manage.py writematrix`; a test fails when it is out of date, and `tests/api/test_matrix.py` asks the API each cell.
+This table lists every API endpoint, the permission it requires and the built-in roles that grant that permission.
+`manage.py writematrix` generates it from the endpoint definitions. A test fails if the table is out of date, and
+`tests/api/test_matrix.py` checks each cell against the API.
 
-● a user with this role on `/` may · ○ signed in is enough, and what is asked for decides: the last column says how ·
-empty: refused with 403. Whoever is not signed in may call what is for everybody, and is refused everything else with
-an empty 401. root@pam may everything; *root@pam* in the last column means that user alone, and none of its tokens. A
-token has what its user has, or with rights of its own what both have. These roles open nothing more than being signed
-in does: {others}.
+| Symbol | Meaning |
+|:-:|---|
+| ● | Allowed for a user who has this role on `/`. |
+| ○ | Open to any signed-in user, but access depends on the request, as described in the last column. |
+| (empty) | Denied with status 403. |
+
+- Unauthenticated clients can call only public endpoints. All other endpoints return 401 with an empty body.
+- root@pam can call every endpoint. *root@pam* in the last column means that user only, not its API tokens.
+- An API token has the privileges of its user. With privilege separation, it has only the privileges granted to both
+  the user and the token.
+- These roles are omitted because they allow no endpoints beyond those open to any signed-in user: {others}.
 
 """
 
@@ -48,7 +55,7 @@ def roles(permission: Permission) -> list[str]:
 def document(endpoints: tuple[Endpoint, ...] = ENDPOINTS) -> str:
     telling = [role for role in BUILT_IN if any(role in roles(each.permission) for each in endpoints)]
     others = ", ".join(role for role in BUILT_IN if role not in telling)
-    head = ["", "signed in", *telling, "what it takes"]
+    head = ["", "Signed in", *telling, "Required permission"]
     lines = [f"| {' | '.join(head)} |", f"|---|{':-:|' * (len(telling) + 1)}---|"]
     return BEGINNING.format(others=others) + "\n".join([*lines, *_rows(endpoints, telling)]) + "\n"
 
@@ -64,7 +71,7 @@ def _cell(permission: Permission, held: frozenset[str]) -> str:
 
 
 def _words(permission: Permission) -> str:
-    words = {PUBLIC: "nothing: it is for everybody", SIGNED_IN: "being signed in"}
+    words = {PUBLIC: "None (public)", SIGNED_IN: "Any signed-in user"}
     if isinstance(permission, Who):
         return words.get(permission, "*root@pam*")
     return in_words(permission).replace("|", "\\|").replace("<", "&lt;")

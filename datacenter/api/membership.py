@@ -101,7 +101,8 @@ class JoinInfoParameters(Parameters, kw_only=True):
 
 
 class ConfiguredNode(OpenRow):
-    """A node's block of corosync.conf: `ring0_addr` … `ring7_addr` and every other key, all texts."""
+    """A node's section in corosync.conf, including `ring0_addr` to `ring7_addr` and all other keys. All values are
+    strings."""
 
     node: str
     name: str
@@ -109,7 +110,7 @@ class ConfiguredNode(OpenRow):
 
 
 class ListedNode(OpenRow):
-    """The same, and how the node is reached."""
+    """A node's section in corosync.conf, plus the address and fingerprint used to connect to the node."""
 
     name: str
     nodeid: str

@@ -79,14 +79,16 @@ class BalanceParameters(OfNode, kw_only=True):
 
 
 class PlanRow(OpenRow, kw_only=True):
-    """`plan` is Quire's own: what hinders on each node with its way out, and the forecast."""
+    """Migration preconditions. `plan` is a Quire extension that contains the blockers on each node, how to resolve
+    them, and the migration estimate."""
 
     running: int
     allowed_nodes: list[str]
 
 
 class EmptyingRow(OpenRow, kw_only=True):
-    """`target` is empty for a machine that can go nowhere; `hindrances` say why."""
+    """A planned migration. `target` is empty if the guest cannot be migrated to any node; `hindrances` lists the
+    reasons."""
 
     vmid: int
     target: str

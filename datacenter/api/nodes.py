@@ -59,7 +59,8 @@ class BootInfo(Row):
 
 
 class NodeStatus(Row):
-    """Sizes are bytes, times seconds, `cpu` and `wait` shares of one; load averages are texts."""
+    """The node status. Sizes are in bytes and times in seconds. `cpu` and `wait` are fractions from 0 to 1. Load
+    averages are strings."""
 
     uptime: int
     idle: int
@@ -78,8 +79,9 @@ class NodeStatus(Row):
 
 
 class Interface(Row):
-    """`advice` is a sentence where a cluster link on it would share a network with other heavy traffic. `exists`: it is
-    a card; `autostart` is there where the host's own files tell it. A `nat` bridge is private to the node."""
+    """A network interface. `advice` contains a warning if a cluster link on this interface would share a network with
+    other heavy traffic. `exists` marks a physical NIC. `autostart` is present if the host's configuration files specify
+    it. `nat` marks a bridge that is private to the node."""
 
     iface: str
     type: str
@@ -111,7 +113,7 @@ class Interface(Row):
 
 
 class Scrubbed(Row):
-    """One reading of the whole store: when it ended (unix), how many seconds it took, what was not as it should be."""
+    """A scrub of the entire store: its end time (Unix timestamp), its duration in seconds and the problems found."""
 
     time: float
     took: float
@@ -120,7 +122,8 @@ class Scrubbed(Row):
 
 
 class SetAside(Row):
-    """A copy that could not be trusted: where it is, since when (unix), why, and its bytes."""
+    """A quarantined copy of the store: its location, the time of quarantine (Unix timestamp), the reason and the size
+    in bytes."""
 
     name: str
     path: str
@@ -130,7 +133,8 @@ class SetAside(Row):
 
 
 class StoreCopy(Row):
-    """`trouble` says what is wrong with this node's disk or copy, and what to do; empty when nothing is."""
+    """`trouble` describes a problem with this node's disk or copy of the store, and how to fix it. It is empty if there
+    is no problem."""
 
     trouble: str
     quarantine: list[SetAside]

@@ -45,7 +45,7 @@ AT_THE_DOOR = {
 
 
 class Refusal(Row):
-    """What an error answers."""
+    """An error response."""
 
     data: None
     message: str

@@ -131,10 +131,10 @@ class Option:
 OPTIONS = {
     "keyboard": Option(_("a keyboard layout"), OneOf(_KEYBOARDS)),
     "language": Option(_("a language code"), OneOf(_LANGUAGES)),
-    "http_proxy": Option(_("an address like http://proxy:3128"), URL),
+    "http_proxy": Option(_("a URL like http://proxy:3128"), URL),
     "console": Option(_("applet, vv, html5 or xtermjs"), OneOf("applet vv html5 xtermjs")),
     "email_from": Option(_("an e-mail address"), _fits(r"[^\s@,]{1,64}@[^\s@,]{1,190}")),
-    "consent-text": Option(_("a text of at most 64 KiB")),
+    "consent-text": Option(_("text of at most 64 KiB")),
     "max_workers": Option(_("a whole number of at least 1"), _fits(r"[1-9][0-9]{0,5}")),
     "fencing": Option(_("watchdog, hardware or both"), OneOf("watchdog hardware both")),
     "mac_prefix": Option(_("a unicast MAC address prefix"), _fits(r"(?i)[0-9a-f][02468ace](:[0-9a-f]{2}){0,4}:?")),
@@ -153,14 +153,18 @@ OPTIONS = {
             "ha-auto-rebalance-margin": NUMBER,
         },
     ),
-    "next-id": Option(_("a lower and an exclusive upper guest ID"), parts={"lower": NUMBER, "upper": NUMBER}),
+    "next-id": Option(
+        _("a guest ID range with a lower bound and an exclusive upper bound"), parts={"lower": NUMBER, "upper": NUMBER}
+    ),
     "bwlimit": Option(
         _("limits in KiB/s"),
         parts=dict.fromkeys(("default", "restore", "migration", "clone", "move"), RATE),
         as_text=True,
     ),
     "u2f": Option(_("an app ID and an origin"), parts={"appid": _text, "origin": URL}),
-    "webauthn": Option(_("a relying party"), parts={"rp": _text, "origin": URL, "id": _text, "allow-subdomains": FLAG}),
+    "webauthn": Option(
+        _("WebAuthn relying party settings"), parts={"rp": _text, "origin": URL, "id": _text, "allow-subdomains": FLAG}
+    ),
     "tag-style": Option(
         _("tag style settings"),
         parts={

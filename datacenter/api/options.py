@@ -47,7 +47,8 @@ ChangeParameters: Any = msgspec.defstruct(
 
 
 class Options(OpenRow, kw_only=True):
-    """Whoever may not look at everything sees `console` and `tag-style` only. Structured options are objects."""
+    """The datacenter options. Callers without Sys.Audit on / receive only `console`, `tag-style` and `allowed-tags`.
+    Structured options are returned as objects."""
 
     allowed_tags: list[str] | msgspec.UnsetType = msgspec.field(default=msgspec.UNSET, name="allowed-tags")
     description: str | msgspec.UnsetType = msgspec.UNSET

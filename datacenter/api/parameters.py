@@ -162,7 +162,7 @@ def words(wanted: Any) -> str:
     meta = _meta(wanted)
     if meta is not None and meta.description:
         return meta.description
-    return {bool: "0 or 1", int: "a whole number", str: "a text"}.get(_bare(wanted), "of another kind")
+    return {bool: "0 or 1", int: "a whole number", str: "text"}.get(_bare(wanted), "a value of the expected type")
 
 
 def _meta(wanted: Any) -> msgspec.Meta | None:

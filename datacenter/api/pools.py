@@ -46,7 +46,7 @@ class ChangedPool(OnePool, kw_only=True):
 
 
 class Member(OpenRow):
-    """As it stands in /cluster/resources."""
+    """A pool member, in the same format as in /cluster/resources."""
 
     id: str
     type: str
@@ -54,7 +54,7 @@ class Member(OpenRow):
 
 
 class PoolRow(Row, kw_only=True):
-    """Its members are told where one pool is asked for."""
+    """A pool. `members` is included only when a single pool is requested."""
 
     poolid: str
     comment: str | UnsetType = UNSET

@@ -26,7 +26,7 @@ _TRUTHS = (
     "verify",
 )  # fmt: skip
 SYNC_OPTIONS = ("scope", "remove_vanished", "enable_new", "full", "purge")
-_PORT = Annotated[int, Meta(ge=1, le=65535, description="a port: 1 to 65535")]
+_PORT = Annotated[int, Meta(ge=1, le=65535, description="a port number from 1 to 65535")]
 _SETTINGS: dict[str, Any] = {**dict.fromkeys(_TEXTS, Text), **dict.fromkeys(_TRUTHS, bool), "port": _PORT}
 
 

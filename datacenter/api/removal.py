@@ -30,7 +30,7 @@ class SeparateParameters(LeaveParameters, kw_only=True, rename="kebab"):
 
 
 class Foretold(Row):
-    """What a task would do; `obstacle` is why it would be refused now, else empty."""
+    """A preview of a task. `obstacle` is the reason why the task would currently be rejected, or empty."""
 
     steps: list[str]
     warnings: list[str]
@@ -57,7 +57,7 @@ class Standing(Row):
 
 
 class Reference(Row):
-    """Something that names the node, and what becomes of it."""
+    """A reference to the node, and how the removal affects it."""
 
     path: str
     kind: str
@@ -66,7 +66,7 @@ class Reference(Row):
 
 
 class Removal(Row):
-    """With `declarable` the obstacle goes where the node is declared gone for good."""
+    """A node removal plan. If `declarable` is true, declaring the node permanently lost clears `obstacle`."""
 
     node: str
     node_id: int
@@ -81,7 +81,8 @@ class Removal(Row):
 
 
 class Removed(Row):
-    """`undo_until_s` is 0 where the removal cannot be taken back; `left`: the node went by itself."""
+    """A removed node. `undo_until_s` is 0 if the removal cannot be undone. `left` indicates that the node itself left
+    the cluster."""
 
     node: str
     node_id: int

@@ -23,7 +23,7 @@ OF_SECTION = ("id", "type", "guest", "jobnum", "target", "digest", *SETTINGS)
 LOG_LINES = 50
 
 JobId = Annotated[
-    str, Meta(pattern=r"\A[1-9][0-9]{0,8}-[0-9]{1,9}\Z", description="a guest's id and a number, like 100-0")
+    str, Meta(pattern=r"\A[1-9][0-9]{0,8}-[0-9]{1,9}\Z", description="a guest ID and a job number, like 100-0")
 ]
 
 
@@ -36,7 +36,7 @@ class Settings(OfJob, kw_only=True):
 
     schedule: Annotated[str, Meta(max_length=128, description="a calendar event, like */15")] | None = None
     rate: Annotated[float, Meta(ge=1, le=1e9, description="a number of at least 1")] | None = None
-    comment: Annotated[str, Meta(max_length=4096, description="a text of 4096 characters at most")] | None = None
+    comment: Annotated[str, Meta(max_length=4096, description="text of at most 4096 characters")] | None = None
     disable: bool | None = None
     remove_job: Literal["local", "full"] | None = None
     source: NodeName | None = None
@@ -85,8 +85,9 @@ class JobRow(OpenRow, kw_only=True):
 
 
 class StatusRow(JobRow, kw_only=True):
-    """`last_sync` is the moment that the copy holds; 0 for none. Quire's own are `node`, where the guest is; `sent`,
-    the bytes of the last run; `running`, since when; and `lacks`, the local disks that the copy does not hold."""
+    """The status of a replication job. `last_sync` is the point in time of the replica, or 0 if there is none. Quire
+    extensions: `node` is the guest's current node, `sent` the bytes transferred in the last run, `running` the start
+    time of the current run, and `lacks` the local disks missing from the replica."""
 
     last_sync: int
     last_try: int

@@ -66,7 +66,8 @@ class KindsParameters(OneUser, kw_only=True):
 
 
 class KindsRow(Row, kw_only=True):
-    """`user` is the first kind by its old name, or with `multiple` all of them, as `types` always are."""
+    """A user's second factor types. `user` is the legacy name of the first type or, with `multiple`, a list of all
+    types. `types` always lists all types."""
 
     realm: str | UnsetType = UNSET
     user: str | list[str] | UnsetType = UNSET

@@ -54,7 +54,7 @@ class NodeRow(Row):
 
 
 class ResourceRow(Row):
-    """Anything there is; fields of other kinds are absent."""
+    """A cluster resource. Fields that do not apply to its type are omitted."""
 
     id: str
     type: Literal["node", "storage", "pool", "qemu", "lxc"]

@@ -87,7 +87,7 @@ class OneNodeStorage(Parameters, kw_only=True):
 
 
 class StorageRow(OpenRow):
-    """A storage as it is defined, every key of its type beside these."""
+    """A storage definition, including all additional properties of its type."""
 
     storage: str
     type: str
@@ -104,7 +104,8 @@ class Formats(Row):
 
 
 class StorageStatus(Row, kw_only=True):
-    """Sizes are in bytes, and 0 while the storage is not active. Then `reason` says why, and `since` since when."""
+    """The storage status. Sizes are in bytes. While the storage is inactive, sizes are 0, `reason` contains the cause
+    and `since` the time it became inactive."""
 
     type: str
     content: str

@@ -82,8 +82,8 @@ class LogLine(Row):
 
 class LogParameters(TaskParameters, kw_only=True):
     start: Count = 0
-    limit: Annotated[Count, msgspec.Meta(description="Maximum number of lines; 0 returns all lines.")] = 50
-    download: Annotated[bool, msgspec.Meta(description="all lines, whatever the limit says")] = False
+    limit: Annotated[Count, msgspec.Meta(description="a maximum number of lines (0 returns all lines)")] = 50
+    download: Annotated[bool, msgspec.Meta(description="0 or 1 (1 returns all lines, ignoring the limit)")] = False
 
 
 async def cluster_tasks(call: Call, _asked: NoParameters) -> list[dict[str, Any]]:

@@ -76,7 +76,7 @@ def _text(description: str, length_max: int, pattern: str | None = None, check: 
 def _list(names: str, length_max: int, characters: str | None = None) -> Meta:
     """A text of `names` with commas; clients may send the items one by one instead."""
     return Meta(
-        description=f"{names}, with commas between them",
+        description=f"a comma-separated list of {names}",
         max_length=length_max,
         pattern=None if characters is None else rf"\A[{characters},; ]*\Z",
         extra={"list": True},
@@ -87,83 +87,91 @@ Flag = Literal[0, 1]  # a truth in an answer, as clients expect it
 
 _NAME = r"[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?"
 
-NodeName = Annotated[str, _text("a node's name: letters, digits and dashes, at most 63", 63, _NAME)]
-ClusterName = Annotated[str, _text("a cluster's name: letters, digits and dashes, at most 15", 15, _NAME)]
+NodeName = Annotated[str, _text("a node name of at most 63 letters, digits and dashes", 63, _NAME)]
+ClusterName = Annotated[str, _text("a cluster name of at most 15 letters, digits and dashes", 15, _NAME)]
 Address = Annotated[str, _text("an IP address", 45, check=is_address)]
 Host = Annotated[str, _text("an IP address or a host name", 253, check=is_host)]
-LinkText = Annotated[str, _text("an address, or an address and a priority: 10.0.0.1,priority=20", 300, check=is_link)]
-LinkWish = Annotated[str, _text("addresses by node: alpha=10.0.0.1,beta=10.0.0.2,priority=20, or remove", 8192)]
+LinkText = Annotated[str, _text("an address with an optional priority, like 10.0.0.1,priority=20", 300, check=is_link)]
+LinkWish = Annotated[
+    str, _text("an address for each node (alpha=10.0.0.1,beta=10.0.0.2,priority=20) or the word remove", 8192)
+]
 Fingerprint = Annotated[
     str,
-    _text("a SHA-256 fingerprint: 32 pairs of hex digits with colons", 95, r"[A-Fa-f0-9]{2}(?::[A-Fa-f0-9]{2}){31}"),
+    _text("a SHA-256 fingerprint (32 colon-separated hex pairs)", 95, r"[A-Fa-f0-9]{2}(?::[A-Fa-f0-9]{2}){31}"),
 ]
 Password = Annotated[str, _text("a password of at most 128 characters", 128, minimum=0)]
 TicketOrPassword = Annotated[str, _text("a password or a ticket", 4096, minimum=0)]
-UserName = Annotated[str, _text("a user's name, at most 64 characters", 64)]
-Realm = Annotated[str, _text("a realm's name", 32, r"[A-Za-z][A-Za-z0-9.\-_]+")]
+UserName = Annotated[str, _text("a user name of at most 64 characters", 64)]
+Realm = Annotated[str, _text("a realm name", 32, r"[A-Za-z][A-Za-z0-9.\-_]+")]
 _USER_ID = r"(?!@)[^\s:/!,;]+@[A-Za-z][A-Za-z0-9.\-_]+"
-UserId = Annotated[str, _text("a user: name@realm, at most 64 characters", 64, _USER_ID, minimum=3)]
+UserId = Annotated[str, _text("a user ID (name@realm) of at most 64 characters", 64, _USER_ID, minimum=3)]
 _TOKEN_NAME = r"[A-Za-z][A-Za-z0-9.\-_]+"
-TokenName = Annotated[str, _text("a token's name: letters, digits, . - _", 64, _TOKEN_NAME)]
+TokenName = Annotated[str, _text("a token name (letters, digits, . - _)", 64, _TOKEN_NAME)]
 AuthId = Annotated[
-    str, _text("a user or one of its tokens: name@realm or name@realm!token", 130, rf"{_USER_ID}(?:!{_TOKEN_NAME})?")
+    str, _text("a user ID (name@realm) or an API token ID (name@realm!token)", 130, rf"{_USER_ID}(?:!{_TOKEN_NAME})?")
 ]
 AuthIdList = Annotated[str, _list("users or tokens", 4096)]
-GroupName = Annotated[str, _text("a group's name: letters, digits, . - _", 64, r"[A-Za-z0-9.\-_]+")]
-RoleName = Annotated[str, _text("a role's name: letters, digits, . - _", 64, r"[A-Za-z0-9.\-_]+")]
+GroupName = Annotated[str, _text("a group name (letters, digits, . - _)", 64, r"[A-Za-z0-9.\-_]+")]
+RoleName = Annotated[str, _text("a role name (letters, digits, . - _)", 64, r"[A-Za-z0-9.\-_]+")]
 NameList = Annotated[str, _list("names", 4096, r"A-Za-z0-9.\-_")]
-ObjectPath = Annotated[str, _text("a path that rights are given on, like /nodes/alpha", 256, r"/[A-Za-z0-9.\-_/]*")]
+ObjectPath = Annotated[str, _text("an ACL path, like /nodes/alpha", 256, r"/[A-Za-z0-9.\-_/]*")]
 NewPassword = Annotated[str, _text("a password of 8 to 64 characters", 64, minimum=8)]
-Text = Annotated[str, _text("a text of at most 2048 characters", 2048, minimum=0)]
-LongText = Annotated[str, _text("a text of at most 8192 characters", 8192, minimum=0)]
+Text = Annotated[str, _text("text of at most 2048 characters", 2048, minimum=0)]
+LongText = Annotated[str, _text("text of at most 8192 characters", 8192, minimum=0)]
 RemoveVanished = Annotated[
     str,
-    _text("none, or some of acl;properties;entry", 64, r"none|(?:acl|properties|entry)(?:;(?:acl|properties|entry))*"),
+    _text(
+        "none, or one or more of acl;properties;entry",
+        64,
+        r"none|(?:acl|properties|entry)(?:;(?:acl|properties|entry))*",
+    ),
 ]
-FactorId = Annotated[str, _text("an id: letters, digits, - _", 64, r"[A-Za-z0-9_\-]+")]
-WordList = Annotated[str, _list("names of settings", 1024, r"A-Za-z0-9_\-")]
+FactorId = Annotated[str, _text("an ID (letters, digits, - _)", 64, r"[A-Za-z0-9_\-]+")]
+WordList = Annotated[str, _list("setting names", 1024, r"A-Za-z0-9_\-")]
 Digest = Annotated[str, _text("a digest of at most 64 characters", 64, r"[0-9a-fA-F]+")]
 Upid = Annotated[
     str,
     _text(
-        "a task's id (UPID:…)",
+        "a task ID (UPID:…)",
         256,
         r"UPID:[a-zA-Z0-9-]+:[0-9A-Fa-f]{8}:[0-9A-Fa-f]{8,9}:[0-9A-Fa-f]{8}:[^:\s/]+:[^:\s/]*:[^:\s/]+:",
     ),
 ]
-Token = Annotated[str, _text("the token that adding the node returned", 256, r"[A-Za-z0-9_\-.:=+/]+")]
+Token = Annotated[str, _text("the token returned when the node was added", 256, r"[A-Za-z0-9_\-.:=+/]+")]
 Words = Annotated[str, _list("words", 200, "a-z")]
-Filter = Annotated[str, _text("a text of at most 64 characters", 64)]
+Filter = Annotated[str, _text("text of at most 64 characters", 64)]
 
 StorePath = Annotated[str, _text("a path in the configuration", 4096, minimum=0)]
 Revision = Annotated[str, _text("a revision, for instance 4194304.17", 40, r"[0-9]+(?:\.[0-9]+)?")]
-FileDigest = Annotated[str, _text("a SHA-1 in hex digits, or nothing", 40, r"(?:[0-9a-f]{40})?", minimum=0)]
+FileDigest = Annotated[str, _text("a hexadecimal SHA-1 digest, or empty", 40, r"(?:[0-9a-f]{40})?", minimum=0)]
 Supposed = Annotated[
-    str, _text("names or numbers with commas, and / between groups", 4096, r"[A-Za-z0-9.\-:,/ ]*", minimum=0)
+    str, _text("comma-separated names or numbers, with / between groups", 4096, r"[A-Za-z0-9.\-:,/ ]*", minimum=0)
 ]
-RequestId = Annotated[str, _text("a name of 8 to 64 letters, digits, dashes", 64, r"[A-Za-z0-9._:-]{8,64}", minimum=8)]
-ConflictId = Annotated[str, _text("a conflict's id: 16 hex digits", 16, r"[0-9a-f]{16}")]
-Content = Annotated[str, _text("a text, or base64 of a file of at most 1 MiB", 1_400_000, minimum=0)]
+RequestId = Annotated[
+    str, _text("an ID of 8 to 64 letters, digits and dashes", 64, r"[A-Za-z0-9._:-]{8,64}", minimum=8)
+]
+ConflictId = Annotated[str, _text("a conflict ID of 16 hex digits", 16, r"[0-9a-f]{16}")]
+Content = Annotated[str, _text("text, or a base64-encoded file of at most 1 MiB", 1_400_000, minimum=0)]
 
 NodeId = Annotated[int, Meta(ge=1, le=2**31 - 1, description="a whole number of at least 1")]
 Votes = Annotated[int, Meta(ge=0, le=255, description="a whole number from 0 to 255")]
 VotesAtLeastOne = Annotated[int, Meta(ge=1, le=255, description="a whole number from 1 to 255")]
 Coefficient = Annotated[int, Meta(ge=0, le=60000, description="a number of milliseconds from 0 to 60000")]
-Count = Annotated[int, Meta(ge=0, le=2**31 - 1, description="a whole number from 0 on")]
-Time = Annotated[int, Meta(ge=0, le=2**40, description="a time in seconds since 1970")]
-GuestId = Annotated[int, Meta(ge=100, le=999_999_999, description="a guest's id, from 100 on")]
-OptionText = Annotated[str, _text("a text of at most 64 KiB", 64 << 10, minimum=0)]
+Count = Annotated[int, Meta(ge=0, le=2**31 - 1, description="a whole number of at least 0")]
+Time = Annotated[int, Meta(ge=0, le=2**40, description="a Unix timestamp in seconds")]
+GuestId = Annotated[int, Meta(ge=100, le=999_999_999, description="a guest ID of at least 100")]
+OptionText = Annotated[str, _text("text of at most 64 KiB", 64 << 10, minimum=0)]
 Pem = Annotated[str, _text("PEM text of at most 64 KiB", 64 << 10)]
-StorageId = Annotated[str, _text("a storage's name", 100, r"[A-Za-z][A-Za-z0-9.\-_]*[A-Za-z0-9]")]
-PoolId = Annotated[str, _text("a pool's name", 200, r"[A-Za-z0-9.\-_]+(?:/[A-Za-z0-9.\-_]+){0,2}")]
+StorageId = Annotated[str, _text("a storage ID", 100, r"[A-Za-z][A-Za-z0-9.\-_]*[A-Za-z0-9]")]
+PoolId = Annotated[str, _text("a pool name", 200, r"[A-Za-z0-9.\-_]+(?:/[A-Za-z0-9.\-_]+){0,2}")]
 Moment = Annotated[
     str,
     _text(
-        "a date, with or without a time of that host's clock: 2026-01-31, 2026-01-31 23:59:59",
+        "a date with an optional time in the host's time zone, like 2026-01-31 or 2026-01-31 23:59:59",
         19,
         r"\d{4}-\d{2}-\d{2}(?: \d{2}:\d{2}(?::\d{2})?)?",
     ),
 ]
-Cursor = Annotated[str, _text("a cursor that the journal gave", 500, r"[A-Za-z0-9=;]*", minimum=0)]
-ServiceName = Annotated[str, _text("a service's name", 64, r"[a-z0-9@.\-_]+")]
-InterfaceName = Annotated[str, _text("an interface's name", 20, r"[A-Za-z0-9.\-_:@]+")]
+Cursor = Annotated[str, _text("a cursor returned by the journal", 500, r"[A-Za-z0-9=;]*", minimum=0)]
+ServiceName = Annotated[str, _text("a service name", 64, r"[a-z0-9@.\-_]+")]
+InterfaceName = Annotated[str, _text("an interface name", 20, r"[A-Za-z0-9.\-_:@]+")]

@@ -21,9 +21,11 @@ LOOK_S = 30.0  # the daemon says earlier what is wrong
 UNITS = {"": 1 << 10, "M": 1 << 20, "G": 1 << 30}
 
 Content = Literal["backup", "images", "import", "iso", "none", "rootdir", "snippets", "vztmpl"]
-Size = Annotated[str, Meta(pattern=r"\A[0-9]{1,12}[MG]?\Z", description="a number of KiB, or of M or G")]
-FileName = Annotated[str, Meta(min_length=1, max_length=255, description="a file's name of at most 255 characters")]
-VolumeName = Annotated[str, Meta(min_length=1, max_length=1000, description="a volume's name, or its id")]
+Size = Annotated[
+    str, Meta(pattern=r"\A[0-9]{1,12}[MG]?\Z", description="a size in KiB, or with the suffix M (MiB) or G (GiB)")
+]
+FileName = Annotated[str, Meta(min_length=1, max_length=255, description="a file name of at most 255 characters")]
+VolumeName = Annotated[str, Meta(min_length=1, max_length=1000, description="a volume name or volume ID")]
 Delay = Annotated[int, Meta(ge=1, le=30, description="a number of seconds from 1 to 30")]
 
 
@@ -53,7 +55,7 @@ class RemovedVolume(OneVolume, kw_only=True):
 
 
 class VolumeRow(Row, kw_only=True):
-    """`size` is what a guest sees, `used` what it takes on the storage."""
+    """A volume. `size` is the virtual size visible to the guest; `used` is the space used on the storage."""
 
     volid: str
     content: str

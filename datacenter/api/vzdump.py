@@ -24,7 +24,7 @@ from datacenter.api.volumes import VolumeName
 
 PATH = "/nodes/{node}/vzdump"
 GuestIds = Annotated[
-    str, Meta(max_length=65536, description="ids of guests, with commas between them", extra={"list": True})
+    str, Meta(max_length=65536, description="a comma-separated list of guest IDs", extra={"list": True})
 ]
 Seconds = Annotated[int, Meta(ge=1, le=86400, description="a number of seconds from 1 to 86400")]
 NUMBERS = ("all", "bwlimit", "ionice", "lockwait", "maxfiles", "pigz", "protected", "quiet", "remove", "stall-timeout",
@@ -131,7 +131,7 @@ class DrillResult(Row, kw_only=True):
 
 
 class BackupRecord(Row, kw_only=True):
-    """`drill` is the last one, `proof` the last that did not fail."""
+    """The backup record of a guest. `drill` is the latest restore test; `proof` is the latest one that did not fail."""
 
     vmid: int
     good: GoodBackup | UnsetType = UNSET
@@ -141,7 +141,7 @@ class BackupRecord(Row, kw_only=True):
 
 
 class DrillPicture(Row, kw_only=True):
-    """A machine's screen as a PNG in base64, or the text of a container's terminal."""
+    """A screenshot of a VM as a base64-encoded PNG, or the terminal output of a container."""
 
     picture: str
     text: str

@@ -21,8 +21,9 @@ class WhatIfParameters(Parameters, kw_only=True):
 
 
 class SupposedSide(Row):
-    """Nodes that would see each other. `quorate` and `writable` are null where that cannot be foretold; `apart` are
-    pairs of its nodes without a link. `store_votes` of `store_needed` are what counts for writing: no witness."""
+    """A partition: a group of nodes that could reach each other. `quorate` and `writable` are null if they cannot be
+    predicted. `apart` lists the pairs of nodes in the partition that have no link. `store_votes` and `store_needed` are
+    the votes available and required for writes, excluding the witness."""
 
     nodes: list[str]
     level: str

@@ -24,8 +24,8 @@ class SetUpParameters(Parameters, kw_only=True):
 
 
 class NodesPart(Row):
-    """A node's part in asking the witness; `state` is corosync-qdevice's word, empty where it does not run. `tls`: is
-    the line encrypted? null while there is none."""
+    """A node's connection to the witness. `state` is the state reported by corosync-qdevice, or empty if the service is
+    not running. `tls` indicates whether the connection is encrypted, and is null if there is no connection."""
 
     node: str
     installed: bool
@@ -38,8 +38,9 @@ class NodesPart(Row):
 
 
 class WitnessRow(Row):
-    """`host` is empty where there is no witness. `votes` is what corosync counts here now of `configured_votes`;
-    `resting`: it has none while the number of nodes is odd; `managed`: it was set up here, not by hand."""
+    """The witness status. `host` is empty if no witness is configured. `votes` is the number of `configured_votes` that
+    corosync currently counts on this node. `resting` indicates that the witness has no vote because the number of nodes
+    is odd. `managed` indicates that it was set up through Quire rather than manually."""
 
     host: str
     algorithm: str

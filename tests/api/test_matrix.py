@@ -92,7 +92,7 @@ def test_the_page_of_the_documents_says_what_the_published_description_does(
     operations: list[tuple[str, str, Any]],
 ) -> None:
     written = matrix.document()
-    lines = [line for line in written.splitlines() if line.startswith("| `") or line.endswith("what it takes |")]
+    lines = [line for line in written.splitlines() if line.startswith("| `") or line.endswith("Required permission |")]
     names, *rows = ([cell.strip() for cell in line.strip("|").split(" | ")] for line in lines)
     cells = {row[0].strip("`"): dict(zip(names[2:-1], row[2:-1], strict=False)) for row in rows}
     for method, path, permission in operations:

@@ -79,7 +79,7 @@ LISTS = {
     (endpoint.method, endpoint.path, name): wanted
     for endpoint in ENDPOINTS
     for name, wanted in parameters.types_of(endpoint.parameters).items()
-    if "with commas between" in parameters.words(wanted)
+    if "comma-separated list of" in parameters.words(wanted)
 }
 
 
