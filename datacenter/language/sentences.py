@@ -28,6 +28,7 @@ FITS = {
     "paths": r"\S+ was (?:written|removed).*?",
     "text": r".+?",
     "rest": r".+?",
+    "delivery": r"(?:[^()]|\([^()]*\))+",
     "outcome": r".*",
     "clock": r"\d\d:\d\d:\d\d UTC",
     "engine": r"corosync|the engine",
@@ -46,6 +47,8 @@ def said(text: str) -> str:
 
 @lru_cache(2048)
 def _in(_language: str, text: str) -> str:
+    if not text.endswith(".") and not is_known(text) and is_known(f"{text}."):  # a sentence used as a headline
+        return _in(_language, f"{text}.").removesuffix(".")
     parts: list[str] = []
     rest = text
     while rest:
@@ -135,4 +138,5 @@ def _paths(value: str) -> str:
 
 _CHANGES: dict[str, Callable[[str], str]] = {
     "who": _listed, "links": _links, "held": _held, "paths": _paths, "text": said, "engine": gettext, "kind": said,
+    "delivery": said,
 }  # fmt: skip

@@ -118,6 +118,12 @@ def translated(value: Any) -> Any:
 
 
 @register.filter
+def choice_label(label: Any, value: Any) -> Any:
+    """A label that equals its value is an object's name, such as the storage `local`, and is not translated."""
+    return label if label == value else translated(label)
+
+
+@register.filter
 def said(sentence: Any) -> Any:
     """What the daemon says, in the page's language."""
     return say(sentence) if isinstance(sentence, str) else sentence

@@ -28,6 +28,12 @@ const UNITS = {
 let view = null; // the panel on the page
 let library = null;
 
+// uPlot would stretch a single sample over years.
+function timeRange({ data: [times] }, low, high) {
+  const last = times.at(-1);
+  return high === last || times.length === 1 ? [Math.min(low, last - SPAN_S_MIN), last] : [low, high];
+}
+
 class View {
   rows = [];
   plots = [];
@@ -114,7 +120,7 @@ class View {
       cursor: { sync: { key: "panel" }, y: false, drag: { x: true, y: false } },
       hooks: { setCursor: [({ cursor }) => this.showValues(cursor.idx)] },
       scales: {
-        x: { range: (plot, low, high) => [high === plot.data[0].at(-1) ? Math.min(low, high - SPAN_S_MIN) : low, high] },
+        x: { range: timeRange },
         y: { range: (_, low, high) => [0, Math.min(Math.max(high * 1.08, unit.low), unit.high ?? Infinity)] },
       },
       axes: [
@@ -144,6 +150,7 @@ class View {
 
   say(text) {
     this.note.hidden = !text;
+    this.panel.classList.toggle("has-no-data", Boolean(text));
     write(this.note, text);
   }
 

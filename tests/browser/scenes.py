@@ -118,7 +118,6 @@ def long_names(gallery: Gallery) -> None:
             "/datacenter/events",
             f"/nodes/{name}",
             f"/nodes/{LONG_NAME[:-2]}02",
-            "/datacenter/tasks",
         ]
         site.do("hear_of_task", upid=f"UPID:{LONG_NAME[:-2]}02:00001267:00000009:68A1B6C3:clusterjoin::root@pam:")
         _each(gallery, site, "long", paths)

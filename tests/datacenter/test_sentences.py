@@ -39,6 +39,7 @@ from cluster.node.engine.configuration import HeldConfiguration
 from datacenter.language.patterns import PATTERNS
 from datacenter.language.patterns_of_refusals import REFUSALS
 from datacenter.language.sentences import HOLE, is_known, read, said
+from datacenter.templatetags.quire import choice_label
 from tests.corosync.test_conf import EDITS, GOLDEN
 from tests.node.engine.test_configuration import DAMAGES
 
@@ -269,3 +270,17 @@ def test_an_alert_of_another_node_is_one_too() -> None:
     told = health(state(node(1), node(2), node(3), alerts=(alert,)), NOW_S)
     with translation.override("de"):
         assert said(told.sentence).startswith("Die Disk von beta ist zu 97 % belegt.")
+
+
+def test_an_alert_is_translated_as_a_headline_and_in_the_history() -> None:
+    alert = "High latency on link 0 from alpha to beta (over 10 ms)"
+    with translation.override("de"):
+        assert said(alert) == said(f"{alert}.").removesuffix(".") != alert
+        assert said(f"High link latency: {alert}. (no notification targets)") == (
+            f"Hohe Link-Latenz: {said(alert)}. (keine Benachrichtigungsziele)"
+        )
+
+
+def test_an_object_s_name_in_a_list_of_choices_is_not_translated() -> None:
+    with translation.override("de"):
+        assert (choice_label("local", "local"), choice_label("None", "")) == ("local", "Keine")
