@@ -17,7 +17,7 @@ from playwright.sync_api import Page, expect
 
 from demo.browser import chromium
 from demo.visitor import Visit, visit
-from tests.browser.crawl import Crawl
+from tests.browser.crawl import Crawl, settle
 from tests.browser.furnished import furnished_node
 from tests.browser.gallery import SIZES, Gallery, enter, named
 from tests.browser.site import Site, await_live, served
@@ -59,6 +59,23 @@ def full(gallery: Gallery) -> None:
         cluster["gamma"].kill()
         for crawl in _crawls(gallery, "failover", cluster.first.url, cluster.password):
             for path in ("/datacenter/summary", "/datacenter/machines", "/datacenter/availability", "/machines/106"):
+                crawl.visit(path)
+
+
+def guest_list(gallery: Gallery) -> None:
+    """A stopped VM, a selection with its bulk actions, and the lists behind the Guests filter."""
+    with _demo(gallery, "--showcase") as cluster:
+        for crawl in _crawls(gallery, "guests", cluster.first.url, cluster.password):
+            crawl.visit("/machines/100")
+            crawl.dialogs()
+            crawl.visit("/datacenter/machines")
+            lists = crawl.page.locator("#content a[href^='/datacenter/machines/']")
+            paths = lists.evaluate_all("(links) => links.map((each) => each.pathname)")
+            for box in crawl.page.locator("[data-guest] [type=checkbox]").all()[:3]:
+                box.check()
+            gallery.take(crawl.page, "guests-selection", crawl.look)
+            crawl.dialogs()
+            for path in paths:
                 crawl.visit(path)
 
 
@@ -110,18 +127,20 @@ def _crawls(gallery: Gallery, scene: str, url: str, password: str) -> Iterator[C
 def long_names(gallery: Gallery) -> None:
     with _fake(gallery, "long") as site:
         site.do("form", count=3, name="c" * 15, long_names=True)
-        name = "alpha"
+        name, long_nodes = "alpha", [f"{LONG_NAME[:-2]}{number:02}" for number in (2, 3)]
         paths = [
             "/datacenter/summary",
             "/datacenter/cluster",
             "/datacenter/what-if",
             "/datacenter/events",
             f"/nodes/{name}",
-            f"/nodes/{LONG_NAME[:-2]}02",
+            f"/nodes/{long_nodes[0]}",
         ]
         site.do("hear_of_task", upid=f"UPID:{LONG_NAME[:-2]}02:00001267:00000009:68A1B6C3:clusterjoin::root@pam:")
         _each(gallery, site, "long", paths)
         for crawl in _crawls(gallery, "long", site.url, PASSWORD):
+            # The fake daemon has no settings for memory balancing.
+            crawl.seen.update(f"/nodes/{each}/actions/balancing" for each in ("any", *long_nodes))
             crawl.dialogs()
 
 
@@ -245,9 +264,11 @@ def windows(gallery: Gallery) -> None:
             enter(page)
             for name, key in (("palette", "/"), ("keys", "?")):
                 page.keyboard.press(key)
-                page.wait_for_timeout(150)
+                expect(page.locator("dialog[open]")).to_be_visible()
                 gallery.take(page, name, look)
                 page.keyboard.press("Escape")
+                expect(page.locator("dialog[open]")).to_have_count(0)
+                settle(page)
             page.set_viewport_size({"width": 1440, "height": 900})
             page.locator(".user-button").click()
             gallery.take(page, "menu", look)
@@ -258,7 +279,7 @@ def windows(gallery: Gallery) -> None:
 
 
 SCENES = (
-    full, empty, many_nodes, accounts_and_alerts, long_names, in_trouble, refused, problems, lost,
+    full, guest_list, empty, many_nodes, accounts_and_alerts, long_names, in_trouble, refused, problems, lost,
     windows,
 )  # fmt: skip
 
