@@ -1,6 +1,5 @@
 // The page's behaviour, a module each. Everything listens on the document, because fragments come and go.
 import "./clicks.js";
-import "./copy.js";
 import "./dialogs.js";
 import "./focus.js";
 import "./live.js";
@@ -10,7 +9,6 @@ import "./morph.js";
 import "./preferences.js";
 import "./session.js";
 import "./shell.js";
-import "./suppose.js";
 import "./table.js";
 import "./times.js";
 import "./tree.js";
@@ -18,18 +16,7 @@ import "./words.js";
 
 // What is first used after a click comes once the page stands.
 const later = () =>
-  Promise.all([
-    firstModules,
-    import("./charts.js"),
-    import("./drag.js"),
-    import("./forms.js"),
-    import("./heat.js"),
-    import("./keys.js"),
-    import("./links.js"),
-    import("./palette.js"),
-    import("./rows.js"),
-    import("./webauthn.js"),
-  ]).then(sayComplete, sayIncomplete);
+  Promise.all([firstModules, import("./deferred.js"), import("./keys.js"), import("./palette.js")]).then(sayComplete, sayIncomplete);
 if (document.readyState === "complete") later();
 else addEventListener("load", later);
 

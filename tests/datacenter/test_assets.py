@@ -79,7 +79,7 @@ def test_a_name_that_is_no_file_is_a_mistake_of_the_template() -> None:
 
 def test_every_module_of_the_page_is_loaded_at_once_or_once_the_page_stands() -> None:
     modules = {path.name for path in (ROOT / "static" / "js").glob("*.js")} - {"app.js"}
-    app = (ROOT / "static" / "js" / "app.js").read_text()
+    app = "".join((ROOT / "static" / "js" / name).read_text() for name in ("app.js", "deferred.js"))
     assert set(re.findall(r'"\./([^"]+)"', app)) == modules
 
 

@@ -179,7 +179,7 @@ async def test_the_first_load_is_light(
     daemon.run_guests(12)
     page = text(await visitor.get(path))
     files = set(re.findall(r'(?:src|href|data-module)="(/static/(?!\w+/icons)[^"]+)"', page))
-    files |= {address_of(name) for name in later}
+    files |= {address_of(name) for name in ("vendor/deferred.js", *later)}
     palette = (await visitor.htmx("/datacenter/palette")).content
     sizes = [len(gzip.compress(body, COMPRESS_LEVEL)) for body in (page.encode(), palette)]
     sizes += [len(answer("GET", one, True, True)[2]) for one in files if not one.endswith(".webmanifest")]

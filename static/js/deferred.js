@@ -1,0 +1,10 @@
+// What the first paint does not need. It is a bundle of its own, so it must share no state with app.js's modules.
+import "./charts.js";
+import "./copy.js";
+import "./drag.js";
+import "./forms.js";
+import "./heat.js";
+import "./links.js";
+import "./rows.js";
+import "./suppose.js";
+import "./webauthn.js";
