@@ -7,11 +7,14 @@ takes along what waits. In a small cluster every change goes by itself. What is 
 
 from __future__ import annotations
 
+from collections import deque
+
 from cluster.model import Change, runs
 from datacenter.live.picture import Picture
 from datacenter.membership import link_cells, topology
 
 GATHER_S = 0.5
+COMMITS_PER_S = 4  # pushed at once; in a stream of writes, the others are batched
 
 
 class Batch:
@@ -21,9 +24,13 @@ class Batch:
         self.before: Picture | None = None
         self.changes: list[Change] = []
         self._due_s = self._pushed_s = 0.0
+        self._commits_s: deque[float] = deque(maxlen=COMMITS_PER_S)
 
     def add(self, before: Picture, now: Picture, change: Change, at_s: float) -> None:
         waits = may_wait(before, now, change)
+        if change.topic == "store" and (len(self._commits_s) < COMMITS_PER_S or at_s - self._commits_s[0] >= 1):
+            self._commits_s.append(at_s)
+            waits = False
         if self.before is None:
             self.before = before
             self._due_s = max(at_s, self._pushed_s + GATHER_S)

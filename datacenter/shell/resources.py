@@ -16,11 +16,12 @@ from datacenter.shell.tree import Item
 
 
 def guest_items(configured: Iterable[inventory.Guest], cluster: ClusterState) -> list[Item]:
-    return [_guest_item(guest) for guest in inventory.with_usage(configured, cluster)]
+    labels = {status: gettext(label) for status, label in inventory.STATUS_LABELS.items()}
+    return [_guest_item(guest, labels[guest.status]) for guest in inventory.with_usage(configured, cluster)]
 
 
-def _guest_item(guest: inventory.Guest) -> Item:
-    state, label = guest.status, gettext(inventory.STATUS_LABELS[guest.status])
+def _guest_item(guest: inventory.Guest, label: str) -> Item:
+    state = guest.status
     if guest.lock:
         state, label = "busy", gettext("Locked ({reason})").format(reason=guest.lock)
     return Item(guest.type, guest.name, guest.node, state, label, guest.vmid, guest.pool, guest.tags)

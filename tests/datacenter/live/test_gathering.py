@@ -71,11 +71,17 @@ def test_what_matters_more_goes_at_once_and_takes_along_what_waits(lost: str) ->
     assert len(shown.gathered.take(100.02)[1]) == 2
 
 
-def test_a_store_that_is_only_written_to_may_wait() -> None:
+def test_single_commits_are_pushed_at_once_and_a_stream_of_commits_is_batched() -> None:
     shown = Shown(LARGE)
-    shown.figures(0, 100.0)
-    shown.gathered.take(100.0)
-    assert shown.change("store", replace(WRITABLE, revision=Revision(1, 2)), 100.1) != 0
+
+    def is_pushed_at_once(number: int, at_s: float) -> bool:
+        left_s = shown.change("store", replace(WRITABLE, revision=Revision(1, number)), at_s)
+        shown.gathered.take(at_s)
+        return left_s == 0
+
+    stream = [is_pushed_at_once(number, 100 + number / 10) for number in range(2, 8)]
+    assert stream == [True, True, True, True, False, False]
+    assert is_pushed_at_once(8, 101.1) is False and is_pushed_at_once(9, 101.3)
 
 
 def test_a_snapshot_makes_what_waits_superfluous() -> None:
