@@ -5,6 +5,8 @@ import { createRow, fillRow, fillUsage, setAttribute, setText } from "./row.js";
 import { watchGuests } from "./store.js";
 
 const OVERSCAN = 6; // rows above and below the viewport
+const NEW_ROWS_MAX = 3; // in one frame of a search: a whole screen of new rows would delay the next key
+const FIRST_ROWS_MAX = 12; // in one frame after the page has loaded
 const NAME_REM = 8; // the least width of the name
 // These columns grow with their longest text: the text, the space around it and the greatest width, in rem.
 const GROWING = { name: [(guest) => guest.name, 2.5, 13], node: [(guest) => guest.node, 1, 8], ip: [(guest) => guest.addresses?.[0], 1, 8.5] };
@@ -36,6 +38,9 @@ class GuestTable extends HTMLElement {
   #columns = [];
   #listening;
   #urlTimer;
+  #newRowsMax = FIRST_ROWS_MAX;
+  #nextFrame;
+  #frameTimer;
 
   #one = (selector) => this.querySelector(selector);
   #all = (selector) => [...this.querySelectorAll(selector)];
@@ -60,6 +65,7 @@ class GuestTable extends HTMLElement {
       observer.disconnect();
       clearInterval(clock);
       clearTimeout(this.#urlTimer);
+      this.#cancelNextFrame();
       unwatch();
     });
     this.#showQuery();
@@ -120,6 +126,7 @@ class GuestTable extends HTMLElement {
       else this.#query.delete(name);
     }
     clearTimeout(this.#urlTimer);
+    if ("q" in values) this.#newRowsMax = NEW_ROWS_MAX;
     if ("q" in values) this.#urlTimer = setTimeout(() => this.#saveQuery(), URL_DELAY_MS);
     else this.#saveQuery();
     this.#showQuery();
@@ -211,9 +218,10 @@ class GuestTable extends HTMLElement {
     const body = this.#one("tbody");
     const height = body.querySelector("[data-guest]")?.getBoundingClientRect().height || 32;
     const count = this.#items.length;
-    const visible = Math.ceil(innerHeight / height) + 2 * OVERSCAN;
-    const first = Math.max(0, Math.min(Math.floor(-body.getBoundingClientRect().top / height) - OVERSCAN, count - visible));
-    const indexes = Array.from({ length: Math.min(visible, count - first) }, (_, offset) => first + offset);
+    const start = Math.floor(-body.getBoundingClientRect().top / height) - OVERSCAN; // negative until the list is scrolled
+    const visible = Math.max(OVERSCAN, Math.ceil(innerHeight / height) + 2 * OVERSCAN + Math.min(0, start));
+    const first = Math.max(0, Math.min(start, count - visible));
+    const indexes = this.#forThisFrame(Array.from({ length: Math.min(visible, count - first) }, (_, offset) => first + offset));
     // The row with the focus or an open menu stays on the page wherever it belongs.
     const active = this.#activeRow();
     const activeIndex = active ? this.#items.findIndex(({ vmid }) => vmid === Number(active.dataset.guest)) : -1;
@@ -228,6 +236,24 @@ class GuestTable extends HTMLElement {
     this.#arrange(body, active);
     for (const [key, row] of this.#rows) if (!before.has(key)) htmx.process(row);
     if (active && !active.isConnected) this.#one("[data-scroll]").focus({ preventScroll: true });
+  }
+
+  // The leading indexes that need at most #newRowsMax new rows. The others follow in the next frames.
+  #forThisFrame(indexes) {
+    const firstTooMany = indexes.filter((index) => !this.#rows.has(keyOf(this.#items[index])))[this.#newRowsMax];
+    this.#cancelNextFrame();
+    if (firstTooMany === undefined) {
+      if (indexes.length) this.#newRowsMax = Infinity;
+      return indexes;
+    }
+    // An animation frame's callback runs before this frame is painted, and its timer afterwards.
+    this.#nextFrame = requestAnimationFrame(() => (this.#frameTimer = setTimeout(() => this.#draw(false))));
+    return indexes.filter((index) => index < firstTooMany);
+  }
+
+  #cancelNextFrame() {
+    cancelAnimationFrame(this.#nextFrame);
+    clearTimeout(this.#frameTimer);
   }
 
   #row(index, known, refill) {
