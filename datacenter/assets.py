@@ -43,6 +43,8 @@ TYPES = {
     ".webmanifest": "application/manifest+json",
 }
 AT_ONCE = re.compile(r'^import "\./([^"]+)";$', re.MULTILINE)
+# A static file loads nothing itself, and the policy of pages would add 200 bytes to each.
+HEADERS = {**SECURITY_HEADERS, "Content-Security-Policy": "default-src 'none'; frame-ancestors 'none'"}
 FOR_A_YEAR = "public, max-age=31536000, immutable"
 
 
@@ -97,7 +99,7 @@ class StaticFiles:
             library.cache_clear()
         accepted = _accepted_encodings(scope["headers"])
         status, headers, body = answer(scope["method"], scope["path"], "gzip" in accepted, "br" in accepted)
-        pairs = [(name.lower().encode(), value.encode()) for name, value in {**SECURITY_HEADERS, **headers}.items()]
+        pairs = [(name.lower().encode(), value.encode()) for name, value in {**HEADERS, **headers}.items()]
         await send({"type": "http.response.start", "status": status, "headers": pairs})
         await send({"type": "http.response.body", "body": b"" if scope["method"] == "HEAD" else body})
 

@@ -1,6 +1,6 @@
 """The headers every answer carries, so that a page runs only what this site serves and shows itself in no frame.
 
-Knows nothing of what is answered. `assets.py` puts the same headers on static files.
+Knows nothing of what is answered. `assets.py` puts these headers, with a stricter policy, on static files.
 """
 
 from __future__ import annotations

@@ -23,6 +23,7 @@ from datacenter.pages import fragment, load_picture, needs, show
 from datacenter.sections import Section, SectionMenu
 from datacenter.session.page import page
 from datacenter.sheets.own import Own
+from datacenter.web.bodies import HOLDS_NO_SECRET
 
 
 @require_GET
@@ -73,7 +74,9 @@ async def host_checks(request: Any, name: str) -> HttpResponse:
     by_severity = {
         severity: [each for each in findings if each["severity"] == severity] for severity in ("warning", "info", "ok")
     }
-    return fragment(request, "nodes/_check_results.html", findings=by_severity, now_s=time.time())
+    response = fragment(request, "nodes/_check_results.html", findings=by_severity, now_s=time.time())
+    response.headers[HOLDS_NO_SECRET] = "yes"
+    return response
 
 
 async def head_context(request: Any, cluster: ClusterState, name: str) -> dict[str, Any]:

@@ -36,6 +36,7 @@ def with_bodies_finished(application: Application) -> Application:
             return
         accepts_gzip = b"gzip" in _header(scope["headers"], b"accept-encoding").lower()
         head: Message | None = None
+        chunks: list[bytes] = []
 
         async def send_finished(message: Message) -> None:
             nonlocal head
@@ -43,9 +44,13 @@ def with_bodies_finished(application: Application) -> Application:
                 head = message
                 return
             if head is not None:
-                start, head = head, None
-                start, may_compress_page = _without_mark(start)
-                if not message.get("more_body", False):
+                start, may_compress_page = _without_mark(head)
+                chunks.append(message.get("body", b""))
+                has_more = message.get("more_body", False)
+                if has_more and may_compress_page:  # Django sends a page in chunks of 64 KiB
+                    return
+                head, message = None, {**message, "body": b"".join(chunks)}
+                if not has_more:
                     start, message = _whole(start, message, accepts_gzip, scope["method"], may_compress_page)
                 await send(start)
             await send(message)

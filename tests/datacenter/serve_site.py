@@ -51,7 +51,7 @@ async def answer(scope: Any, receive: Any, send: Any) -> None:
         headers["cache-control"] = "no-store, no-transform"
     if name == "page":
         headers["content-type"] = "text/html; charset=utf-8"
-    if name == "public":
+    if name in ("public", "public-parts"):
         headers |= {"content-type": "text/html; charset=utf-8", "quire-holds-no-secret": "yes"}
     if name == "image":
         headers["content-type"] = "image/png"
@@ -60,9 +60,9 @@ async def answer(scope: Any, receive: Any, send: Any) -> None:
         asked = b"\n".join(key + b": " + value for key, value in scope["headers"]) + scope["root_path"].encode()
     pairs = [(key.encode(), value.encode()) for key, value in headers.items()]
     await send({"type": "http.response.start", "status": 200, "headers": pairs})
-    if name == "parts":
+    if name in ("parts", "public-parts"):
         await send({"type": "http.response.body", "body": LARGE, "more_body": True})
-    large = name in ("large", "secret", "page", "public", "image")
+    large = name in ("large", "secret", "page", "public", "public-parts", "image")
     await send({"type": "http.response.body", "body": LARGE if large else asked})
 
 

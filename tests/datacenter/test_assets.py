@@ -24,7 +24,6 @@ from datacenter.assets import (
     page_scripts,
     style_sheets,
 )
-from datacenter.headers import CONTENT_SECURITY_POLICY
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -143,7 +142,7 @@ async def test_t42_files_carry_the_headers_of_every_answer(method: str) -> None:
     asked = ApplicationCommunicator(StaticFiles(inner), scope)
     head, body = await asked.receive_output(), await asked.receive_output()
     headers = dict(head["headers"])
-    assert headers[b"content-security-policy"].decode() == CONTENT_SECURITY_POLICY
+    assert headers[b"content-security-policy"] == b"default-src 'none'; frame-ancestors 'none'"
     assert headers[b"x-content-type-options"] == b"nosniff"
     assert (body["body"] == b"") == (method == "HEAD") and int(headers[b"content-length"]) > 1000
     await asked.wait()

@@ -291,6 +291,11 @@ def test_a_page_that_says_it_holds_no_secret_is_compressed_and_its_size_blurred(
     assert len(sizes) > 1
 
 
+def test_a_large_page_that_is_sent_in_chunks_is_compressed_too(server: Served) -> None:
+    response, body = server.request("GET", "/test/public-parts", headers={"Accept-Encoding": "gzip"})
+    assert response.getheader("Content-Encoding") == "gzip" and gzip.decompress(body) == LARGE * 2
+
+
 @pytest.mark.parametrize("path", ["/test/secret", "/test/page", "/test/image", "/test/x", "/test/parts"])
 def test_secrets_pages_images_small_and_partial_answers_are_not_compressed(server: Served, path: str) -> None:
     response, _ = server.request("GET", path, headers={"Accept-Encoding": "gzip"})

@@ -24,7 +24,7 @@ FIRST_LOADS = [
     ("/nodes/alpha", CHARTS, 95 * 1024),  # the rest of 100 KiB is for chart data
     ("/datacenter/summary", CHARTS, 95 * 1024),
 ]
-HEAD_BYTES = 650
+HEAD_BYTES = 550
 
 
 def whole_script_is_made() -> bool:

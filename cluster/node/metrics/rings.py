@@ -29,6 +29,11 @@ ROW = row_of(COLUMNS)  # of a node
 UNKNOWN = math.nan
 
 
+def _significant(value: float) -> float:
+    """A stored value has seven significant digits. The decimals beyond them would double the size of a response."""
+    return value if value.is_integer() else float(f"{value:.7g}")
+
+
 @dataclass(frozen=True, slots=True)
 class Shape:
     """Seconds per step, and how many steps are kept."""
@@ -78,7 +83,8 @@ class Ring:
             begun, *figures = self.format.unpack(row)
             if begun >= first_s:
                 chosen = figures[len(self.columns) :] if maximum else figures[: len(self.columns)]
-                yield begun, {name: one for name, one in zip(self.columns, chosen, strict=True) if not math.isnan(one)}
+                named = zip(self.columns, chosen, strict=True)
+                yield begun, {name: _significant(one) for name, one in named if not math.isnan(one)}
 
     def _begin(self, step: int) -> None:
         self._step = step
