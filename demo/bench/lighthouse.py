@@ -17,7 +17,7 @@ from demo.browser import CHROMIUM, FLAGS
 from demo.noise import noise
 
 TOOL = Path(__file__).parent / "lighthouse"
-PAGES = ("/datacenter/summary", "/datacenter/cluster", "/nodes/alpha")
+PAGES = ("/datacenter/summary", "/datacenter/machines", "/datacenter/cluster", "/nodes/alpha")
 FORMS = {"phone": (), "desktop": ("--preset=desktop",)}
 CATEGORIES = ("performance", "accessibility", "best-practices")
 GOAL = 95
