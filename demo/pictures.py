@@ -16,7 +16,7 @@ from demo.visitor import Visit, Visited, visit
 WIDTH, HEIGHT = 1440, 900
 SETTLED = "() => !document.querySelector('.htmx-request, .htmx-added, [data-asking]')"
 CHARTS = "[data-charts] canvas"
-SPARKLINES_MS = 20_000  # the Guests list draws them from the samples that arrive while it is open
+SETTLE_MS = 65_000  # until the charts' current minute has no samples from before the guests started
 
 
 def take_all(into: Path, first_address: str) -> Iterator[Path]:
@@ -45,7 +45,7 @@ def _create_and_join(browser: Browser, cluster: Visit, into: Path) -> Iterator[P
 def _showcase(browser: Browser, node: Visited, into: Path) -> Iterator[Path]:
     with _signed_in(browser, node) as page:
         page.goto(f"{node.url}/datacenter/machines")
-        page.wait_for_timeout(SPARKLINES_MS)
+        page.wait_for_timeout(SETTLE_MS)
         yield _take(page, into / "guests.png")
         page.goto(f"{node.url}/datacenter/cluster")
         yield _take(page, into / "cluster.png")
