@@ -44,6 +44,11 @@ function setOpen(toggle, open) {
 
 const isOpen = (toggle) => toggle.getAttribute("aria-expanded") === "true";
 
+// An update may have been rendered before the user's last choice.
+tree.addEventListener("quire:before-morph", ({ detail }) => {
+  for (const choice of toggled) detail.update.querySelector(`[data-branch="${choice.slice(1)}"]`)?.setAttribute("aria-expanded", String(choice[0] === "+"));
+});
+
 tree.addEventListener("click", ({ target }) => {
   const toggle = target.closest("[data-branch]");
   const view = target.closest("[data-tree-view]")?.dataset.treeView;

@@ -118,6 +118,16 @@ def test_every_click_arrives_while_updates_keep_coming(page: Page, site: Site) -
         expect(toggle).to_have_attribute("aria-expanded", "true" if turn % 2 else "false")
 
 
+def test_an_update_that_was_rendered_before_a_click_does_not_undo_it(page: Page, updates: Updates) -> None:
+    updates()
+    page.evaluate("() => { WebSocket.prototype.send = () => {}; }")  # the server never learns of the click
+    toggle = page.get_by_role("button", name="Resources of alpha")
+    toggle.click()
+    updates()
+    expect(page.locator("#tree-node-delta")).to_have_count(0)
+    assert toggle.get_attribute("aria-expanded") == "false"
+
+
 def test_a_list_is_refreshed_in_place_although_its_trigger_was_replaced_meanwhile(page: Page, site: Site) -> None:
     page.locator("#sections").get_by_role("link", name="Cluster Log").click()
     site.do("log_event", message="first entry")
