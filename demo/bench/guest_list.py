@@ -6,6 +6,7 @@ import random
 import statistics
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 from playwright.sync_api import Page
 
@@ -43,8 +44,8 @@ def create_guests(here: Pair) -> list[tuple[str, sample_guests.Guest]]:
     peers = sorted(row["node"] for row in here.node.get("/nodes") if row["node"] != here.node.name)
     guests = [(guest.node_among(peers), guest) for guest in sample_guests.bulk(GUESTS)]
     eventually("the cluster is complete", lambda: len(here.node.online()) > len(peers), WAIT_S)
-    for node, guest in guests:
-        _write(here, node, guest)
+    with ThreadPoolExecutor(16) as threads:
+        list(threads.map(lambda each: _write(here, *each), guests))
     running = sum(guest.running for _node, guest in guests)
 
     def all_run() -> bool:
