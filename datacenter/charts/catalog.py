@@ -39,7 +39,7 @@ TIMEFRAMES = {
 }
 CPU = Chart("cpu", "CPU", "share", (Series("cpu", _("Usage")),))
 MEMORY = _capacity("memory", _("Memory"), "memused", "memtotal")
-NETWORK = Chart("network", _("Network"), "rate", (Series("netin", "RX"), Series("netout", "TX", 2)))
+NETWORK = Chart("network", _("Network"), "rate", (Series("netin", _("RX")), Series("netout", _("TX"), 2)))
 CLUSTER = (CPU, MEMORY, NETWORK)
 GUEST = (
     CPU,

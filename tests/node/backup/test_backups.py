@@ -142,7 +142,7 @@ async def test_one_disk_comes_back_beside_the_one_that_is_there_or_in_its_place(
 
 
 async def test_a_drill_leaves_its_picture_and_nothing_else(office: Office) -> None:
-    with pytest.raises(NotFound, match="not a backup"):
+    with pytest.raises(NotFound, match="Guest 100 has no backup yet"):
         await office.ask(ask.DrillBackup(100))
     volume = await office.back_up()
     await office.done(ask.DrillBackup(100))
