@@ -72,4 +72,4 @@ async def test_leaving_without_quorum_says_what_force_would_do(world: Any) -> No
     alone = await foretell_leave(world.gamma, False, "root@pam", world.clock)
     forced = await foretell_leave(world.gamma, True, "root@pam", world.clock)
     assert "Use force to leave without updating" in alone.obstacle
-    assert forced.obstacle == "" and "The cluster is not asked" in forced.warnings[0]
+    assert forced.obstacle == "" and "The cluster is not updated" in forced.warnings[0]

@@ -248,7 +248,7 @@ async def test_a_removal_is_taken_back_within_a_day_with_all_that_named_the_node
     assert await removed_nodes(three.alpha) == []
     left = [path for path in after if path.startswith("priv/removed/")]
     assert sorted(left) == ["priv/removed/gamma/before/jobs.cfg", "priv/removed/gamma/stone.json"]
-    with pytest.raises(Conflict, match="nothing to take back"):
+    with pytest.raises(Conflict, match="nothing to undo"):
         await undo(three, "gamma")
 
 

@@ -120,7 +120,7 @@ async def test_a_damaged_configuration_that_is_there_already_makes_nobody_a_node
         for change, said in (
             (Write(CONFIGURATION, raised(DAMAGES["a brace is missing"](text)).encode()), "line "),
             (Write(CONFIGURATION, b""), "has no cluster name"),
-            (Remove(CONFIGURATION), "no corosync.conf any more"),
+            (Remove(CONFIGURATION), "corosync.conf is missing"),
         ):
             await node.change(change)
             shown = await state(node)
