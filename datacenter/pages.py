@@ -112,6 +112,12 @@ def fragment(request: HttpRequest, template: str, status: int = 200, **context: 
     return render(request, template, context, status=status)
 
 
+def compressible(response: HttpResponse) -> HttpResponse:
+    """Marks HTML that holds no secret, which the web server may therefore compress."""
+    response.headers[HOLDS_NO_SECRET] = "yes"
+    return response
+
+
 def _only_content(request: Any) -> bool:
     return bool(request.htmx) and not request.htmx.history_restore_request
 
@@ -119,6 +125,4 @@ def _only_content(request: Any) -> bool:
 def _as_it_travels(response: HttpResponse, holds_no_secret: bool) -> HttpResponse:
     """The two forms of a page share an address; nothing between us and the browser may mix them up."""
     response.headers["Vary"] = "HX-Request, Cookie"
-    if holds_no_secret:
-        response.headers[HOLDS_NO_SECRET] = "yes"
-    return response
+    return compressible(response) if holds_no_secret else response

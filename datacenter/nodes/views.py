@@ -19,11 +19,10 @@ from datacenter.guest_forms.create import may_create
 from datacenter.machines import inventory, table
 from datacenter.nodes import actions, sections
 from datacenter.nodes.actions import NODE_AUDIT
-from datacenter.pages import fragment, load_picture, needs, show
+from datacenter.pages import compressible, fragment, load_picture, needs, show
 from datacenter.sections import Section, SectionMenu
 from datacenter.session.page import page
 from datacenter.sheets.own import Own
-from datacenter.web.bodies import HOLDS_NO_SECRET
 
 
 @require_GET
@@ -74,9 +73,7 @@ async def host_checks(request: Any, name: str) -> HttpResponse:
     by_severity = {
         severity: [each for each in findings if each["severity"] == severity] for severity in ("warning", "info", "ok")
     }
-    response = fragment(request, "nodes/_check_results.html", findings=by_severity, now_s=time.time())
-    response.headers[HOLDS_NO_SECRET] = "yes"
-    return response
+    return compressible(fragment(request, "nodes/_check_results.html", findings=by_severity, now_s=time.time()))
 
 
 async def head_context(request: Any, cluster: ClusterState, name: str) -> dict[str, Any]:

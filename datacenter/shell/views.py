@@ -8,20 +8,17 @@ from django.http import HttpResponse, JsonResponse
 from django.views.decorators.http import require_GET
 
 from datacenter.guest_forms.create import may_create
-from datacenter.pages import fragment
+from datacenter.pages import compressible, fragment
 from datacenter.sections import datacenter_menu
 from datacenter.session.page import page
 from datacenter.sheets.own import Own
 from datacenter.shell import create, search
-from datacenter.web.bodies import HOLDS_NO_SECRET
 
 
 @require_GET
 @page
 async def palette(request: Any) -> HttpResponse:
-    response = fragment(request, "shell/_palette.html", menu=await datacenter_menu(request))
-    response.headers[HOLDS_NO_SECRET] = "yes"
-    return response
+    return compressible(fragment(request, "shell/_palette.html", menu=await datacenter_menu(request)))
 
 
 @require_GET

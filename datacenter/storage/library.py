@@ -56,11 +56,12 @@ async def files(request: Any) -> list[dict[str, Any]]:
 
 
 def _row(place: dict[str, str], volume: dict[str, Any]) -> dict[str, Any]:
+    file, where = volume["volid"].rpartition("/")[2], _words(place)
     return {
-        "node": place["node"], "storage": place["storage"], "where": _words(place),
-        "volume": volume["volid"], "file": volume["volid"].rpartition("/")[2], "kind": KINDS[volume["content"]],
+        "node": place["node"], "storage": place["storage"], "where": where,
+        "volume": volume["volid"], "file": file, "kind": KINDS[volume["content"]],
         "content": volume["content"], "size": volume["used"] or volume["size"], "made": volume["ctime"],
-        "label": f"{volume['volid'].rpartition('/')[2]} · {_words(place)}",
+        "label": f"{file} · {where}",
     }  # fmt: skip
 
 
