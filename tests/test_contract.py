@@ -1,4 +1,4 @@
-"""Every promise of docs/contract.md is a check by name: the tests that try it exist, and every promise has some.
+"""Every promise of docs/internals/contract.md is a check by name: the tests that try it exist, and every promise has some.
 
 Only names are looked at here; what they try is written where they are. A scenario on real nodes stands beside the pure
 test of the same promise where there is one.
@@ -143,4 +143,4 @@ def test_every_promise_says_how_it_is_kept_and_what_it_does_not_say() -> None:
 
 def test_what_the_contract_points_to_is_there() -> None:
     for target in re.findall(r"\]\(([^)#]+)\)", CONTRACT.read_text(encoding="utf-8")):
-        assert (CONTRACT.parent / target).is_file(), f"docs/contract.md points to {target}, which is not there"
+        assert (CONTRACT.parent / target).is_file(), f"docs/internals/contract.md points to {target}, which is not there"

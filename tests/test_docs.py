@@ -73,7 +73,7 @@ def test_every_command_of_a_page_can_be_typed(page: Path) -> None:
 
 
 def test_the_page_of_options_names_each_of_them() -> None:
-    rows = OPTION.findall((ROOT / "docs/node-options.md").read_text(encoding="utf-8"))
+    rows = OPTION.findall((ROOT / "docs/reference/node-options.md").read_text(encoding="utf-8"))
     assert {name for name, _, _ in rows} == options_of("runnode")
     assert {name for name, both, _ in rows if both} == options_of("runweb")
     assert [name for name, _, variable in rows if variable != "QUIRE_" + name.upper().replace("-", "_")] == []

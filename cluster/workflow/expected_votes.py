@@ -1,7 +1,7 @@
 """Expecting fewer votes than are configured, for a while: what it would mean in numbers, and whether it may be. Pure.
 
 It is for a survivor whose others are certainly off: corosync then lets what asks it go on. The store is not among that:
-it counts the configured votes and stays as it was (`docs/contract.md`). Who acts on it is
+it counts the configured votes and stays as it was (`docs/internals/contract.md`). Who acts on it is
 `cluster/node/membership/expected_votes.py`.
 """
 

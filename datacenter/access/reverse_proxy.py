@@ -2,7 +2,7 @@
 
 A page is told from a foreign one by its address, as the browser names it in `Origin`, and the address that the request
 asked for, as `Host` names it. A proxy that puts another `Host` in its place makes every page a foreign one: what is
-missing is named. How to set one up is docs/reverse-proxies.md.
+missing is named. How to set one up is docs/tasks/reverse-proxies.md.
 """
 
 from __future__ import annotations

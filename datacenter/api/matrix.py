@@ -1,5 +1,5 @@
 """Who may call what, worked out from the descriptions: role by path by method. `manage.py writematrix` writes it
-to `docs/permissions.md`; the API's page names an operation's roles by it. It decides nothing (`permission.py` does).
+to `docs/reference/permissions.md`; the API's page names an operation's roles by it. It decides nothing (`permission.py` does).
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from datacenter.api.endpoint import Endpoint
 from datacenter.api.permission import PUBLIC, SIGNED_IN, Combined, Permission, Privileged, Who, Within, in_words
 from datacenter.api.table import ENDPOINTS
 
-DOCUMENT = Path(__file__).resolve().parents[2] / "docs/permissions.md"
+DOCUMENT = Path(__file__).resolve().parents[2] / "docs/reference/permissions.md"
 BEGINNING = """# API permissions
 
 This table lists every API endpoint, the permission it requires and the built-in roles that grant that permission.

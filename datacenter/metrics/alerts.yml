@@ -1,4 +1,4 @@
-# Rules for Prometheus about what /metrics of each node tells; docs/metrics.md says how they are used. An expression
+# Rules for Prometheus about what /metrics of each node tells; docs/tasks/metrics.md says how they are used. An expression
 # keeps the label `cluster` that a scrape configuration gives, so that one Prometheus can watch several clusters.
 # Tested by tests/datacenter/alerts_test.yml.
 groups:

@@ -1,4 +1,4 @@
-"""Template tags for the shared UI components; docs/ui-components.md shows how to use them.
+"""Template tags for the shared UI components; docs/internals/ui-components.md shows how to use them.
 
 The small ones use `format_html` instead of a template because a list renders them thousands of times.
 """

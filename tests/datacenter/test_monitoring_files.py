@@ -1,4 +1,4 @@
-"""The rules for alerts, the dashboard and docs/metrics.md are about metrics that there are."""
+"""The rules for alerts, the dashboard and docs/tasks/metrics.md are about metrics that there are."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from datacenter.metrics.families import Exposition
 
 ROOT = Path(__file__).resolve().parents[2]
 RULES, CASES = ROOT / "datacenter/metrics/alerts.yml", Path(__file__).with_name("alerts_test.yml")
-DASHBOARD, MANUAL = ROOT / "datacenter/metrics/dashboard.json", ROOT / "docs/metrics.md"
+DASHBOARD, MANUAL = ROOT / "datacenter/metrics/dashboard.json", ROOT / "docs/tasks/metrics.md"
 NAME = re.compile(r"\bquire_\w+")
 needs_promtool = pytest.mark.skipif(shutil.which("promtool") is None, reason="prometheus is not installed")
 

@@ -73,7 +73,7 @@ def test_t66_manage_check_finds_nothing() -> None:
 
 
 def test_t66_three_checks_are_silenced_and_said_why_and_no_other(settings: Any) -> None:
-    why = (ROOT / "docs/threat-model.md").read_text(encoding="utf-8")
+    why = (ROOT / "docs/internals/threat-model.md").read_text(encoding="utf-8")
     assert set(settings.SILENCED_SYSTEM_CHECKS) == set(checks.INSTEAD) == set(re.findall(r"security\.W\d+", why))
 
 

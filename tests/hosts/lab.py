@@ -92,7 +92,7 @@ class Lab:
         return host
 
     def add_nfs_storage(self, nodes):
-        """Start the NAS and add it as the storage `nas`, as docs/storage.md describes."""
+        """Start the NAS and add it as the storage `nas`, as docs/tasks/storage.md describes."""
         nas = self.nas()
         entry = f"{nas.address}:{EXPORT} /mnt/pve/nas nfs vers=4.2,_netdev,nofail 0 0"
         script = f"mkdir -p /mnt/pve/nas; echo '{entry}' >>/etc/fstab; systemctl daemon-reload; mount /mnt/pve/nas"

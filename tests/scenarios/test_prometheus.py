@@ -1,4 +1,4 @@
-"""A real Prometheus, set up as docs/metrics.md says, reads a cluster and notices that a node is gone. About 20 s."""
+"""A real Prometheus, set up as docs/tasks/metrics.md says, reads a cluster and notices that a node is gone. About 20 s."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ pytestmark = [
 ]
 
 ROOT = Path(__file__).resolve().parents[2]
-MANUAL, RULES = ROOT / "docs/metrics.md", ROOT / "datacenter/metrics/alerts.yml"
+MANUAL, RULES = ROOT / "docs/tasks/metrics.md", ROOT / "datacenter/metrics/alerts.yml"
 SEEN_S = 30.0
 
 

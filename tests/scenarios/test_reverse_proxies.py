@@ -1,4 +1,4 @@
-"""The configurations of docs/reverse-proxies.md, each tried with its own program and a browser before it; and what the
+"""The configurations of docs/tasks/reverse-proxies.md, each tried with its own program and a browser before it; and what the
 page says when a header is missing. About 30 s."""
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from tests.scenarios.conftest import demo_of
 __all__ = ["browser", "visitor"]
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
 
-DOCUMENT = Path(__file__).resolve().parents[2] / "docs/reverse-proxies.md"
+DOCUMENT = Path(__file__).resolve().parents[2] / "docs/tasks/reverse-proxies.md"
 STARTS_S = 20.0
 
 

@@ -1,5 +1,5 @@
 """The list of attacks and advisories, and which tests stand for each. `python -m tests.security.attacks` writes the
-tables of `docs/attacks.md`; `test_numbers.py` sees that what they name is there.
+tables of `docs/internals/attacks.md`; `test_numbers.py` sees that what they name is there.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from functools import cache
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-DOCUMENT = ROOT / "docs/attacks.md"
+DOCUMENT = ROOT / "docs/internals/attacks.md"
 NAME = re.compile(r"test_t(\d\d)_\w+")
 
 ATTACKS: dict[int, str] = {
@@ -219,7 +219,7 @@ def names() -> dict[str, str]:
 
 
 def document() -> str:
-    """The whole of `docs/attacks.md`."""
+    """The whole of `docs/internals/attacks.md`."""
     lines = [
         "# Attacks, and the tests that try them",
         "",

@@ -1,7 +1,7 @@
 """Every attack on the project's list has a test that names its number, and every advisory one that names it.
 
 A test of attack T31 is called `test_t31_…` wherever it stands best: beside what it tries, or in this folder. `pytest -k
-t31_` runs it. Only names are looked at here, and whether `docs/attacks.md` is right about them.
+t31_` runs it. Only names are looked at here, and whether `docs/internals/attacks.md` is right about them.
 """
 
 from __future__ import annotations

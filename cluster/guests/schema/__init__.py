@@ -1,6 +1,6 @@
 """The schema of guest settings: every config key and option, its format and default, and whether Quire applies it.
 
-The daemon, the API, the command line and docs/guest-settings.md all use it. Pure.
+The daemon, the API, the command line and docs/reference/guest-settings.md all use it. Pure.
 """
 
 from __future__ import annotations

@@ -10,7 +10,7 @@ from datacenter.api import matrix
 
 
 class Command(BaseCommand):
-    help = "Write docs/permissions.md anew from the descriptions of the API's endpoints."
+    help = "Write docs/reference/permissions.md anew from the descriptions of the API's endpoints."
 
     def handle(self, *_words: Any, **_options: Any) -> None:
         matrix.DOCUMENT.write_text(matrix.document(), encoding="utf-8")
