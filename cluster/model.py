@@ -1,7 +1,7 @@
 """The frozen values every part of Quire shares: nodes, links, rings, views, quorum, samples, tasks, changes.
 
 Values only: nothing here reads a clock, a file or a socket. What the daemon publishes to pages and programs is
-`ClusterState` and the `Change`s that follow it. `cluster/core/` decides with these, `cluster/node/` fills them in.
+`ClusterState` and the `Change`s that follow it. `cluster/replica/` decides with these, `cluster/node/` fills them in.
 """
 
 from __future__ import annotations

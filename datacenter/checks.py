@@ -9,7 +9,8 @@ from urllib.parse import urlsplit
 from django.conf import settings
 from django.core.checks import CheckMessage, Error, Warning, register
 
-# What Django asks for by the name of its own middleware, and which of ours does it instead: docs/internals/threat-model.md.
+# What Django asks for by the name of its own middleware, and which of ours does it instead:
+# docs/internals/threat-model.md.
 INSTEAD = {
     "security.W001": "datacenter.headers.SecurityHeadersMiddleware",
     "security.W002": "datacenter.headers.SecurityHeadersMiddleware",

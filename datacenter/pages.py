@@ -17,8 +17,8 @@ from django.utils.functional import SimpleLazyObject
 from django.utils.translation import gettext
 
 from cluster.control.requests import Status
-from cluster.core.health import health
 from cluster.errors import Forbidden
+from cluster.health.summary import health
 from cluster.model import TaskState
 from datacenter import gateway
 from datacenter.access import cookie, masking

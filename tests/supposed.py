@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from typing import Any
 
 from cluster.control.what_if_requests import WhatIf
-from cluster.core import what_if_text
-from cluster.core.what_if import Configured
+from cluster.health.what_if import scenario as what_if_text
+from cluster.health.what_if.outcome import Configured
 from cluster.model import Node, NodeState
 from cluster.node.handlers.what_if import answer
 

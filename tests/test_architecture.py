@@ -50,8 +50,8 @@ SITE_MAY_SEE = {
     "cluster.control.token_requests",
     "cluster.control.witness_requests",
     "cluster.access.privileges",  # pure: names of privileges, and which a built-in role has
-    "cluster.core.health",  # pure: what is said of the same state, wherever it is said
-    "cluster.core.advice",
+    "cluster.health.summary",  # pure: what is said of the same state, wherever it is said
+    "cluster.health.advice",
     "cluster.formats.addresses",
     "cluster.formats.sections",  # pure: the grammars of files
     "cluster.formats.key_values",
@@ -135,10 +135,10 @@ def offenders(paths: list[Path], forbidden: Callable[[str], bool]) -> list[str]:
 def test_the_core_is_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
-            return not (module in ("cluster.model", "cluster.errors") or module.startswith("cluster.core"))
+            return not (module in ("cluster.model", "cluster.errors") or module.startswith("cluster.replica"))
         return top(module) in IMPURE or top(module) not in sys.stdlib_module_names | PURE
 
-    assert offenders(below("cluster/core"), forbidden) == []
+    assert offenders(below("cluster/replica"), forbidden) == []
 
 
 def test_the_rules_of_access_are_pure() -> None:
@@ -173,7 +173,7 @@ def test_what_a_guest_is_and_may_is_decided_without_one(room: str) -> None:
 def test_host_checks_are_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
-            return not module.startswith(("cluster.health", "cluster.core.findings"))
+            return not module.startswith(("cluster.health", "cluster.health.findings"))
         return top(module) in IMPURE or top(module) not in sys.stdlib_module_names
 
     assert offenders(below("cluster/health"), forbidden) == []
@@ -182,7 +182,7 @@ def test_host_checks_are_pure() -> None:
 def test_what_the_event_recorder_decides_is_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
-            seen = ("cluster.model", "cluster.errors", "cluster.core.effects")
+            seen = ("cluster.model", "cluster.errors", "cluster.replica.effects")
             return module not in seen and not module.startswith("cluster.events")
         impure = IMPURE - {"time", "datetime"}  # for writing moments down; no clock is read
         return top(module) in impure or top(module) not in sys.stdlib_module_names | PURE
@@ -240,7 +240,7 @@ def test_only_the_node_package_sees_engine_store_and_workflow_together() -> None
         for path in below("cluster")
         if not name_of(path).startswith("cluster/node/")
     }
-    assert sorted(name for name, rooms in seen_by.items() if {"engine", "store", "workflow"} <= rooms) == []
+    assert sorted(name for name, rooms in seen_by.items() if {"engine", "store", "membership"} <= rooms) == []
 
 
 def circles(arrows: Mapping[str, set[str]]) -> list[list[str]]:

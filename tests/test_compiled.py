@@ -21,7 +21,7 @@ from demo.visitor import ROOT
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 
 USING = "from cluster import compiled; used = compiled.use()\n"
-WHICH = USING + "from cluster.core import replica; print(used, replica.__file__.rpartition('.')[2])"
+WHICH = USING + "from cluster.replica import replica; print(used, replica.__file__.rpartition('.')[2])"
 # Those that put something of their own in the place of a method or a constant, which compiled code does not notice.
 PATCHING = "not emptied_when_it_is_long"
 
@@ -47,7 +47,7 @@ def said(checkout: Path, program: str, *words: str, **variables: str) -> str:
 @pytest.fixture(scope="module")
 def checkout(tmp_path_factory: pytest.TempPathFactory) -> Path:
     copy = tmp_path_factory.mktemp("checkout")
-    for name in ("cluster", "script", "tests/core", "tests/store", "tests/simulation", "tests/history"):
+    for name in ("cluster", "script", "tests/replica", "tests/store", "tests/simulation", "tests/history"):
         shutil.copytree(ROOT / name, copy / name)
     for name in ("tests/__init__.py", "tests/cast.py"):
         shutil.copy(ROOT / name, copy / name)
@@ -73,7 +73,7 @@ def test_what_is_compiled_is_used_unless_it_is_switched_off(checkout: Path) -> N
     assert said(checkout, WHICH, QUIRE_COMPILED="0") == "False py"
 
 
-@pytest.mark.parametrize("changed", ["cluster/core/replica.py", "cluster/core/messages.py", "cluster/errors.py"])
+@pytest.mark.parametrize("changed", ["cluster/replica/replica.py", "cluster/replica/messages.py", "cluster/errors.py"])
 def test_the_sources_run_once_a_compiled_one_or_what_it_imports_has_changed(checkout: Path, changed: str) -> None:
     with appended(checkout / changed, b"# changed\n"):
         assert said(checkout, WHICH) == "False py"
@@ -90,7 +90,7 @@ def test_another_python_finds_nothing(checkout: Path) -> None:
 
 
 def test_compiled_modules_and_sources_are_never_mixed(checkout: Path) -> None:
-    assert said(checkout, "import cluster.core.tree\n" + WHICH) == "False py"
+    assert said(checkout, "import cluster.replica.tree\n" + WHICH) == "False py"
 
 
 @pytest.mark.parametrize(
@@ -101,7 +101,7 @@ def test_compiled_modules_and_sources_are_never_mixed(checkout: Path) -> None:
     ],
 )
 def test_a_compilation_that_fails_says_why_and_the_sources_run(checkout: Path, fault: bytes, told: str) -> None:
-    with appended(checkout / "cluster/core/machine.py", fault):
+    with appended(checkout / "cluster/replica/machine.py", fault):
         ran = run(checkout, "script/compile")
         assert ran.returncode == 1 and "runs from its sources" in ran.stderr and told in ran.stderr
         assert said(checkout, WHICH) == "False py"
@@ -109,7 +109,7 @@ def test_a_compilation_that_fails_says_why_and_the_sources_run(checkout: Path, f
 
 
 def test_the_tests_of_core_and_disk_pass_on_what_is_compiled(checkout: Path) -> None:
-    files = ("tests/core", *(f"tests/store/test_{name}.py" for name in ("disk", "writer", "damage", "scrub")))
+    files = ("tests/replica", *(f"tests/store/test_{name}.py" for name in ("disk", "writer", "damage", "scrub")))
     program = USING + "import sys, pytest; assert used; sys.exit(pytest.main(sys.argv[1:]))"
     plugins = ("-p", "no:cacheprovider", "-W", "ignore", f"--basetemp={checkout / 'temporary'}")
     told = said(checkout, program, "-q", *plugins, *files, "-k", PATCHING, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
@@ -128,7 +128,7 @@ def test_simulated_clusters_live_the_same_lives_compiled_and_not(checkout: Path)
 
 def test_a_store_that_one_form_wrote_is_read_whole_by_the_other(checkout: Path, tmp_path: Path) -> None:
     writing = USING + (
-        "import sys, pathlib; from cluster.core.operations import Write; from tests.store.scribe import Scribe\n"
+        "import sys, pathlib; from cluster.replica.operations import Write; from tests.store.scribe import Scribe\n"
         "scribe = Scribe(pathlib.Path(sys.argv[1])); scribe.write('motd', b'hello'); scribe.disk.close()"
     )
     reading = USING + (

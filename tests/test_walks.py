@@ -1,4 +1,5 @@
-"""`docs/internals/walks.md` names a walk on real corosync for all that can be done with a member, in each of three ways."""
+"""`docs/internals/walks.md` names a walk on real corosync for all that can be done with a member, in each of three
+ways."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ import msgspec
 
 from cluster.alerts.condition import Condition
 from cluster.alerts.link_conditions import link_conditions
-from cluster.core.health import certificate_ends
+from cluster.health.summary import certificate_ends
 from cluster.model import ClusterState
 
 KINDS = {

@@ -7,9 +7,9 @@ import msgspec
 from cluster.availability import master, status
 from cluster.availability.master import Move
 from cluster.availability.situation import Situation
-from cluster.core.operations import AnyOperation, Mkdir, Remove, Write
-from cluster.core.tree import FILE_SIZE_MAX, Tree
 from cluster.errors import NotFound
+from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
+from cluster.replica.tree import FILE_SIZE_MAX, Tree
 
 FOLDER = "ha/decisions"
 KEPT, KEPT_BYTES = 100, 4 << 20

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from cluster.availability.situation import Guest, Host
 from cluster.availability.timing import Timing
-from cluster.core.operations import AnyOperation
+from cluster.replica.operations import AnyOperation
 
 
 @dataclass(slots=True)

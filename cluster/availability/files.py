@@ -7,8 +7,8 @@ from typing import Any, TypeVar
 
 from cluster.availability import resources, rules, settings, status
 from cluster.availability.status import AgentStatus, Status
-from cluster.core.operations import AnyOperation, Expect, Mkdir, Write, digest_of
-from cluster.core.tree import Tree
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, digest_of
+from cluster.replica.tree import Tree
 
 COMMANDS = "ha/crm_commands"
 KINDS = {"qemu": "vm", "lxc": "ct"}

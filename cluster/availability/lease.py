@@ -16,7 +16,7 @@ from cluster.availability.effects import Effect, Ended, Guard, Propose, Renew, S
 from cluster.availability.files import Files
 from cluster.availability.status import ACTIVE, IDLE, UNHEARD, AgentStatus
 from cluster.availability.timing import AGAIN_S, IDLE_S
-from cluster.core.operations import AnyOperation, Holding, Mkdir, Remove
+from cluster.replica.operations import AnyOperation, Holding, Mkdir, Remove
 
 STAND_DOWN = Guard()
 

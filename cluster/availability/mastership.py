@@ -15,9 +15,9 @@ from cluster.availability.master import Move
 from cluster.availability.situation import Situation
 from cluster.availability.status import UNHEARD
 from cluster.availability.timing import AGAIN_S, GREETING_S, ROUND_S, SWITCH_OFF_AGAIN_S, certain_after_s
-from cluster.core.operations import AnyOperation, Expire, Mkdir, Remove, Rename, Write
 from cluster.guests import config, unfinished
 from cluster.guests.keys import Kind
+from cluster.replica.operations import AnyOperation, Expire, Mkdir, Remove, Rename, Write
 
 # Of work that died with its node, and leaves the guest whole.
 DEAD_LOCKS = (

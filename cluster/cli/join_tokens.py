@@ -53,7 +53,7 @@ def revoke(values: Values, daemon: BlockingClient) -> int:
 
 
 def join_info(values: Values, daemon: BlockingClient) -> int:
-    from cluster.workflow import invitation
+    from cluster.membership.join import invitation
 
     told = daemon.call({"method": "cluster.join-info"}, REQUEST_S)
     text = invitation.encode(told)

@@ -1,7 +1,7 @@
 """Requests for looking before and after: pre-flight of create and join, what a check has found so far, leftovers.
 
 A check runs in the daemon and is followed by its id: every finding is told to subscribers as a change `check`
-({id, kind, done, findings}), and the whole so far can be asked for. What a finding is: `cluster/core/findings.py`.
+({id, kind, done, findings}), and the whole so far can be asked for. What a finding is: `cluster/health/findings.py`.
 """
 
 from __future__ import annotations
@@ -60,8 +60,8 @@ class RemoveLeftovers(Request, tag="check.remove-leftovers"):
 
 
 class MembersPreflight(Request, tag="check.as-member"):
-    """A node that would join asks its members to look at it: see cluster/workflow/check_together.py. → {nodes, now_s,
-    took_s}. Raises NotInCluster, Busy, InvalidInput."""
+    """A node that would join asks its members to look at it: see cluster/membership/preflight/mutual.py. → {nodes,
+    now_s, took_s}. Raises NotInCluster, Busy, InvalidInput."""
 
     node: str
     address: str

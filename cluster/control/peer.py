@@ -2,7 +2,7 @@
 
 Every exchange goes through `pinned.py`, which compares the certificate before a byte leaves; nothing is redirected,
 and an answer that is not the JSON of an API is no answer. The blocking work runs in a thread; cancelling the caller
-cuts the line. What is asked for, and in which order, is `cluster/workflow/join.py` and `cluster/node/`.
+cuts the line. What is asked for, and in which order, is `cluster/membership/join/workflow.py` and `cluster/node/`.
 """
 
 from __future__ import annotations

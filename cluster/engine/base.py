@@ -10,7 +10,7 @@ The ordering contract, which tests/engine/contract.py checks on every maker:
    the group's members do not, `GroupChanged` is delivered again with the new ring. In one group, ring sequences never
    go backwards on one node; two groups may hear of a new ring one after the other.
 5. *Quorum apart.* `QuorumChanged` comes on its own and may come before or after the `GroupChanged` of the same ring;
-   compare the ring (`cluster/core/membership.py` joins the two).
+   compare the ring (`cluster/replica/views.py` joins the two).
 6. *Loss.* After `EngineLost` nothing more is delivered; what was multicast but not delivered has an unknown fate.
    Starting again makes a new incarnation.
 

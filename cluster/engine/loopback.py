@@ -2,7 +2,8 @@
 
 Reads the same corosync.conf and authkey as corosync would: who the nodes are and what they vote comes from the first,
 who may hear whom also from the second, since a node with another key or cluster name is simply in another cluster.
-Quorum is counted here, by `cluster/core/quorum.py`. The highest ring sequence seen is kept beside corosync.conf.
+Quorum is counted here, by `cluster/health/what_if/quorum.py`. The highest ring sequence seen is kept beside
+corosync.conf.
 """
 
 from __future__ import annotations
@@ -15,7 +16,6 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from pathlib import Path
 
-from cluster.core import quorum as votequorum
 from cluster.deadline import time_limit
 from cluster.engine import wire_frames as frames
 from cluster.engine.base import (
@@ -35,6 +35,7 @@ from cluster.engine.loopback_files import Configuration, RingFile, read_configur
 from cluster.engine.loopback_links import LinkMeter
 from cluster.engine.wire_line import WireLine, open_line
 from cluster.errors import Busy, InvalidInput, QuireError, Unavailable
+from cluster.health.what_if import quorum as votequorum
 from cluster.model import Member, RingId
 
 QUEUE_BYTES_MAX = 64 << 20

@@ -9,10 +9,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from cluster.core.quorum import Options
 from cluster.corosync import conf
 from cluster.engine.quorum_options import quorum_options
 from cluster.errors import InvalidInput, Unavailable
+from cluster.health.what_if.quorum import Options
 
 AUTHKEY_BYTES_MAX = 4096  # corosync's own keys have 256
 

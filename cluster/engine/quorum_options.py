@@ -1,4 +1,4 @@
-"""What the quorum section of a corosync.conf says, as the options that `cluster/core/quorum.py` reckons with.
+"""What the quorum section of a corosync.conf says, as the options that `cluster/health/what_if/quorum.py` reckons with.
 
 Reads as corosync reads: what is not a number is as if it were not there.
 """
@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import re
 
-from cluster.core.quorum import Options
-from cluster.core.witness import Witness
 from cluster.corosync.conf import Document
 from cluster.corosync.conf.device_edits import DEFAULT_ALGORITHM
 from cluster.corosync.conf.document import Section
+from cluster.health.what_if.quorum import Options
+from cluster.health.what_if.witness import Witness
 
 NODE_IDS = re.compile(r"[0-9]{1,9}(?: +[0-9]{1,9})*")
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 
-from cluster.core import quorum
 from cluster.engine.base import EngineEvent, EngineStatus, LinkCount, LinkStatus, Measured, Running
 from cluster.engine.simulated_network import SimulatedNetwork, Timing
 from cluster.engine.simulated_node import SimulatedNode
 from cluster.errors import Unavailable
+from cluster.health.what_if import quorum
 
 __all__ = ["SimulatedEngine", "SimulatedNetwork", "SimulatedNode", "Timing"]
 

@@ -17,9 +17,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.core.quorum import Options
 from cluster.engine.simulated_node import SimulatedNode
 from cluster.engine.simulated_ring import Ring, RingStarted, groups_of, hear, recover, whole
+from cluster.health.what_if.quorum import Options
 from cluster.model import RingId
 
 LOG_KEPT_MAX = 4096

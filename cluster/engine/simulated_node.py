@@ -10,7 +10,6 @@ from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from cluster.core import quorum
 from cluster.engine.base import (
     MESSAGE_SIZE_MAX,
     QUEUE_MESSAGES_MAX,
@@ -22,6 +21,7 @@ from cluster.engine.base import (
 )
 from cluster.engine.simulated_ring import Item, Joined, Left, Ring, RingStarted
 from cluster.errors import Busy, InvalidInput, Unavailable
+from cluster.health.what_if import quorum
 from cluster.model import Member
 
 if TYPE_CHECKING:

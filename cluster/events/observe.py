@@ -8,9 +8,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 
-from cluster.core.effects import Committed
 from cluster.events.recorded import PATHS_SHOWN, SENTENCE_CHARACTERS_MAX, Recorded
 from cluster.model import ClusterState, NodeState, TaskState
+from cluster.replica.effects import Committed
 
 LOCKS = "priv/lock/"
 # What replication and high availability note for themselves, all the time.

@@ -1,1 +1,1 @@
-"""Host checks: facts about a host in, findings with their fixes out. Pure. `cluster/node/checks/` collects facts."""
+"""Cluster health, advice, pre-join checks and failure simulation. Pure."""

@@ -1,8 +1,8 @@
 """The parts of one node: made, connected, started and stopped in order. The composition root; it decides nothing.
 
 What runs is `daemon.py`, these parts behind a control socket. The way of a write: `handlers/store.py` →
-`store/driver.py` → `core/replica.py` → `store/driver.py` → engine and disk. The way of a join:
-`handlers/configuration.py` → `membership/workflows.py` → `workflow/join.py` → `membership/host.py`.
+`store/driver.py` → `replica/replica.py` → `store/driver.py` → engine and disk. The way of a join:
+`handlers/configuration.py` → `membership/workflows.py` → `membership/join/workflow.py` → `membership/host.py`.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
 from cluster import version
-from cluster.core.effects import Committed
-from cluster.core.membership import Membership, View
 from cluster.corosync import conf
 from cluster.engine.base import Delivered, Engine, EngineEvent, EngineLost, GroupChanged, QuorumChanged
 from cluster.errors import QuireError
+from cluster.membership.links.own_addresses import lost_addresses
+from cluster.membership.rename.changes import note_path
 from cluster.model import Change, ClusterState, Sample, TaskState
 from cluster.node import interpreter, state_folder
 from cluster.node.access.assembly import Access
@@ -27,6 +27,7 @@ from cluster.node.alerts.watch import Alerting
 from cluster.node.availability.assembly import Availability
 from cluster.node.background import Background
 from cluster.node.backup.assembly import Backups
+from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.bridges.trials import Bridges
 from cluster.node.certificates.own_files import OwnFiles
 from cluster.node.certificates.served import ServedCertificate
@@ -43,7 +44,6 @@ from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.id_reservations import IdReservations
 from cluster.node.host.interfaces import local_networks
 from cluster.node.host.notes import HostNotes
-from cluster.node.jobs.assembly import Jobs
 from cluster.node.links.changes import LinkChanges
 from cluster.node.links.history import LinkHistoryRings
 from cluster.node.links.host import NodeLinkHost
@@ -85,12 +85,12 @@ from cluster.node.store.mount_door import MountDoor
 from cluster.node.tasks.board import TaskBoard
 from cluster.node.tasks.counts import TaskCounts
 from cluster.node.tasks.task_runner import TaskLines, TaskRunner
+from cluster.replica.effects import Committed
+from cluster.replica.views import Membership, View
 from cluster.storage import definition as storage_cfg
 from cluster.storage.definition import Storage
 from cluster.storage.measuring import Measured
 from cluster.store.mount import Mount
-from cluster.workflow.own_addresses import lost_addresses
-from cluster.workflow.rename_changes import note_path
 
 STOP_TIMEOUT_S = 10.0
 

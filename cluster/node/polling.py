@@ -1,5 +1,5 @@
 """Waiting, with a bound, for what nobody tells of. Knows nothing of what is waited for; a workflow waits for a member's
-store with `cluster/workflow/waiting.py`."""
+store with `cluster/membership/waiting.py`."""
 
 from __future__ import annotations
 

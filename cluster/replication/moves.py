@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from cluster.core.operations import AnyOperation, Remove, Write
-from cluster.core.tree import Tree
+from cluster.replica.operations import AnyOperation, Remove, Write
+from cluster.replica.tree import Tree
 from cluster.replication import jobs, records
 from cluster.replication.jobs import Job
 

@@ -10,8 +10,8 @@ from typing import TypeVar
 
 import msgspec
 
-from cluster.core.operations import AnyOperation, Expect, Mkdir, Write, digest_of
-from cluster.core.tree import Tree
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, digest_of
+from cluster.replica.tree import Tree
 from cluster.replication import jobs
 from cluster.replication.jobs import Job
 

@@ -1,7 +1,8 @@
 """What keeps a replica's store on one node: the interface, and the values it hands out.
 
 `disk.py` is the real one (SQLite), `memory.py` a faithful pretence for tests. Both promise what
-`cluster/core/effects.py` asks for: a reported ticket survives a power cut, and so does everything persisted before it.
+`cluster/replica/effects.py` asks for: a reported ticket survives a power cut, and so does everything persisted before
+it.
 """
 
 from __future__ import annotations
@@ -13,10 +14,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
 
-from cluster.core.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
-from cluster.core.log import Entry
-from cluster.core.machine import Durable
-from cluster.core.messages import Point
+from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
+from cluster.replica.log import Entry
+from cluster.replica.machine import Durable
+from cluster.replica.messages import Point
 
 Record = PromiseRecord | AppendRecord | InstallRecord
 

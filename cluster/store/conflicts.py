@@ -9,7 +9,7 @@ from __future__ import annotations
 import sqlite3
 from collections.abc import Iterable
 
-from cluster.core.log import Entry
+from cluster.replica.log import Entry
 
 ROWS_MAX, BYTES_MAX = 10_000, 64 << 20
 INSERT = "INSERT INTO conflicts (time_s, idx, epoch, hash, body) VALUES (?, ?, ?, ?, ?)"

@@ -18,12 +18,12 @@ from pathlib import Path
 
 import msgspec
 
-from cluster.core.effects import Committed
-from cluster.core.log import Entry, is_chain
-from cluster.core.machine import Durable
-from cluster.core.messages import Point
 from cluster.errors import Conflict as ConflictError
 from cluster.errors import QuireError, StoreDamaged, Unavailable
+from cluster.replica.effects import Committed
+from cluster.replica.log import Entry, is_chain
+from cluster.replica.machine import Durable
+from cluster.replica.messages import Point
 from cluster.store import mark as marks
 from cluster.store import schema
 from cluster.store.base import (

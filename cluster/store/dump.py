@@ -16,8 +16,8 @@ from contextlib import closing
 from pathlib import Path
 from typing import BinaryIO
 
-from cluster.core.entry import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
 from cluster.errors import InvalidInput
+from cluster.replica.entry import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
 
 # Text has two digits for each byte of a content, and a line of its own for each entry.
 LINE_BYTES_MAX = 2 * FILE_SIZE_MAX + 4096

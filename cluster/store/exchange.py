@@ -16,11 +16,11 @@ from pathlib import Path
 
 import msgspec
 
-from cluster.core.guests import KIND_OF_FOLDER
-from cluster.core.snapshot import Snapshot
-from cluster.core.tree import ENTRIES_MAX, FILE_SIZE_MAX, NAME_BYTES_MAX, TREE_SIZE_MAX, Entry, Tree
 from cluster.errors import InvalidInput, StoreRefusal, Unavailable
 from cluster.formats.text import read_text
+from cluster.replica.guests import KIND_OF_FOLDER
+from cluster.replica.snapshot import Snapshot
+from cluster.replica.tree import ENTRIES_MAX, FILE_SIZE_MAX, NAME_BYTES_MAX, TREE_SIZE_MAX, Entry, Tree
 from cluster.store import schema
 from cluster.store.base import first_point
 from cluster.store.records import Records

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from cluster.core.tree import Entry, Tree
+from cluster.replica.tree import Entry, Tree
 from cluster.store.exchange import Foreign
 
 

@@ -16,9 +16,9 @@ from pathlib import Path
 
 import msgspec
 
-from cluster.core.messages import Point
-from cluster.core.operations import Command, Mkdir, Remove, Rename, Write, decode_body
 from cluster.errors import NotFound, StoreDamaged, Unavailable
+from cluster.replica.messages import Point
+from cluster.replica.operations import Command, Mkdir, Remove, Rename, Write, decode_body
 from cluster.store.base import Change
 from cluster.store.load import TREE_ROWS, contents_of, verified_body, verified_entry
 from cluster.store.overwritten import past_checksum

@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from cluster.core.effects import Effect
-from cluster.core.log import FIRST
-from cluster.core.machine import Machine
-from cluster.core.operations import Command, Remove
-from cluster.core.snapshot import Snapshot
+from cluster.replica.effects import Effect
+from cluster.replica.log import FIRST
+from cluster.replica.machine import Machine
+from cluster.replica.operations import Command, Remove
+from cluster.replica.snapshot import Snapshot
 from cluster.store import mark, schema
 from cluster.store.base import first_point
 from cluster.store.disk import locked

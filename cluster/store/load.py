@@ -13,14 +13,14 @@ from typing import Any
 
 import msgspec
 
-from cluster.core.log import Entry, chained
-from cluster.core.machine import Durable
-from cluster.core.messages import Point
-from cluster.core.operations import Command, Write, decode_body
-from cluster.core.snapshot import Remembered, Snapshot
-from cluster.core.tree import Entry as TreeEntry
-from cluster.core.tree import Tree
 from cluster.errors import StoreDamaged, StoreRefusal
+from cluster.replica.log import Entry, chained
+from cluster.replica.machine import Durable
+from cluster.replica.messages import Point
+from cluster.replica.operations import Command, Write, decode_body
+from cluster.replica.snapshot import Remembered, Snapshot
+from cluster.replica.tree import Entry as TreeEntry
+from cluster.replica.tree import Tree
 from cluster.store.schema import (
     NOTHING,
     Header,

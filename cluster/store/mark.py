@@ -13,7 +13,7 @@ from pathlib import Path
 
 import msgspec
 
-from cluster.core.machine import Durable
+from cluster.replica.machine import Durable
 from cluster.store.schema import CHECKSUM_BYTES, digest
 
 RECORD_BYTES = 512  # one sector: it is written whole or not at all

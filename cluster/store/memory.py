@@ -11,13 +11,13 @@ from collections.abc import Callable, Sequence
 from errno import ENOSPC
 from pathlib import Path
 
-from cluster.core.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
-from cluster.core.log import FIRST, Entry
-from cluster.core.machine import REMEMBERED_MAX, REMEMBERED_MS, Durable
-from cluster.core.messages import Point
-from cluster.core.snapshot import Remembered, Snapshot
-from cluster.core.tree import Entry as TreeEntry
 from cluster.errors import Unavailable
+from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
+from cluster.replica.log import FIRST, Entry
+from cluster.replica.machine import REMEMBERED_MAX, REMEMBERED_MS, Durable
+from cluster.replica.messages import Point
+from cluster.replica.snapshot import Remembered, Snapshot
+from cluster.replica.tree import Entry as TreeEntry
 from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Change, Conflict, Counters, Record, first_point
 
 _Item = tuple[int, Record | tuple[Committed, ...]]  # a ticket (0 for what is kept) and what to write

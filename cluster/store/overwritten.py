@@ -10,7 +10,7 @@ import sqlite3
 from collections.abc import Mapping
 from typing import Protocol
 
-from cluster.core.tree import Applied, Entry
+from cluster.replica.tree import Applied, Entry
 from cluster.store.schema import PAST, digest
 
 PAST_BYTES_MAX = 32 << 20

@@ -16,13 +16,13 @@ from typing import Any
 
 import msgspec
 
-from cluster.core.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
-from cluster.core.log import Entry
-from cluster.core.machine import REMEMBERED_MAX, REMEMBERED_MS
-from cluster.core.messages import Point
-from cluster.core.snapshot import Remembered, Snapshot
-from cluster.core.tree import Entry as TreeEntry
 from cluster.errors import StoreDamaged
+from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
+from cluster.replica.log import Entry
+from cluster.replica.machine import REMEMBERED_MAX, REMEMBERED_MS
+from cluster.replica.messages import Point
+from cluster.replica.snapshot import Remembered, Snapshot
+from cluster.replica.tree import Entry as TreeEntry
 from cluster.store import conflicts
 from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Counters, Record
 from cluster.store.load import contents_of, last_point, read_log

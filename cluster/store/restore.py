@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from cluster.core.operations import Expect, Mkdir, Remove, Write, digest_of
-from cluster.core.tree import AnyOperation
 from cluster.errors import InvalidInput
+from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
+from cluster.replica.tree import AnyOperation
 from cluster.store.history import History, State, is_within
 
 BYTES_MAX = 3 << 20  # of one change

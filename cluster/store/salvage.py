@@ -13,11 +13,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
-from cluster.core.log import FIRST, Entry, chained
-from cluster.core.machine import REMEMBERED_MS, body_of
-from cluster.core.messages import Point
-from cluster.core.operations import Command
 from cluster.errors import QuireError
+from cluster.replica.log import FIRST, Entry, chained
+from cluster.replica.machine import REMEMBERED_MS, body_of
+from cluster.replica.messages import Point
+from cluster.replica.operations import Command
 from cluster.store.load import read_log
 from cluster.store.mark import Mark
 from cluster.store.schema import connect, read_header

@@ -16,10 +16,10 @@ from pathlib import Path
 
 import msgspec
 
-from cluster.core.messages import Point
-from cluster.core.snapshot import Remembered
-from cluster.core.tree import Entry as TreeEntry
 from cluster.errors import StoreDamaged, StoreTooNew, Unavailable
+from cluster.replica.messages import Point
+from cluster.replica.snapshot import Remembered
+from cluster.replica.tree import Entry as TreeEntry
 
 APPLICATION_ID = 0x51756972
 FORMAT = 1

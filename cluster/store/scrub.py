@@ -13,10 +13,10 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
-from cluster.core.log import chained
-from cluster.core.messages import Point
-from cluster.core.tree import Entry as TreeEntry
 from cluster.errors import StoreDamaged
+from cluster.replica.log import chained
+from cluster.replica.messages import Point
+from cluster.replica.tree import Entry as TreeEntry
 from cluster.store.load import TREE_ROWS, contents_of, last_point, read_log, read_remembered, verified_entry
 from cluster.store.schema import NOTHING, check_format, connect, read_header, what_is_wrong, xor
 

@@ -21,9 +21,9 @@ from errno import EIO, ENOSPC, EROFS
 from pathlib import Path
 from queue import Empty, SimpleQueue
 
-from cluster.core.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
-from cluster.core.log import Entry
 from cluster.errors import QuireError
+from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
+from cluster.replica.log import Entry
 from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Counters, Record
 from cluster.store.mark import Mark, Marker
 from cluster.store.records import STATEMENT_BYTES_MAX, STATEMENT_ROWS_MAX, Records

@@ -3,7 +3,8 @@
 Copy this one file to a Debian host with the package corosync-qnetd and start it there as root: it needs nothing else of
 Quire. It prints a line to paste into Datacenter → Cluster → Set up a witness; the line holds where it listens, the
 fingerprint of the certificate it made for the occasion, and a token for one cluster. It ends once that cluster is
-connected, or when its time is over; corosync-qnetd runs on. What the nodes do is `cluster/workflow/set_up_witness.py`.
+connected, or when its time is over; corosync-qnetd runs on. What the nodes do is
+`cluster/membership/votes/witness_setup.py`.
 """
 
 from __future__ import annotations

@@ -7,8 +7,8 @@ from typing import Any
 
 import msgspec
 
-from cluster.core.advice import advice
-from cluster.core.health import health
+from cluster.health.advice import advice
+from cluster.health.summary import health
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Row
 from datacenter.api.permission import AUDIT

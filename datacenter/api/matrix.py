@@ -1,5 +1,6 @@
 """Who may call what, worked out from the descriptions: role by path by method. `manage.py writematrix` writes it
-to `docs/reference/permissions.md`; the API's page names an operation's roles by it. It decides nothing (`permission.py` does).
+to `docs/reference/permissions.md`; the API's page names an operation's roles by it. It decides nothing (`permission.py`
+does).
 """
 
 from __future__ import annotations

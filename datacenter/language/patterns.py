@@ -24,7 +24,7 @@ from datacenter.language.patterns_of_work import OF_WORK
 
 # fmt: off
 
-# --- how the cluster is (`cluster/core/health.py`)
+# --- how the cluster is (`cluster/health/summary.py`)
 HEALTH = (
     _("Healthy"),
     _("Standalone node"),
@@ -91,7 +91,7 @@ HEALTH = (
     _("All {n_nodes} nodes are online and all links are up."),
 )
 
-# --- what could be arranged better (`cluster/core/advice.py`)
+# --- what could be arranged better (`cluster/health/advice.py`)
 ADVICE = (
     _("{name} is down."),
     _("{name} is a host-only network for guests, which other nodes cannot reach."),
@@ -143,7 +143,7 @@ ADVICE = (
     _("A dedicated network is recommended."),
 )
 
-# --- why a store cannot be written, and what failed (`cluster/core/agreement.py`, `cluster/node/store/recovery.py`)
+# --- why a store cannot be written, and what failed (`cluster/replica/agreement.py`, `cluster/node/store/recovery.py`)
 STORE = (
     _("The configuration store is starting."),
     _("This node is synchronizing."),

@@ -6,7 +6,7 @@ from django.utils.translation import gettext_noop as _
 
 # fmt: off
 
-# --- this node's own state (`cluster/workflow/preflight.py`)
+# --- this node's own state (`cluster/membership/preflight/local.py`)
 LOCAL = (
     _("This node is standalone."),
     _("No other corosync instance is running."),
@@ -34,7 +34,7 @@ LOCAL = (
     _("Link {n_link}: {address} is not an address of this node."),
 )
 
-# --- ways between nodes (`cluster/core/preflight.py`)
+# --- ways between nodes (`cluster/health/preflight.py`)
 WAYS = (
     _("{protocol} port {n_port} of {name} cannot be reached from {other} on link {n_link}."),
     _("{protocol} port {n_port} of {name} cannot be reached from {other} at {address}."),
@@ -128,7 +128,7 @@ NODES = (
     _("The cleanup moves them to a backup directory."),
 )
 
-# --- why it matters (`cluster/core/findings.py`)
+# --- why it matters (`cluster/health/findings.py`)
 WHYS = (
     _("corosync uses UDP for cluster communication."),
     _("Nodes use HTTPS to join, synchronize and forward requests."),
@@ -153,7 +153,7 @@ WHYS = (
     _("Leftover files could reconnect this node to its previous cluster."),
 )
 
-# --- asking the cluster's side (`cluster/workflow/check_together.py`)
+# --- asking the cluster's side (`cluster/membership/preflight/mutual.py`)
 PEERS = (
     _("The checks on the cluster's nodes were skipped."),
     _("{address} is a member of {name} and accepted the credentials."),

@@ -1,4 +1,4 @@
-"""Results of the failure simulator (`cluster/core/what_if_words.py`), as patterns (see `patterns.py`)."""
+"""Results of the failure simulator (`cluster/health/what_if/report.py`), as patterns (see `patterns.py`)."""
 
 from django.utils.translation import gettext_noop as _
 

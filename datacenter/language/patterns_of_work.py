@@ -6,7 +6,7 @@ from django.utils.translation import gettext_noop as _
 
 # fmt: off
 
-# --- the steps of tasks (`cluster/workflow/`)
+# --- the steps of tasks (`cluster/membership/`)
 STEPS = (
     _("Restore the previous links"),
     _("Check that all nodes are online and have their new addresses"),
@@ -57,7 +57,7 @@ STEPS = (
     _("Import this node's configuration"),
 )
 
-# --- what a change would mean (`cluster/workflow/`)
+# --- what a change would mean (`cluster/membership/`)
 PLANS = (
     _("{n_configured} votes are configured and {n_present} present; {n_needed} are needed now."),
     _("With {n_votes} expected, {n_needed} would be needed: this partition would be quorate."),

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from django.utils.translation import gettext, ngettext
 
-from cluster.core.health import names, votes
+from cluster.health.summary import names, votes
 from cluster.model import ClusterState, NodeState, Quorum
 from datacenter.language.sentences import said
 

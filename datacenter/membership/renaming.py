@@ -1,4 +1,5 @@
-"""Rename a node or the cluster. The dialog shows the daemon's plan (`cluster/workflow/rename.py`) while typing."""
+"""Rename a node or the cluster. The dialog shows the daemon's plan (`cluster/membership/rename/workflow.py`) while
+typing."""
 
 from __future__ import annotations
 

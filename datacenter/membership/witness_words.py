@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.utils.translation import gettext, gettext_noop, ngettext
 
-from cluster.core.health import Health
+from cluster.health.summary import Health
 from cluster.model import ClusterState, WitnessState
 from datacenter.language.sentences import said
 

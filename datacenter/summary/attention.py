@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from django.urls import reverse
 from django.utils.translation import gettext, gettext_noop, ngettext
 
-from cluster.core.advice import advice
-from cluster.core.health import health
+from cluster.health.advice import advice
+from cluster.health.summary import health
 from cluster.model import AlertState, ClusterState
 from datacenter.language.sentences import said
 from datacenter.machines.inventory import Guest

@@ -14,7 +14,7 @@ import msgspec
 import pytest
 
 from cluster.access.totp import Authenticator
-from cluster.core.operations import Write
+from cluster.replica.operations import Write
 from datacenter import gateway
 from datacenter.access import tickets
 from datacenter.api.table import ENDPOINTS

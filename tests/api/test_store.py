@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from cluster.core.log import chained
-from cluster.core.messages import Point
-from cluster.core.operations import Command, Write, digest_of, encode_body
 from cluster.node import handlers
+from cluster.replica.log import chained
+from cluster.replica.messages import Point
+from cluster.replica.operations import Command, Write, digest_of, encode_body
 from cluster.store.base import Conflict
 from datacenter import gateway
 from datacenter.access import tickets

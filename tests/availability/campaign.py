@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from cluster.availability import resources
 from cluster.availability.files import COMMANDS
-from cluster.core.events import PersistFailed
+from cluster.replica.events import PersistFailed
 from tests.availability.world import Cluster, conf_path
 
 FAULTS_S, HEALED_S, MAJORITY_S = 70.0, 180.0, 25.0

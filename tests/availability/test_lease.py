@@ -8,9 +8,9 @@ from cluster.availability.files import Files
 from cluster.availability.lease import Lease
 from cluster.availability.status import UNHEARD, Fence, Status
 from cluster.availability.timing import Timing
-from cluster.core.operations import Command
-from cluster.core.tree import Tree
 from cluster.node.store.operations import writes
+from cluster.replica.operations import Command
+from cluster.replica.tree import Tree
 
 GUEST = frozenset({"vm:100"})
 

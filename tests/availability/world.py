@@ -16,12 +16,12 @@ from cluster.availability.files import Files
 from cluster.availability.member import Member
 from cluster.availability.situation import Guest, Host
 from cluster.availability.timing import WATCHDOG_S, Timing
-from cluster.core.effects import Done
-from cluster.core.events import Expired, Proposed, ReadAsked, ReadGivenUp
-from cluster.core.operations import Command, Mkdir, Rename, encode_body
-from cluster.core.snapshot import Snapshot
-from cluster.core.tree import Tree
 from cluster.node.store.operations import writes
+from cluster.replica.effects import Done
+from cluster.replica.events import Expired, Proposed, ReadAsked, ReadGivenUp
+from cluster.replica.operations import Command, Mkdir, Rename, encode_body
+from cluster.replica.snapshot import Snapshot
+from cluster.replica.tree import Tree
 from cluster.store.base import first_point
 from tests.simulation.disk import WatchedDisk
 from tests.simulation.process import configuration

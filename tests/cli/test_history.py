@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.operations import Mkdir, Remove, Write
+from cluster.replica.operations import Mkdir, Remove, Write
 from tests.cli.node import command, environment, pvecm
 from tests.node.alone import Alone, alone
 

@@ -37,9 +37,9 @@ from cluster.control import what_if_requests as ahead
 from cluster.control import witness_requests as witnessing
 from cluster.control.requests import as_plain
 from cluster.control.server import ControlServer
-from cluster.core.networks import in_their_networks
 from cluster.errors import Conflict, InvalidInput, NotFound, NotInCluster, QuireError, Unauthenticated
-from cluster.health.host import check_simulated
+from cluster.formats.networks import in_their_networks
+from cluster.health.hosts.checks import check_simulated
 from cluster.model import (
     Change,
     ClusterState,

@@ -7,9 +7,9 @@ from dataclasses import replace
 
 from django.utils import translation
 
-from cluster.core import preflight as judge
-from cluster.core.findings import WHY, Finding
-from cluster.core.survey import LinkFacts, Listed, NodeFacts, Wanted, Way
+from cluster.health import preflight as judge
+from cluster.health.findings import WHY, Finding
+from cluster.health.survey import LinkFacts, Listed, NodeFacts, Wanted, Way
 from datacenter.language.sentences import is_known, said
 
 ALPHA = NodeFacts(

@@ -12,11 +12,11 @@ from django.test import AsyncClient
 
 from cluster.control.access_requests import AclChange, UserAdd
 from cluster.control.requests import StoreHistory, StoreRead
-from cluster.core.log import chained
-from cluster.core.messages import Point
-from cluster.core.operations import Command, Mkdir, Remove, Write, digest_of, encode_body
 from cluster.errors import NotFound
 from cluster.node.handlers.conflicts import id_of
+from cluster.replica.log import chained
+from cluster.replica.messages import Point
+from cluster.replica.operations import Command, Mkdir, Remove, Write, digest_of, encode_body
 from cluster.store.base import Conflict
 from datacenter import gateway
 from datacenter.access import tickets

@@ -13,8 +13,8 @@ from prometheus_client.exposition import generate_latest
 from prometheus_client.parser import text_string_to_metric_families
 
 from cluster.control import access_requests as ask
-from cluster.core.phases import Phase
 from cluster.model import AlertState, ClusterState, LinkState, MachineState, NodeState, Quorum, StorageState, TaskState
+from cluster.replica.phases import Phase
 from datacenter import gateway
 from datacenter.access import tickets
 from datacenter.live.picture import Picture

@@ -12,14 +12,15 @@ from django.conf import settings
 from django.utils import translation
 
 from cluster.alerts.conditions import KINDS, THRESHOLDS, Facts, conditions
-from cluster.core import what_if_text, what_if_words
-from cluster.core.advice import advice
-from cluster.core.health import health, quorum_standing
-from cluster.core.what_if import Configured, suppose
-from cluster.core.witness import Witness
 from cluster.events import observe
 from cluster.events.causes import Past, Placed, cause_of
 from cluster.events.recorded import Recorded
+from cluster.health.advice import advice
+from cluster.health.summary import health, quorum_standing
+from cluster.health.what_if import report as what_if_words
+from cluster.health.what_if import scenario as what_if_text
+from cluster.health.what_if.outcome import Configured, suppose
+from cluster.health.what_if.witness import Witness
 from cluster.model import (
     AlertState,
     ClusterState,
@@ -190,7 +191,7 @@ def test_whatever_the_daemon_says_of_the_cluster_has_a_pattern(source: object) -
 def test_the_steps_of_every_workflow_have_a_pattern() -> None:
     """Each is named by the second argument of a step, or the first of one that undoes."""
     titles = set()
-    for path in sorted((settings.BASE_DIR / "cluster" / "workflow").glob("*.py")):
+    for path in sorted((settings.BASE_DIR / "cluster" / "membership").rglob("*.py")):
         for call in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             if isinstance(call, ast.Call) and isinstance(call.func, ast.Name) and call.func.id in ("Step", "UndoStep"):
                 titles.update(text for each in call.args[:2] if " " in (text := _text(each)))

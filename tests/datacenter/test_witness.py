@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from cluster.control.witness_requests import RemoveWitness, SetUpWitness
-from cluster.core.health import quorum_standing
 from cluster.errors import Conflict
+from cluster.health.summary import quorum_standing
 from cluster.model import WitnessSeen, WitnessState
 from datacenter.membership import topology
 from datacenter.membership.witness_words import standing

@@ -21,7 +21,7 @@ from cluster.engine.base import EngineStatus, Measured
 from cluster.engine.corosync import CorosyncEngine
 from cluster.engine.corosync_connection import Connection
 from cluster.errors import Unavailable
-from cluster.workflow.waiting import why_not_quorate
+from cluster.membership.waiting import why_not_quorate
 
 
 class PlayedHandle:

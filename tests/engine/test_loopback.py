@@ -13,7 +13,6 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.membership import Membership
 from cluster.corosync import conf
 from cluster.engine import wire
 from cluster.engine import wire_frames as frames
@@ -21,6 +20,7 @@ from cluster.engine.base import MESSAGE_SIZE_MAX, Engine, EngineLost, GroupChang
 from cluster.engine.loopback import LoopbackEngine
 from cluster.errors import Busy, QuireError, Unavailable
 from cluster.model import Link, Node
+from cluster.replica.views import Membership
 from tests.engine import contract
 from tests.engine.contract import Pair, Recorder, World, numbered
 

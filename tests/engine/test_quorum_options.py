@@ -2,10 +2,10 @@
 
 import pytest
 
-from cluster.core.quorum import Options
-from cluster.core.witness import Witness
 from cluster.corosync import conf
 from cluster.engine.quorum_options import quorum_options, witness_of
+from cluster.health.what_if.quorum import Options
+from cluster.health.what_if.witness import Witness
 
 NODES = "".join(
     f"node {{\n nodeid: {number}\n name: n{number}\n ring0_addr: 10.0.0.{number}\n}}\n" for number in (1, 2, 3, 4)

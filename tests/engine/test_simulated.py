@@ -9,11 +9,11 @@ from collections.abc import Callable
 
 import pytest
 
-from cluster.core.quorum import Options
 from cluster.engine.base import Delivered, EngineEvent, EngineLost, GroupChanged, QuorumChanged
 from cluster.engine.simulated import SimulatedEngine, SimulatedNetwork, Timing
 from cluster.engine.simulated_ring import recover
 from cluster.errors import Busy, Unavailable
+from cluster.health.what_if.quorum import Options
 from tests.engine import contract
 from tests.engine.contract import Pair, Recorder, World, numbered
 

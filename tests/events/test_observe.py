@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from cluster.core.effects import Committed
-from cluster.core.entry import Applied, PathChange
-from cluster.core.messages import Point
 from cluster.events import observe
 from cluster.model import ClusterState, NodeState, Quorum, Revision, StoreState, TaskState, WitnessSeen, WitnessState
+from cluster.replica.effects import Committed
+from cluster.replica.entry import Applied, PathChange
+from cluster.replica.messages import Point
 
 STORE = StoreState(True, "", Revision(1, 1), "")
 NODES = tuple(

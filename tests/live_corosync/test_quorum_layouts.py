@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core import quorum
-from cluster.core.quorum import Options
+from cluster.health.what_if import quorum
+from cluster.health.what_if.quorum import Options
 from tests.live_corosync import vqsim
 from tests.live_corosync.vqsim import Simulator
 

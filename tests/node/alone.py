@@ -12,9 +12,9 @@ from typing import Any
 import argon2
 
 from cluster.control.requests import Request, StoreWrite
-from cluster.core.operations import Mkdir, Remove, Rename, Touch, Write
 from cluster.node import handlers
 from cluster.node.daemon import Daemon, Options
+from cluster.replica.operations import Mkdir, Remove, Rename, Touch, Write
 
 CHEAP = argon2.PasswordHasher(time_cost=1, memory_cost=8, parallelism=1)
 AnyWrite = Write | Mkdir | Remove | Rename | Touch

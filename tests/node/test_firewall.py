@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.operations import Write
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.firewall.edits import Edit
 from cluster.firewall.nftables import NOTHING
@@ -15,6 +14,7 @@ from cluster.node.firewall.loading import Loading
 from cluster.node.firewall.trials import Trials
 from cluster.node.guests.files import GuestFiles
 from cluster.node.store.api_door import ApiDoor
+from cluster.replica.operations import Write
 from tests.firewall.world import NETWORK
 from tests.node.alone import alone
 

@@ -22,7 +22,7 @@ from cluster.engine import wire
 from cluster.errors import QuireError
 from cluster.node.access.passwords import prepare_hash
 from tests import leaks
-from tests.workflow.test_killed_daemon import PASSWORD, WORKFLOW_S, Node, wait_until
+from tests.membership.test_killed_daemon import PASSWORD, WORKFLOW_S, Node, wait_until
 
 SOON_S = 60.0  # on two busy cores; a few seconds on idle ones
 

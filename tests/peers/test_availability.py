@@ -13,8 +13,8 @@ from cluster.availability import decisions, resources, rules, status
 from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS
 from cluster.availability.situation import Guest, Host
-from cluster.core.operations import Mkdir, Rename, Write
 from cluster.node.power.shutdown import TOTAL_S
+from cluster.replica.operations import Mkdir, Rename, Write
 from tests.availability.world import Cluster, conf_path
 from tests.peers import peer_cases
 from tests.simulation.network import Weather

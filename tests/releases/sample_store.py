@@ -11,7 +11,7 @@ ONLY_IN_LOG = {"last": bytes(range(256))}
 
 
 def write(path: Path) -> None:
-    from cluster.core.operations import Mkdir, Remove, Rename, Write
+    from cluster.replica.operations import Mkdir, Remove, Rename, Write
     from tests.store.scribe import Scribe
 
     scribe = Scribe(path)

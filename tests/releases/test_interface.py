@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from cluster.core.releases import is_before
+from cluster.health.releases import is_before
 from cluster.version import VERSION
 from demo.visitor import ROOT
 from tests.releases import before, breaks

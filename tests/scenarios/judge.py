@@ -15,10 +15,10 @@ from pathlib import Path
 from typing import Any
 
 from cluster.control import requests
-from cluster.core.log import Entry
-from cluster.core.machine import body_of
-from cluster.core.messages import Point
-from cluster.core.operations import Command, Write
+from cluster.replica.log import Entry
+from cluster.replica.machine import body_of
+from cluster.replica.messages import Point
+from cluster.replica.operations import Command, Write
 from demo.visitor import Visited
 from tests.history import check
 from tests.history.replay import Log

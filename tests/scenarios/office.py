@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
-from cluster.core.log import Entry
+from cluster.replica.log import Entry
 from demo.places import OWN_STATE
 from demo.visitor import Visit, Visited
 from lab import faults, processes

@@ -1,4 +1,5 @@
-"""A real Prometheus, set up as docs/tasks/metrics.md says, reads a cluster and notices that a node is gone. About 20 s."""
+"""A real Prometheus, set up as docs/tasks/metrics.md says, reads a cluster and notices that a node is gone. About 20
+s."""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ import pytest
 
 from cluster.access import sessions
 from cluster.control import requests
-from cluster.core.operations import digest_of
+from cluster.replica.operations import digest_of
 from demo.visitor import eventually
 from lab import corosync
 from tests.scenarios.evidence import ask, tree_of

@@ -1,5 +1,5 @@
-"""The configurations of docs/tasks/reverse-proxies.md, each tried with its own program and a browser before it; and what the
-page says when a header is missing. About 30 s."""
+"""The configurations of docs/tasks/reverse-proxies.md, each tried with its own program and a browser before it; and
+what the page says when a header is missing. About 30 s."""
 
 from __future__ import annotations
 

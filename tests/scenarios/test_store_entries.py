@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from cluster.control import requests
-from cluster.core.tree import ENTRIES_MAX
+from cluster.replica.tree import ENTRIES_MAX
 from demo.visitor import PVECM, Visit, eventually
 from tests.node.store.test_store_exchange import make
 from tests.scenarios.conftest import NETWORK, demo_of

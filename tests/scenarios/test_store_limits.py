@@ -1,6 +1,6 @@
 """The store's limits on a cluster: every node gives the same answer, through its mount and through its socket.
 
-What the tree itself refuses is tried in `tests/core/test_limits.py`; here it is asked from outside, on each node.
+What the tree itself refuses is tried in `tests/replica/test_limits.py`; here it is asked from outside, on each node.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 
 from cluster.control import requests
-from cluster.core.tree import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
 from cluster.errors import QuireError, StoreRefusal
+from cluster.replica.tree import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
 from demo.visitor import Visited
 from tests.scenarios.evidence import ask
 from tests.scenarios.healing import await_one_store

@@ -27,9 +27,9 @@ from cluster.node.access.passwords import prepare_hash
 from cluster.secret import Secret
 from demo.visitor import Refused, Visited
 from tests.cast import ALICE, CHARLIE
+from tests.membership.test_killed_daemon import Node, wait_until
+from tests.membership.test_leaving_daemons import finish
 from tests.node.trio import NAMES, SOON_S
-from tests.workflow.test_killed_daemon import Node, wait_until
-from tests.workflow.test_leaving_daemons import finish
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 

@@ -6,10 +6,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from cluster.core.effects import Done
-from cluster.core.events import Declared
-from cluster.core.machine import CONFIGURATION, Machine
-from cluster.core.operations import Remove, Write
+from cluster.replica.effects import Done
+from cluster.replica.events import Declared
+from cluster.replica.machine import CONFIGURATION, Machine
+from cluster.replica.operations import Remove, Write
 from tests.simulation.process import configuration, nodelist
 
 if TYPE_CHECKING:

@@ -9,9 +9,9 @@ from __future__ import annotations
 import errno
 from typing import TYPE_CHECKING
 
-from cluster.core.effects import Done, NotDone, Outcome, Refused, Unknown
-from cluster.core.events import ReadAsked, ReadGivenUp
-from cluster.core.operations import AnyOperation, Expect, Expire, Holding, Mkdir, Remove, Write, digest_of
+from cluster.replica.effects import Done, NotDone, Outcome, Refused, Unknown
+from cluster.replica.events import ReadAsked, ReadGivenUp
+from cluster.replica.operations import AnyOperation, Expect, Expire, Holding, Mkdir, Remove, Write, digest_of
 from tests.history.call import Call, Recorder
 from tests.simulation.requests import Asked
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from cluster.core.log import Entry
-from cluster.core.machine import body_of
-from cluster.core.operations import Command
-from cluster.core.snapshot import Snapshot
+from cluster.replica.log import Entry
+from cluster.replica.machine import body_of
+from cluster.replica.operations import Command
+from cluster.replica.snapshot import Snapshot
 from cluster.store.memory import MemoryDisk
 
 

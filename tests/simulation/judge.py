@@ -10,10 +10,10 @@ import errno
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from cluster.core.effects import Committed, Done, Outcome, PromiseRecord, Refused
-from cluster.core.messages import Point
-from cluster.core.replica import Phase
 from cluster.model import Member
+from cluster.replica.effects import Committed, Done, Outcome, PromiseRecord, Refused
+from cluster.replica.messages import Point
+from cluster.replica.replica import Phase
 from cluster.store.base import Record
 from tests.history.check import Verdict
 from tests.simulation.properties import always, sometimes

@@ -6,7 +6,7 @@ import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cluster.core.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Touch, Write, digest_of
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Touch, Write, digest_of
 
 if TYPE_CHECKING:
     from tests.simulation.world import World

@@ -12,19 +12,19 @@ from dataclasses import replace
 from typing import Any
 from unittest.mock import patch
 
-from cluster.core import agreement, electorate
-from cluster.core.agreement import Agreement
-from cluster.core.effects import Done, Effect, ReadReady, Reply
-from cluster.core.events import Persisted, PersistFailed
-from cluster.core.log import Entry
-from cluster.core.machine import Machine, body_of
-from cluster.core.messages import AnyMessage, Append, InForce, Promise, State
-from cluster.core.operations import AnyOperation, Command, Holding
-from cluster.core.reading import Reading
-from cluster.core.replica import DELIVERIES, EVENTS, Phase, Replica
-from cluster.core.sync import EPOCHS_PER_RING, Choice, Impasse, choose
-from cluster.core.tree import Tree
 from cluster.model import Revision
+from cluster.replica import agreement, electorate
+from cluster.replica.agreement import Agreement
+from cluster.replica.effects import Done, Effect, ReadReady, Reply
+from cluster.replica.events import Persisted, PersistFailed
+from cluster.replica.log import Entry
+from cluster.replica.machine import Machine, body_of
+from cluster.replica.messages import AnyMessage, Append, InForce, Promise, State
+from cluster.replica.operations import AnyOperation, Command, Holding
+from cluster.replica.reading import Reading
+from cluster.replica.replica import DELIVERIES, EVENTS, Phase, Replica
+from cluster.replica.sync import EPOCHS_PER_RING, Choice, Impasse, choose
+from cluster.replica.tree import Tree
 from tests.simulation.witness import witness_vote_counts, witness_vote_counts_out_of_a_writable_view
 
 Broken = Callable[[ExitStack], None]

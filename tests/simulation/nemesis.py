@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from cluster.core import electorate as votes
-from cluster.core.replica import Phase
 from cluster.model import Member
+from cluster.replica import electorate as votes
+from cluster.replica.replica import Phase
 from tests.simulation.load import Load
 from tests.simulation.world import FOREIGN_NODE, World
 

@@ -7,7 +7,8 @@ from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from cluster.core.effects import (
+from cluster.model import Member, RingId
+from cluster.replica.effects import (
     Alarm,
     Effect,
     Expose,
@@ -21,9 +22,8 @@ from cluster.core.effects import (
     Resign,
     SetTimer,
 )
-from cluster.core.events import Delivered, Event, Persisted, PersistFailed, TimerFired, ViewChanged
-from cluster.core.replica import Replica
-from cluster.model import Member, RingId
+from cluster.replica.events import Delivered, Event, Persisted, PersistFailed, TimerFired, ViewChanged
+from cluster.replica.replica import Replica
 from tests.simulation.properties import always
 
 if TYPE_CHECKING:

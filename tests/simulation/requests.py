@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from cluster.core.effects import NotDone, Outcome, Unknown
-from cluster.core.events import Expired, Proposed
-from cluster.core.operations import AnyOperation, Command, encode_body
 from cluster.model import Member
+from cluster.replica.effects import NotDone, Outcome, Unknown
+from cluster.replica.events import Expired, Proposed
+from cluster.replica.operations import AnyOperation, Command, encode_body
 
 if TYPE_CHECKING:
     from tests.simulation.process import Process

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from unittest.mock import patch
 
-from cluster.core import tree
+from cluster.replica import tree
 from tests.history.check import Verdict as History
 from tests.history.check import judge as judge_history
 from tests.simulation.load import Load, pace_of

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.core.effects import Done
-from cluster.core.operations import Write
+from cluster.replica.effects import Done
+from cluster.replica.operations import Write
 from tests.simulation.judge import Found
 from tests.simulation.mutants import broken
 from tests.simulation.world import World

@@ -12,13 +12,13 @@ from contextlib import ExitStack
 from typing import Any
 from unittest.mock import patch
 
-from cluster.core import agreement, electorate
-from cluster.core.agreement import Agreement
-from cluster.core.effects import Effect
-from cluster.core.events import Event, ViewChanged
-from cluster.core.messages import State
-from cluster.core.replica import EVENTS, Phase, Replica
-from cluster.core.sync import Choice, Impasse, choose
+from cluster.replica import agreement, electorate
+from cluster.replica.agreement import Agreement
+from cluster.replica.effects import Effect
+from cluster.replica.events import Event, ViewChanged
+from cluster.replica.messages import State
+from cluster.replica.replica import EVENTS, Phase, Replica
+from cluster.replica.sync import Choice, Impasse, choose
 from tests.simulation.network import Network
 
 Votes = Mapping[int, int]

@@ -9,13 +9,13 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 
-from cluster.core.effects import Done, Fetch
-from cluster.core.events import FetchFailed, HistoryFetched
-from cluster.core.machine import CONFIGURATION
-from cluster.core.operations import Write
-from cluster.core.replica import Phase, Replica
-from cluster.core.snapshot import Snapshot
-from cluster.core.tree import Entry
+from cluster.replica.effects import Done, Fetch
+from cluster.replica.events import FetchFailed, HistoryFetched
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import Write
+from cluster.replica.replica import Phase, Replica
+from cluster.replica.snapshot import Snapshot
+from cluster.replica.tree import Entry
 from cluster.store.base import first_point
 from cluster.store.memory import MemoryDisk
 from tests.simulation.administrator import Administrator

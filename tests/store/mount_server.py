@@ -14,12 +14,12 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from cluster.core.effects import Committed
-from cluster.core.messages import Point
-from cluster.core.operations import AnyOperation, Command, Mkdir, Remove, Rename, Touch, Write
-from cluster.core.tree import Tree
 from cluster.errors import Busy, NoQuorum, OutcomeUnknown
 from cluster.node.store.lock_ages import LockWatch
+from cluster.replica.effects import Committed
+from cluster.replica.messages import Point
+from cluster.replica.operations import AnyOperation, Command, Mkdir, Remove, Rename, Touch, Write
+from cluster.replica.tree import Tree
 from cluster.store.mount import Mount, protocol
 
 FAILURES = {

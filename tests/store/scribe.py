@@ -8,11 +8,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from cluster.core.effects import AppendRecord, Committed, Effect, Keep
-from cluster.core.log import Entry
-from cluster.core.machine import Durable, Machine
-from cluster.core.operations import Command, Write, encode_body
-from cluster.core.tree import AnyOperation
+from cluster.replica.effects import AppendRecord, Committed, Effect, Keep
+from cluster.replica.log import Entry
+from cluster.replica.machine import Durable, Machine
+from cluster.replica.operations import Command, Write, encode_body
+from cluster.replica.tree import AnyOperation
 from cluster.store import disk as store
 
 LINEAGE = "2f0b-lineage"

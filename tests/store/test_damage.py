@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.machine import Durable
-from cluster.core.operations import Mkdir, Write
 from cluster.errors import StoreDamaged, Unavailable
+from cluster.replica.machine import Durable
+from cluster.replica.operations import Mkdir, Write
 from cluster.store import schema
 from cluster.store.disk import open_disk
 from tests.store.scribe import Scribe, read_back

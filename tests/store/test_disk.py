@@ -9,11 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.effects import AppendRecord, InstallRecord, PromiseRecord
-from cluster.core.log import FIRST, chained
-from cluster.core.machine import REMEMBERED_MS
-from cluster.core.messages import Point
-from cluster.core.operations import (
+from cluster.errors import Conflict, StoreDamaged, Unavailable
+from cluster.replica.effects import AppendRecord, InstallRecord, PromiseRecord
+from cluster.replica.log import FIRST, chained
+from cluster.replica.machine import REMEMBERED_MS
+from cluster.replica.messages import Point
+from cluster.replica.operations import (
     Command,
     ElectorateChange,
     EpochStart,
@@ -24,8 +25,7 @@ from cluster.core.operations import (
     Write,
     encode_body,
 )
-from cluster.core.snapshot import Remembered
-from cluster.errors import Conflict, StoreDamaged, Unavailable
+from cluster.replica.snapshot import Remembered
 from cluster.store import conflicts, lineage, schema, writer
 from cluster.store import disk as store
 from cluster.store.base import first_point

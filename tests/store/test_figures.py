@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.machine import Machine
-from cluster.core.operations import Mkdir, Write
+from cluster.replica.machine import Machine
+from cluster.replica.operations import Mkdir, Write
 from tests.store.scribe import Scribe, read_back
 
 FILES = 10_000

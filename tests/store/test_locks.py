@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cluster.core.operations import Write
+from cluster.replica.operations import Write
 from cluster.store.scrub import Scrub
 from tests.store.scribe import Scribe, read_back
 from tests.store.test_writer import small_disk

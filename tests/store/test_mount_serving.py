@@ -12,8 +12,8 @@ from collections.abc import AsyncIterator, Callable, Sequence
 
 import pytest
 
-from cluster.core.operations import AnyOperation, Command, Mkdir, Write
-from cluster.core.tree import Tree
+from cluster.replica.operations import AnyOperation, Command, Mkdir, Write
+from cluster.replica.tree import Tree
 from cluster.store.mount import protocol as p
 from cluster.store.mount.calls import CALLS
 from cluster.store.mount.channel import Channel

@@ -6,8 +6,8 @@ import errno
 
 import pytest
 
-from cluster.core.operations import AnyOperation, Command, Mkdir, Remove, Rename, Write
-from cluster.core.tree import Tree
+from cluster.replica.operations import AnyOperation, Command, Mkdir, Remove, Rename, Write
+from cluster.replica.tree import Tree
 from cluster.store.mount.answers import Failure
 from cluster.store.mount.protocol import ROOT_NODE
 from cluster.store.mount.view import View

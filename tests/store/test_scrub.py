@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.operations import Mkdir, Remove, Write
 from cluster.errors import Unavailable
+from cluster.replica.operations import Mkdir, Remove, Write
 from cluster.store import scrub
 from cluster.store.scrub import Scrub
 from tests.store.scribe import Scribe

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.effects import InstallRecord
-from cluster.core.machine import Durable, Machine
-from cluster.core.operations import Command, Write, decode_body
 from cluster.errors import StoreDamaged, StoreTooNew, Unavailable
 from cluster.node.store.opening import wake, wake_blank
+from cluster.replica.effects import InstallRecord
+from cluster.replica.machine import Durable, Machine
+from cluster.replica.operations import Command, Write, decode_body
 from cluster.store import disk as store
 from cluster.store import mark as marks
 from cluster.store import quarantine, schema

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.operations import Write
+from cluster.replica.operations import Write
 from cluster.store import disk as store
 from cluster.store import write_ahead_log, writer
 from tests.store.scribe import Scribe, read_back

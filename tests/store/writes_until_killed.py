@@ -11,7 +11,7 @@ import sys
 import time
 from pathlib import Path
 
-from cluster.core.operations import Write
+from cluster.replica.operations import Write
 from tests.store.scribe import Scribe
 
 

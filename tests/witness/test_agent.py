@@ -22,8 +22,8 @@ from cluster.control import witness_agent
 from cluster.control.pinned import Exchange
 from cluster.control.witness_agent import Agent
 from cluster.errors import FingerprintMismatch, PeerError, PeerRefused
+from cluster.membership.votes.witness_rule import read_invitation
 from cluster.witness import agent as program
-from cluster.workflow.witness_rule import read_invitation
 
 ROOT = Path(__file__).resolve().parents[2]
 ADDRESS = "127.0.0.1"

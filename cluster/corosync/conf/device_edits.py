@@ -2,8 +2,8 @@
 
 Corosync has one device at most. With ffsplit it has one vote, for an even number of nodes; with lms it has one vote
 less than there are nodes, which corosync reckons itself, so none is written. When which is right is decided in
-`cluster/workflow/witness_rule.py`. TLS is required: with `on` corosync-qdevice goes on in plain text where the witness
-offers none.
+`cluster/membership/votes/witness_rule.py`. TLS is required: with `on` corosync-qdevice goes on in plain text where the
+witness offers none.
 """
 
 from __future__ import annotations

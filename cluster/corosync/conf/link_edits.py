@@ -1,7 +1,7 @@
 """Changes to the links of a corosync.conf: a link added, its addresses or priority changed, a link removed.
 
 Each takes a document and returns a new one, version raised by one, as `edits.py` does. Which changes make sense one
-after the other, and in which order, is `cluster/workflow/link_plan.py`.
+after the other, and in which order, is `cluster/membership/links/plan.py`.
 """
 
 from __future__ import annotations

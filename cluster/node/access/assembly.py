@@ -7,7 +7,6 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from cluster.core.tree import AnyOperation
 from cluster.node.access.callers import Callers
 from cluster.node.access.confirmation import Confirmation
 from cluster.node.access.directory import Directory
@@ -27,6 +26,7 @@ from cluster.node.access.tokens import Tokens
 from cluster.node.options import Options
 from cluster.node.status.messages import SignInFailed, encode
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.tree import AnyOperation
 
 
 class Access:

@@ -16,10 +16,10 @@ from cluster.access.hashes import Hashes
 from cluster.access.sessions import Sessions
 from cluster.access.tfa import SecondFactors
 from cluster.access.user_cfg import UserConfig
-from cluster.core.operations import Expect, Mkdir, Remove, Write, digest_of
-from cluster.core.tree import AnyOperation, Tree
 from cluster.errors import Busy, StoreRefusal
 from cluster.formats.sections import Section
+from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
+from cluster.replica.tree import AnyOperation, Tree
 
 ATTEMPTS = 8
 Propose = Callable[[Sequence[AnyOperation], str, str], Awaitable[Any]]

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
-from cluster.core.tree import Tree
 from cluster.errors import Unavailable
 from cluster.node.access.tickets import TicketKeys
 from cluster.node.certificates import first_start
+from cluster.replica.tree import Tree
 
 
 class Keys:

@@ -36,7 +36,7 @@ from cluster.node.access.demands import Need, audit, known, on_guest, privilege,
 from cluster.node.access.rights import Rights
 from cluster.node.availability import needs as of_availability
 from cluster.node.backup import needs as of_backup
-from cluster.node.jobs import needs as of_jobs
+from cluster.node.backup.jobs import needs as of_jobs
 from cluster.node.replication import needs as of_replication
 
 GROUPS = "/access/groups"

@@ -12,12 +12,12 @@ import logging
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from cluster.core.operations import Expect, Remove, Write, digest_of
-from cluster.core.tree import AnyOperation, Tree
 from cluster.errors import QuireError, StoreRefusal
 from cluster.node.access import tickets
 from cluster.node.access.directory import Propose
 from cluster.node.certificates import first_start
+from cluster.replica.operations import Expect, Remove, Write, digest_of
+from cluster.replica.tree import AnyOperation, Tree
 
 AGE_S_MAX = 24 * 3600
 LOOK_EVERY_S = 60.0

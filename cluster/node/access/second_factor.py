@@ -24,11 +24,11 @@ from cluster.access.names import realm_of
 from cluster.access.tfa import SecondFactors
 from cluster.access.tfa_lines import Entry
 from cluster.access.user_cfg import UserConfig
-from cluster.core.tree import Tree
 from cluster.errors import NoQuorum, SecondFactorMissing, Unauthenticated, Unavailable
 from cluster.node.access import webauthn
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.tickets import TicketKeys
+from cluster.replica.tree import Tree
 
 REFUSED = "The code is incorrect or has already been used."
 LOCKED = "Too many wrong codes: this second factor is locked. Use a recovery code, or ask an administrator."

@@ -22,8 +22,6 @@ from cluster.alerts.message import Message, grouped
 from cluster.alerts.quorum_outage import QuorumOutage
 from cluster.alerts.retries import Retries, Retry
 from cluster.control.requests import as_plain
-from cluster.core.operations import Mkdir, Write
-from cluster.core.tree import AnyOperation
 from cluster.errors import Forbidden, InvalidInput, NotFound
 from cluster.events.recorded import Recorded
 from cluster.formats.sections import Section, parse, render
@@ -33,6 +31,8 @@ from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.status.messages import AlertsSaid, encode
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.operations import Mkdir, Write
+from cluster.replica.tree import AnyOperation
 
 LOOK_EVERY_S = 1.0
 FACTS_EVERY_S = 60.0

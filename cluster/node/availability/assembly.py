@@ -9,8 +9,6 @@ from dataclasses import replace
 
 from cluster.alerts.condition import Condition
 from cluster.availability.files import Files
-from cluster.core.effects import Committed
-from cluster.core.membership import View
 from cluster.model import AvailabilityState
 from cluster.node.availability.changes import Changes
 from cluster.node.availability.driver import Driver
@@ -21,6 +19,8 @@ from cluster.node.availability.shutdown import ShutdownPolicy
 from cluster.node.availability.works import TakeOver, Works
 from cluster.node.context import NodeContext
 from cluster.node.store.api_door import ApiDoor
+from cluster.replica.effects import Committed
+from cluster.replica.views import View
 
 RESTART_S = 5.0
 CONDITIONS_S = 20.0

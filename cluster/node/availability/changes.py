@@ -10,10 +10,10 @@ from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS, Files
 from cluster.availability.placing import Blocking
 from cluster.availability.situation import Situation
-from cluster.core.operations import AnyOperation, digest_of
 from cluster.errors import Busy, Changed, Conflict, NotFound, StoreRefusal, wrong_field
 from cluster.node.availability import fence_devices
 from cluster.node.guests.files import TRIES, GuestFiles, Store
+from cluster.replica.operations import AnyOperation, digest_of
 
 COMMANDS_MAX = 1000
 Values = Mapping[str, str | None]

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable
 
 from cluster.availability.timing import Timing
-from cluster.core.electorate import is_majority
-from cluster.core.membership import View
 from cluster.corosync.conf import Document
 from cluster.model import NodeState
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.electorate import is_majority
+from cluster.replica.views import View
 
 TOKEN_MS, COEFFICIENT_MS, CONSENSUS = 3000, 650, 1.2  # corosync.conf(5)
 SILENT_BEATS = 4

@@ -17,7 +17,6 @@ from cluster.availability.foresight import Fate, fates
 from cluster.availability.situation import Situation
 from cluster.availability.status import UNHEARD, Service
 from cluster.availability.timing import certain_after_s
-from cluster.core.operations import digest_of
 from cluster.model import AvailabilityState
 from cluster.node.availability.driver import Driver
 from cluster.node.availability.membership import Membership
@@ -25,6 +24,7 @@ from cluster.node.availability.status_lines import status_lines
 from cluster.node.availability.survey import kind_of
 from cluster.node.availability.watchdog import clock_s
 from cluster.node.guests.files import GuestFiles
+from cluster.replica.operations import digest_of
 
 
 def state_word(files: Files, sid: str) -> str:

@@ -9,7 +9,6 @@ from functools import lru_cache
 from cluster.availability.files import Files
 from cluster.availability.resources import guest_of
 from cluster.availability.situation import Guest, Host
-from cluster.core.tree import Tree
 from cluster.guests import adoption
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.keys import Kind
@@ -19,6 +18,7 @@ from cluster.node.guests.files import path_of
 from cluster.node.guests.listing import cores_and_memory
 from cluster.node.guests.together import start_order
 from cluster.node.replication.copies import copies, present_disks, shared
+from cluster.replica.tree import Tree
 
 
 @dataclass(frozen=True, slots=True)

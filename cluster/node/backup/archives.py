@@ -1,4 +1,5 @@
-"""The daemon's door to the backups on a storage: the acts of `cluster/archives/directory.py`, in a process apart.
+"""The daemon's door to the backups on a storage: the acts of `cluster/backup/archives/directory.py`, in a process
+apart.
 
 Work may take as long as bytes move. Where none has moved for `stall_s` the process is killed, and left behind if it
 hangs in the kernel.
@@ -33,7 +34,7 @@ from cluster.storage.worker_calls import ROOT
 STALL_S, LOOK_S, LOOK_EVERY_S = 300.0, 12.0, 2.0
 PROCESSES_MAX = 16  # of one storage
 IDLE = 8  # of ionice
-_COMMAND = (sys.executable, "-S", "-P", "-m", "cluster.archives.worker")
+_COMMAND = (sys.executable, "-S", "-P", "-m", "cluster.backup.archives.worker")
 Process = asyncio.subprocess.Process
 
 
@@ -141,7 +142,7 @@ class Archives:
         """Raises what `storage` does."""
         storage, pretended = self.storage(name), None
         if volumes := self._volumes.pretended(storage):
-            from cluster.archives.pretended import PretendedArchives
+            from cluster.backup.archives.simulated import PretendedArchives
 
             pretended = PretendedArchives(volumes)
         archive = Archive(storage, pretended, self._processes.setdefault(name, set()), stall_s, ionice)

@@ -7,10 +7,10 @@ from typing import Any
 
 from cluster.backup import record
 from cluster.backup.record import Record
-from cluster.core.operations import Mkdir, Write
 from cluster.errors import QuireError
 from cluster.node.guests.files import Store
 from cluster.node.guests.holders import Task
+from cluster.replica.operations import Mkdir, Write
 
 
 class Records:

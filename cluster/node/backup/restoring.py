@@ -13,7 +13,6 @@ from dataclasses import replace
 from cluster.backup import contents
 from cluster.backup.contents import Restored
 from cluster.control.backup_requests import RestoreBackup, RestoreDisk
-from cluster.core.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.errors import Busy, Conflict, InvalidInput, NotFound
 from cluster.guests import adoption, snapshots, unfinished
 from cluster.guests.changes import check_protected
@@ -31,6 +30,7 @@ from cluster.node.guests.files import Found, firewall_path, written
 from cluster.node.guests.holders import Task
 from cluster.node.guests.power import undo_all
 from cluster.node.store.api_door import ApiDoor
+from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 
 PULL_LOOK_S, AGAIN_S = 0.5, 300.0
 

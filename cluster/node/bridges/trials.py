@@ -19,12 +19,12 @@ import msgspec
 
 from cluster.deadline import within
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, TaskFailed, Unavailable
+from cluster.membership.workflow.journal import replace_durably
 from cluster.node.bridges import iproute, netlink
 from cluster.node.bridges.nat import is_nat
 from cluster.node.bridges.plan import Bridge, Command, attaching, holding, making, plan, refused, releasing, unmaking
 from cluster.node.bridges.vlan_plan import guest_ports, is_ours, kind_of
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
-from cluster.workflow.journal import replace_durably
 
 SETTLE_S = 1.0  # for ifup to finish with an interface
 CHECK_EVERY_S, RETRY_S = 60.0, 10.0

@@ -10,11 +10,11 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
 
 from cluster.access import sessions
-from cluster.core.tree import Tree
+from cluster.membership.removal.tombstone import KEYS
+from cluster.membership.votes.witness_rule import PATH as WITNESS
 from cluster.node.access import tickets
 from cluster.node.certificates import certificate_authority
-from cluster.workflow.tombstone import KEYS
-from cluster.workflow.witness_rule import PATH as WITNESS
+from cluster.replica.tree import Tree
 
 AUTHORITY, AUTHORITY_KEY = "pve-root-ca.pem", "priv/pve-root-ca.key"
 TICKET_KEY, TICKET_PUBLIC_KEY, CSRF_KEY = "priv/authkey.key", "authkey.pub", "pve-www.key"

@@ -8,7 +8,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
-from cluster.core.tree import Tree
+from cluster.replica.tree import Tree
 
 
 def certificate_row(filename: str, pem: bytes) -> dict[str, Any]:

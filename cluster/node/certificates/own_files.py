@@ -12,10 +12,9 @@ import logging
 import time
 from collections.abc import Callable
 
-from cluster.core.effects import Committed
-from cluster.core.machine import CONFIGURATION
 from cluster.corosync import conf
 from cluster.errors import QuireError, Unavailable
+from cluster.membership.removal import tombstone
 from cluster.node.certificates import custom, first_start
 from cluster.node.certificates.certificate_authority import fingerprint
 from cluster.node.certificates.served import GRACE_S, ServedCertificate
@@ -25,7 +24,8 @@ from cluster.node.membership.key_rotation import KeyRotation
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import writes
-from cluster.workflow import tombstone
+from cluster.replica.effects import Committed
+from cluster.replica.machine import CONFIGURATION
 
 LOOK_AGAIN_S, FIRST_LOOK_S = 5.0, 0.05
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-from cluster.core.findings import Finding
+from cluster.health.findings import Finding
 from cluster.store import quarantine
 
 LOW_SHARE, LOW_BYTES, SCARCE_BYTES = 0.05, 1 << 30, 64 << 20

@@ -11,11 +11,11 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cluster.core.releases import is_before
 from cluster.errors import Busy, PeerError, Unavailable
-from cluster.health.facts import Platform
-from cluster.health.findings import HostFinding, note
-from cluster.health.host import check_host, check_simulated, compare_hosts
+from cluster.health.hosts.checks import check_host, check_simulated, compare_hosts
+from cluster.health.hosts.facts import Platform
+from cluster.health.hosts.findings import HostFinding, note
+from cluster.health.releases import is_before
 from cluster.model import NodeState
 from cluster.node.checks.host_facts import HostCollector, HostFiles
 from cluster.node.checks.host_messages import HostChecksRequest, HostReport

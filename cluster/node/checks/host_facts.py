@@ -17,7 +17,7 @@ from pathlib import Path
 from cluster.deadline import within
 from cluster.errors import Unavailable
 from cluster.guests.firmware import OVMF
-from cluster.health.facts import FilterTable, GuestSupport, HostFacts, Kvm, Platform, Watchdog, WatchdogDevice
+from cluster.health.hosts.facts import FilterTable, GuestSupport, HostFacts, Kvm, Platform, Watchdog, WatchdogDevice
 from cluster.hypervisor.base import Abilities, Hypervisor
 from cluster.node.availability.watchdog import ENVIRONMENT, STANDARD
 from cluster.node.checks.surveyor import time_source

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
-from cluster.health.facts import Platform
-from cluster.health.findings import HostFinding
+from cluster.health.hosts.facts import Platform
+from cluster.health.hosts.findings import HostFinding
 
 
 class HostChecksRequest(msgspec.Struct, array_like=True, tag=True, frozen=True):

@@ -1,7 +1,7 @@
 """`pvecm check` at any time: this node by itself, and for a member the others and the ways to them as they are now.
 
-Looks, asks and hands over; what it means is `cluster/core/preflight.py` and `cluster/workflow/preflight.py`. The
-host checks of `host_checks.py` follow those findings.
+Looks, asks and hands over; what it means is `cluster/health/preflight.py` and `cluster/membership/preflight/local.py`.
+The host checks of `host_checks.py` follow those findings.
 """
 
 from __future__ import annotations
@@ -10,16 +10,16 @@ import asyncio
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from cluster.core import preflight as judge
-from cluster.core.findings import Finding, finding
-from cluster.core.survey import UDP_PORT, NodeFacts, Way
 from cluster.errors import Busy, Unavailable
-from cluster.health.findings import merge
+from cluster.health import preflight as judge
+from cluster.health.findings import Finding, finding
+from cluster.health.hosts.findings import merge
+from cluster.health.survey import UDP_PORT, NodeFacts, Way
+from cluster.membership.preflight.local import inspect_now
+from cluster.membership.preflight.mutual import alone, ways_to_sites
 from cluster.node.checks import disk
 from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.surveys import Surveys
-from cluster.workflow.check_together import alone, ways_to_sites
-from cluster.workflow.preflight import inspect_now
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

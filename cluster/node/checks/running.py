@@ -1,6 +1,6 @@
 """Checks under way: each is followed by its id, told to subscribers as it finds things, and kept for a while when done.
 
-Bounded in number and time. What is looked at is given as work; what is found is `cluster/core/findings.py`.
+Bounded in number and time. What is looked at is given as work; what is found is `cluster/health/findings.py`.
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from cluster.core.findings import Finding
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NotFound, QuireError
+from cluster.health.findings import Finding
 
 KEPT_MAX, RUNNING_MAX, FINDINGS_MAX = 8, 3, 400
 CHECK_S, WAIT_S = 60.0, 15.0

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import msgspec
 
-from cluster.core.survey import NodeFacts, Way
+from cluster.health.survey import NodeFacts, Way
 
 
 class SurveyAsked(msgspec.Struct, array_like=True, tag=True, frozen=True):

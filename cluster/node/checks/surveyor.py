@@ -1,7 +1,7 @@
-"""This host as a pre-flight looks at it: the real `Surveyor` of `cluster/workflow/surveyor.py`.
+"""This host as a pre-flight looks at it: the real `Surveyor` of `cluster/membership/preflight/surveyor.py`.
 
 Every look is bounded and none raises; what cannot be seen is left empty. Packets are `links/probes.py`, the interfaces
-below links `links/carriers.py`; what is found is judged in `cluster/core/preflight.py`.
+below links `links/carriers.py`; what is found is judged in `cluster/health/preflight.py`.
 """
 
 from __future__ import annotations
@@ -20,18 +20,18 @@ from pathlib import Path
 import psutil
 
 from cluster import version
-from cluster.core.survey import NodeFacts
 from cluster.corosync.service import run
 from cluster.errors import Unavailable
 from cluster.formats.addresses import resolved
+from cluster.health.survey import NodeFacts
+from cluster.membership.preflight.local import is_packaged_sample
+from cluster.membership.preflight.surveyor import NAMES_MAX, Exchange, Target
 from cluster.node.host.clock import synchronised
 from cluster.node.host.facts import read_facts
 from cluster.node.links.carriers import link_facts
 from cluster.node.links.probes import exchanging
 from cluster.node.membership.reachability import answers
 from cluster.node.options import Options
-from cluster.workflow.preflight import is_packaged_sample
-from cluster.workflow.surveyor import NAMES_MAX, Exchange, Target
 
 RESOLVE_S, VERSION_S = 3.0, 5.0
 SSH_PORT = 22

@@ -2,7 +2,7 @@
 
 Every member says what it is; where a joining node is named it measures the ways to it: corosync's UDP ports on each
 link, TCP to its site, no others. One survey at a time is asked for here, and each node answers a few at once, so that
-nobody can make a cluster probe for them. What is found is judged in `cluster/core/preflight.py`.
+nobody can make a cluster probe for them. What is found is judged in `cluster/health/preflight.py`.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cluster.core.survey import UDP_PORT, Way
 from cluster.errors import Busy, NotInCluster
+from cluster.health.survey import UDP_PORT, Way
+from cluster.membership.preflight.mutual import Joiner, MemberAnswer, MembersAnswer
+from cluster.membership.preflight.surveyor import NAMES_MAX
 from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
 from cluster.node.checks.surveyor import NodeSurveyor
 from cluster.node.status.replies import Replies
-from cluster.workflow.check_together import Joiner, MemberAnswer, MembersAnswer
-from cluster.workflow.surveyor import NAMES_MAX
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

@@ -16,10 +16,10 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 from cluster import version
-from cluster.core.findings import Finding, Severity, finding
-from cluster.core.preflight import CLOCK_ERROR_S, CLOCK_WARNING_S
 from cluster.corosync import conf
 from cluster.errors import NotInCluster
+from cluster.health.findings import Finding, Severity, finding
+from cluster.health.preflight import CLOCK_ERROR_S, CLOCK_WARNING_S
 from cluster.model import Node
 from cluster.node.certificates import certificate_authority, custom, first_start
 from cluster.node.certificates.own_files import version_of

@@ -11,13 +11,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cluster.core.entry import clean
-from cluster.core.machine import CONFIGURATION
-from cluster.core.operations import Expect, Remove, Rename, Write, digest_of
-from cluster.core.tree import AnyOperation, Tree
 from cluster.corosync import conf
 from cluster.errors import Forbidden, InvalidInput, QuireError
 from cluster.node.engine.configuration import members_of
+from cluster.replica.entry import clean
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import Expect, Remove, Rename, Write, digest_of
+from cluster.replica.tree import AnyOperation, Tree
 
 if TYPE_CHECKING:
     from cluster.node.engine.backend import Backend

@@ -15,11 +15,11 @@ from pathlib import Path
 
 import msgspec
 
-from cluster.core.effects import Committed
 from cluster.events import observe
 from cluster.events.recorded import Recorded
 from cluster.model import ClusterState, TaskState
 from cluster.node.events.event_files import EventFile
+from cluster.replica.effects import Committed
 
 KEPT = 4000
 GIVEN_AT_ONCE_MAX = 2000

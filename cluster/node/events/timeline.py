@@ -11,7 +11,6 @@ from typing import Any
 
 from cluster.control import peer
 from cluster.control.event_requests import ClusterEvents
-from cluster.core.effects import Committed
 from cluster.errors import InvalidInput, PeerError
 from cluster.events import partings, timeline
 from cluster.events.recorded import KINDS, Recorded
@@ -22,6 +21,7 @@ from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.status.publisher import Publisher
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.effects import Committed
 
 CONNECT_S = 0.8
 ANSWER_BYTES_MAX = 4 << 20

@@ -9,7 +9,6 @@ from collections import Counter
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from cluster.core.operations import AnyOperation, Expect, Mkdir, Write, digest_of
 from cluster.errors import Changed, Conflict, InvalidInput, StoreRefusal
 from cluster.firewall.edits import Edit, apply
 from cluster.firewall.file import FirewallFile, render
@@ -21,6 +20,7 @@ from cluster.firewall.verdicts import Packet, decide
 from cluster.node.firewall.files import CLUSTER, FirewallFiles, guest_of, level_of, path_of
 from cluster.node.firewall.surroundings import attached, is_address, own_address_towards
 from cluster.node.guests.files import TRIES
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, digest_of
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import psutil
 
-from cluster.core.survey import UDP_PORT, UDP_PORTS
 from cluster.firewall.filters import Network
+from cluster.health.survey import UDP_PORT, UDP_PORTS
 from cluster.model import ClusterState
 from cluster.node.bridges.nat import nat_bridges
 

@@ -14,9 +14,9 @@ from dataclasses import dataclass
 from urllib.parse import quote, unquote
 
 from cluster.access.names import ROOT
-from cluster.core.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 from cluster.errors import NotFound, QuireError
 from cluster.node.guests.files import Store
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 
 FOLDER = "firewall/trials"
 _HEAD = re.compile(rb"# ([0-9]{1,4}) s until ([0-9]{1,12}) for ([0-9a-f]{40})\n")

@@ -15,7 +15,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.backup import record
-from cluster.core.operations import AnyOperation, Expect, Mkdir, Remove, Rename
 from cluster.errors import Conflict, NotFound, QuireError, StoreRefusal
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.drives import is_base
@@ -24,6 +23,7 @@ from cluster.node.guests import trash
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, firewall_path, path_of
 from cluster.node.guests.holders import Task, Tasks
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename
 from cluster.replication import moves
 
 KEPT_S = 7 * 86400

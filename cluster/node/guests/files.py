@@ -7,13 +7,13 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
-from cluster.core.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write, digest_of
-from cluster.core.tree import Tree
 from cluster.errors import Changed, Conflict, NotFound, StoreRefusal
 from cluster.guests import adoption, creation
 from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.identifiers import allowed
 from cluster.guests.keys import Kind
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write, digest_of
+from cluster.replica.tree import Tree
 
 T = TypeVar("T")
 KINDS = {kind.value: kind for kind in Kind}

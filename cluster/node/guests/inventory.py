@@ -8,9 +8,9 @@ from typing import Any
 
 from cluster.backup import coverage
 from cluster.guests.keys import Kind
+from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.guests import addresses, listing
 from cluster.node.guests.files import GuestFiles
-from cluster.node.jobs.files import JobFiles
 
 Row = dict[str, Any]
 AGENT_PRIVILEGES = ("VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted")

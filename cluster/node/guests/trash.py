@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from cluster.core.tree import Tree
 from cluster.guests.keys import Kind
+from cluster.replica.tree import Tree
 
 _NAME = re.compile(r"([1-9][0-9]{0,8})-([0-9]{1,12})(-lxc)?\.conf")
 

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 from cluster.control.conversation import Handler
 from cluster.control.node_requests import CustomCertificateRemove, CustomCertificateSet
 from cluster.control.requests import Request
-from cluster.core.operations import Remove
 from cluster.errors import Conflict, InvalidInput
 from cluster.node.certificates import custom
 from cluster.node.certificates.listing import certificate_row
 from cluster.node.store.operations import writes
+from cluster.replica.operations import Remove
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

@@ -16,18 +16,18 @@ from cluster.control.check_requests import (
 )
 from cluster.control.conversation import Handler
 from cluster.control.requests import CheckNode, Request, VerifyCluster, as_plain
-from cluster.core.findings import Finding
 from cluster.corosync import names
 from cluster.errors import Conflict, InvalidInput, NotInCluster
+from cluster.health.findings import Finding
+from cluster.membership.preflight import mutual as check_together
+from cluster.membership.preflight.mutual import Joiner
+from cluster.membership.preflight.surveyor import NONCE_BYTES
+from cluster.membership.workflow.clock import SystemClock
 from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.now import check_now
 from cluster.node.checks.running import Checks, Tell
 from cluster.node.checks.surveys import Surveys
 from cluster.node.checks.verification import Heard, Verification, rows
-from cluster.workflow import check_together
-from cluster.workflow.check_together import Joiner
-from cluster.workflow.clock import SystemClock
-from cluster.workflow.surveyor import NONCE_BYTES
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

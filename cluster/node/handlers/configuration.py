@@ -23,8 +23,8 @@ from cluster.control.requests import (
 )
 from cluster.corosync import conf
 from cluster.errors import Conflict, NotFound, NotInCluster, Unavailable
-from cluster.workflow import invitation
-from cluster.workflow.link_choice import likely_addresses
+from cluster.membership.join import invitation
+from cluster.membership.join.link_choice import likely_addresses
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

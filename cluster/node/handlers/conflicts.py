@@ -11,13 +11,24 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
 from cluster.control.requests import Request, StoreConflict, StoreConflictRestore, StoreConflicts
-from cluster.core.log import Entry
-from cluster.core.machine import CONFIGURATION, body_of
-from cluster.core.operations import AnyOperation, Command, Expect, Expire, Holding, Mkdir, Remove, Rename, Touch, Write
 from cluster.errors import Conflict as Contradiction
 from cluster.errors import NotFound
 from cluster.node.handlers.history import node_name
 from cluster.node.handlers.store_access import may_change, propose
+from cluster.replica.log import Entry
+from cluster.replica.machine import CONFIGURATION, body_of
+from cluster.replica.operations import (
+    AnyOperation,
+    Command,
+    Expect,
+    Expire,
+    Holding,
+    Mkdir,
+    Remove,
+    Rename,
+    Touch,
+    Write,
+)
 from cluster.store.base import Conflict
 
 if TYPE_CHECKING:

@@ -16,12 +16,12 @@ from typing import TYPE_CHECKING, Any
 from cluster.control.conversation import Handler
 from cluster.control.job_requests import Rescue
 from cluster.control.requests import Request, StoreExchange, StoreExport, StoreImport
-from cluster.core.tree import Tree
 from cluster.errors import Conflict, InvalidInput
+from cluster.membership.removal.rescue import rescued
 from cluster.node.handlers.store_access import may_change
+from cluster.replica.tree import Tree
 from cluster.store import exchange
 from cluster.store.foreign_files import files_of, with_files
-from cluster.workflow.rescue import rescued
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

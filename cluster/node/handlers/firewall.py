@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 from cluster.control import firewall_requests as ask
 from cluster.control.conversation import Handler
 from cluster.control.requests import Request
-from cluster.core.operations import digest_of
 from cluster.errors import Conflict, wrong_field
 from cluster.firewall.edits import Edit
 from cluster.firewall.filters import is_on
@@ -19,6 +18,7 @@ from cluster.node.firewall.files import CLUSTER, level_of, path_of
 from cluster.node.firewall.reach import connect
 from cluster.node.firewall.surroundings import is_address
 from cluster.node.handlers.downloads import demand_network
+from cluster.replica.operations import digest_of
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

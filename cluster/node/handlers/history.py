@@ -19,14 +19,14 @@ from cluster.control.requests import (
     StoreRestore,
     StoreShow,
 )
-from cluster.core.machine import CONFIGURATION
-from cluster.core.operations import Expect, Mkdir, Remove, Write, digest_of
-from cluster.core.tree import AnyOperation
 from cluster.corosync import conf
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, NotFound, Unavailable
 from cluster.node.certificates import first_start
 from cluster.node.handlers.store_access import checked, clean, may_change, may_see, propose, sees
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
+from cluster.replica.tree import AnyOperation
 from cluster.store.base import Change
 from cluster.store.history import History, State, reading
 from cluster.store.restore import plan

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 from cluster.control.conversation import Handler
 from cluster.control.import_requests import ContentTaken, PlanImport
 from cluster.control.requests import Request, as_plain
-from cluster.workflow import import_content
-from cluster.workflow.import_plan import Taken, plan_import
+from cluster.membership.join import import_content
+from cluster.membership.join.import_plan import Taken, plan_import
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

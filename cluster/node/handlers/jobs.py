@@ -13,7 +13,7 @@ from cluster.control import job_requests as ask
 from cluster.control.conversation import Handler
 from cluster.control.requests import Request
 from cluster.errors import wrong_field
-from cluster.node.jobs import overview
+from cluster.node.backup.jobs import overview
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

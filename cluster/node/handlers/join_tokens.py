@@ -8,9 +8,9 @@ from cluster.control.conversation import Handler
 from cluster.control.requests import JoinInfo, Request, as_plain
 from cluster.control.token_requests import TokenAdd, TokenCreate, TokenOpen, TokenRevoke, TokenRows
 from cluster.errors import NotInCluster
+from cluster.membership.join import invitation
+from cluster.membership.join.add_node import API_VERSION
 from cluster.node.handlers import configuration
-from cluster.workflow import invitation
-from cluster.workflow.add_node import API_VERSION
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

@@ -19,9 +19,9 @@ from cluster.control.link_requests import (
 from cluster.control.requests import Request, as_plain
 from cluster.corosync import conf
 from cluster.errors import InvalidInput, NotFound, NotInCluster
+from cluster.membership.links.move_node import Move
 from cluster.model import Link, LinkState, Node
 from cluster.node.links.history import FRAMES
-from cluster.workflow.move_node import Move
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

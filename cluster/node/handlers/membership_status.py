@@ -17,14 +17,14 @@ import msgspec
 from cluster.control.conversation import Handler
 from cluster.control.proof import ReplayCache, check_proof
 from cluster.control.requests import PeerStanding, Request
-from cluster.core.tree import Tree
 from cluster.corosync import names
 from cluster.corosync.conf import Document
 from cluster.errors import InvalidInput, Unauthenticated
 from cluster.formats.text import read_text
+from cluster.membership.removal import tombstone
 from cluster.node.certificates import certificate_authority, first_start
 from cluster.node.membership.tombstones import was_removed
-from cluster.workflow import tombstone
+from cluster.replica.tree import Tree
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

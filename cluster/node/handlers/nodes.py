@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any
 from cluster.control.conversation import Handler
 from cluster.control.node_requests import ForwardCall, LocateNode, NodeCounts, NodeHistory
 from cluster.control.requests import Request, as_plain
-from cluster.core.tree import TREE_SIZE_MAX
 from cluster.errors import InvalidInput
 from cluster.node.metrics.archive import FRAMES
+from cluster.replica.tree import TREE_SIZE_MAX
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

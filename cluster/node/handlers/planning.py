@@ -9,9 +9,9 @@ from cluster.control.conversation import Handler
 from cluster.control.plan_requests import Plan, PlanUndoRemoval, Rename, RenewCertificate
 from cluster.control.requests import AddNode, CreateCluster, JoinCluster, LeaveCluster, Request, as_plain
 from cluster.errors import NoQuorum, QuireError
+from cluster.membership.workflow.dry_run import Foretold
 from cluster.node.certificates import first_start
 from cluster.node.handlers.configuration import check_clustered, check_free
-from cluster.workflow.dry_run import Foretold
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

@@ -22,9 +22,9 @@ from cluster.control.requests import (
     Version,
     as_plain,
 )
-from cluster.core.advice import advice
-from cluster.core.health import health
 from cluster.errors import Busy, NotFound
+from cluster.health.advice import advice
+from cluster.health.summary import health
 from cluster.model import Change
 from cluster.node.host.facts import read_facts
 from cluster.node.host.interfaces import list_interfaces

@@ -15,10 +15,10 @@ from cluster.control.storage_requests import (
     StorageShow,
     StorageStates,
 )
-from cluster.core.operations import digest_of
 from cluster.errors import Changed, wrong_field
 from cluster.node.access.directory import Draft
 from cluster.node.storage.listing import rows
+from cluster.replica.operations import digest_of
 from cluster.storage import definition, edits
 from cluster.storage.definition import PATH, REPOSITORY, Storage, told
 

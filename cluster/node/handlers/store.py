@@ -19,13 +19,13 @@ from cluster.control.requests import (
     StoreWrite,
     as_plain,
 )
-from cluster.core.effects import Done, NotDone, Outcome, Refused, Unknown
-from cluster.core.machine import CONFIGURATION
-from cluster.core.operations import Expect, Holding, digest_of
-from cluster.core.tree import Tree
 from cluster.errors import InvalidInput, NotFound, QuireError
 from cluster.node.handlers.store_access import checked, clean, may_see, propose, sees
 from cluster.node.store.operations import writes
+from cluster.replica.effects import Done, NotDone, Outcome, Refused, Unknown
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import Expect, Holding, digest_of
+from cluster.replica.tree import Tree
 from cluster.store import quarantine
 
 if TYPE_CHECKING:

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.access import user_cfg
 from cluster.control.requests import StoreConflictRestore, StoreRestore, StoreWrite
-from cluster.core.machine import CONFIGURATION
-from cluster.core.operations import Remove, Write
-from cluster.core.tree import AnyOperation
 from cluster.errors import Forbidden, InvalidInput
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import Remove, Write
+from cluster.replica.tree import AnyOperation
 from cluster.store import syntax
 from cluster.store.mount.attributes import is_private
 

@@ -7,11 +7,12 @@ from typing import TYPE_CHECKING, Any
 from cluster.control.conversation import Handler
 from cluster.control.requests import Request
 from cluster.control.what_if_requests import WhatIf
-from cluster.core import what_if_text, what_if_words
-from cluster.core.what_if import Configured, Scenario, Side, suppose
 from cluster.corosync.conf import Document
 from cluster.engine.quorum_options import quorum_options, witness_of
 from cluster.errors import NotInCluster
+from cluster.health.what_if import report as what_if_words
+from cluster.health.what_if import scenario as what_if_text
+from cluster.health.what_if.outcome import Configured, Scenario, Side, suppose
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

@@ -1,6 +1,6 @@
 """What carries a link's address on this host: the interface, its MTU, a bond below it, and what else travels there.
 
-Read from /sys and from `host/interfaces.py`; what of it is bad is decided in `cluster/core/preflight.py`.
+Read from /sys and from `host/interfaces.py`; what of it is bad is decided in `cluster/health/preflight.py`.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 
-from cluster.core.survey import LinkFacts
+from cluster.health.survey import LinkFacts
 from cluster.node.host.interfaces import SYSFS_NET, beneath, list_interfaces, local_addresses
 
 

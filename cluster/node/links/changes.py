@@ -14,9 +14,16 @@ import uuid
 from collections.abc import Callable
 
 from cluster.control.link_requests import ChangeLinks
-from cluster.core.machine import CONFIGURATION
 from cluster.corosync import conf
 from cluster.errors import NotInCluster, QuireError
+from cluster.membership.links import trial as link_trial
+from cluster.membership.links.change import change_links, undo_steps
+from cluster.membership.links.move_node import Move, plan_move
+from cluster.membership.links.plan import LinkPlan, plan_links, read_wish, way_back
+from cluster.membership.links.trial import Trial
+from cluster.membership.workflow.clock import SystemClock
+from cluster.membership.workflow.journal import Journal
+from cluster.membership.workflow.steps import take_back
 from cluster.model import LinkTrialState
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.links.host import NodeLinkHost
@@ -25,14 +32,7 @@ from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
-from cluster.workflow import link_trial
-from cluster.workflow.change_links import change_links, undo_steps
-from cluster.workflow.clock import SystemClock
-from cluster.workflow.journal import Journal
-from cluster.workflow.link_plan import LinkPlan, plan_links, read_wish, way_back
-from cluster.workflow.link_trial import Trial
-from cluster.workflow.move_node import Move, plan_move
-from cluster.workflow.steps import take_back
+from cluster.replica.machine import CONFIGURATION
 
 LOOK_EVERY_S = 0.25
 OTHERS_S = 15.0  # how much later another node than the first one goes back, for the case that it cannot

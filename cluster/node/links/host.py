@@ -1,4 +1,4 @@
-"""The node as changing links sees it: `LinkHost` of `cluster/workflow/change_links.py`, over this daemon's parts."""
+"""The node as changing links sees it: `LinkHost` of `cluster/membership/links/change.py`, over this daemon's parts."""
 
 from __future__ import annotations
 
@@ -6,20 +6,20 @@ import asyncio
 import time
 from collections.abc import Mapping
 
-from cluster.core.machine import CONFIGURATION
-from cluster.core.operations import Expect, Mkdir, Remove, Write, digest_of
-from cluster.core.tree import AnyOperation
 from cluster.corosync import conf
 from cluster.errors import Conflict, NotFound, StoreRefusal, Unavailable
+from cluster.membership.links import trial as link_trial
+from cluster.membership.links.change import unheard
+from cluster.membership.links.plan import way_back
+from cluster.membership.links.trial import Trial
 from cluster.model import LinkState
 from cluster.node.membership.change_host import ChangingHost
 from cluster.node.membership.host import NodeHost
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
-from cluster.workflow import link_trial
-from cluster.workflow.change_links import unheard
-from cluster.workflow.link_plan import way_back
-from cluster.workflow.link_trial import Trial
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
+from cluster.replica.tree import AnyOperation
 
 TELL_S = 8.0  # how long a node may take to say which addresses it has
 

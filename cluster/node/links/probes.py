@@ -3,7 +3,7 @@
 A host without corosync listens on the port as corosync would. Where corosync has it, a raw socket hears what the
 firewall let through and sends from the same port, so that both firewalls see what they will see later; corosync drops
 what is not its own. Bounded: so many packets, a few seconds, only to the targets given; what is not marked with the
-nonce is never answered, and answers are as long as what they answer. What is measured is judged in `cluster/core/`.
+nonce is never answered, and answers are as long as what they answer. What is measured is judged in `cluster/replica/`.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from cluster.core.survey import UDP_PORT
+from cluster.health.survey import UDP_PORT
+from cluster.membership.preflight.surveyor import Exchange, Measured, Target
 from cluster.node.links.carriers import mtu_of
-from cluster.workflow.surveyor import Exchange, Measured, Target
 
 SENT_MAX, EVERY_S, LARGE_EVERY = 10, 0.06, 3
 REPEATED_MAX, REPEAT_EVERY_S = 40, 0.15  # while a side that was asked later may not listen yet
@@ -107,7 +107,7 @@ class _Tally:
 
 
 class PacketExchange:
-    """See `cluster/workflow/surveyor.py`. With `patient` it goes on sending until it is left."""
+    """See `cluster/membership/preflight/surveyor.py`. With `patient` it goes on sending until it is left."""
 
     def __init__(self, nonce: bytes, own: Mapping[int, str], targets: Sequence[Target], patient: bool) -> None:
         self._nonce, self._patient = nonce, patient

@@ -13,13 +13,13 @@ import time
 from collections.abc import Callable
 
 from cluster.corosync.conf import Document
+from cluster.membership.links import trial as link_trial
 from cluster.model import LinkState, TotemState
 from cluster.node.host.interfaces import local_addresses
 from cluster.node.links.readings import LinkReadings
 from cluster.node.status.messages import Linked, encode
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 from cluster.node.store.local_store import LocalStore
-from cluster.workflow import link_trial
 
 MEASURE_EVERY_S, ON_TRIAL_S = (0.5, 1.0, 2.0), 0.2
 LINKS_PER_S = 32  # are measured: each is seven questions to corosync, which pings more rarely the more nodes there are

@@ -5,9 +5,9 @@ Knows nothing of what is changed: `links/host.py` and `witness_host.py` go on fr
 
 from __future__ import annotations
 
+from cluster.membership.host import StoredFile
 from cluster.model import StoreState
 from cluster.node.membership.host import NodeHost
-from cluster.workflow.host import StoredFile
 
 
 class ChangingHost:

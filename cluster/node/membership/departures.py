@@ -14,10 +14,10 @@ from collections.abc import Callable
 
 from cluster.corosync.conf import Document
 from cluster.errors import QuireError
+from cluster.membership.host import Host
+from cluster.membership.removal import tombstone
+from cluster.membership.removal.undo import removed_nodes
 from cluster.node.store.local_store import LocalStore
-from cluster.workflow import tombstone
-from cluster.workflow.host import Host
-from cluster.workflow.undo_removal import removed_nodes
 
 LOOK_EVERY_S = 0.2
 TRIES, TRY_AGAIN_S = 10, 0.5

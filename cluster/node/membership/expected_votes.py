@@ -2,7 +2,7 @@
 
 What was lowered lies in the state folder, so that a daemon that restarts still puts it back. Absent nodes are tried
 before, at their site's port on every address known: one that answers is not off. What it means in numbers is
-`cluster/workflow/expected_votes.py`.
+`cluster/membership/votes/expected_votes.py`.
 """
 
 from __future__ import annotations
@@ -16,6 +16,8 @@ import msgspec
 
 from cluster.control.link_requests import SetExpected
 from cluster.errors import NotInCluster, QuireError, Unavailable
+from cluster.membership.votes import expected_votes
+from cluster.membership.votes.expected_votes import ExpectedPlan, plan_expected
 from cluster.model import LoweredVotes
 from cluster.node.engine.backend import Backend
 from cluster.node.engine.corosync_files import write_durably
@@ -23,8 +25,6 @@ from cluster.node.membership.reachability import answering
 from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
-from cluster.workflow import expected_votes
-from cluster.workflow.expected_votes import ExpectedPlan, plan_expected
 
 LOOK_EVERY_S = 1.0
 

@@ -1,4 +1,4 @@
-"""The node as workflows see it: the real `Host` of `cluster/workflow/host.py`, over this daemon's parts.
+"""The node as workflows see it: the real `Host` of `cluster/membership/host.py`, over this daemon's parts.
 
 Each method does one thing and decides nothing; the order is the workflow's. Where a method changes the life of the
 store, `store/local_store.py` does it.
@@ -13,16 +13,16 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-from cluster.core.events import Declared
-from cluster.core.machine import CONFIGURATION
-from cluster.core.operations import AnyOperation, Expect, Write, digest_of
-from cluster.core.releases import is_before
 from cluster.corosync import conf as corosync_conf
 from cluster.corosync.names import is_literal
 from cluster.deadline import time_limit
 from cluster.engine.base import EngineStatus
 from cluster.errors import Conflict, InvalidInput, StoreRefusal
 from cluster.formats.addresses import resolved
+from cluster.health.releases import is_before
+from cluster.membership.host import StoredFile
+from cluster.membership.removal import tombstone
+from cluster.membership.tree_change import NOTHING, TreeChange
 from cluster.model import StoreState
 from cluster.node.access.tickets import FormerKeys, TicketKeys
 from cluster.node.certificates import first_start
@@ -38,9 +38,9 @@ from cluster.node.status.board import Board
 from cluster.node.status.cluster_state import store_state
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import cleans, writes
-from cluster.workflow import tombstone
-from cluster.workflow.host import StoredFile
-from cluster.workflow.tree_change import NOTHING, TreeChange
+from cluster.replica.events import Declared
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
 
 KEY_BYTES = 256
 BACKUPS_MAX = 10
@@ -51,7 +51,7 @@ RELOAD_DUE_S = 5.0  # `departures.py` waits four seconds at most
 
 
 class NodeHost:
-    """See `cluster/workflow/host.py` for what each method promises."""
+    """See `cluster/membership/host.py` for what each method promises."""
 
     def __init__(
         self,

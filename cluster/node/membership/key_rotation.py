@@ -17,11 +17,8 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from cluster.core.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 from cluster.errors import QuireError
-from cluster.node.engine.corosync_files import write_durably
-from cluster.node.store.local_store import LocalStore
-from cluster.workflow.tombstone import (
+from cluster.membership.removal.tombstone import (
     CONFIGURATION,
     KEY,
     KEY_ACTIVE,
@@ -32,6 +29,9 @@ from cluster.workflow.tombstone import (
     stone_path,
     write_older_keys,
 )
+from cluster.node.engine.corosync_files import write_durably
+from cluster.node.store.local_store import LocalStore
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 
 LOOK_EVERY_S = 0.5
 HEARD_S = 1.0  # an acknowledged entry is on disk; its commit, which puts the key in place, is heard of a moment later

@@ -20,12 +20,12 @@ from cluster.control import peer
 from cluster.control.proof import proof
 from cluster.corosync.conf import Document, parse
 from cluster.errors import FingerprintMismatch, QuireError, Unavailable
+from cluster.membership.removal import tombstone
+from cluster.membership.workflow.journal import replace_durably
 from cluster.node.certificates import certificate_authority, custom, first_start
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
-from cluster.workflow import tombstone
-from cluster.workflow.journal import replace_durably
 
 FIRST_LOOK_S, LATER_S = 3.0, 5.0
 LOOK_EVERY_S = 5.0

@@ -2,7 +2,8 @@
 
 The committed nodelist decides, or for a machine that was off meanwhile a member's word (`readmission.py`): the engine
 is stopped after a moment, so the store is read-only. Who was removed does not come back by itself; what its people do
-is to let it leave (`cluster/workflow/leave.py`). Who was only left out of the file does, as soon as it is listed again.
+is to let it leave (`cluster/membership/removal/leave.py`). Who was only left out of the file does, as soon as it is
+listed again.
 """
 
 from __future__ import annotations
@@ -14,11 +15,11 @@ from collections.abc import Callable
 
 from cluster.corosync.conf import Document
 from cluster.engine.base import EngineEvent, EngineLost
+from cluster.membership.removal import tombstone
 from cluster.node.membership.readmission import Readmission
 from cluster.node.membership.tombstones import was_removed
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
-from cluster.workflow import tombstone
 
 LOOK_EVERY_S = 0.2
 GRACE_S = 10.0  # how long the others may need this node to decide that its vote counts no more

@@ -2,7 +2,7 @@
 
 What the tree says of the node's id is its name; a machine that sees another than its own there keeps it on its disk and
 begins anew, with its tasks under the new name. Figures of a renamed node go with it, on every node. Who renames is
-`cluster/workflow/rename.py`.
+`cluster/membership/rename/workflow.py`.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from pathlib import Path
 import msgspec
 
 from cluster.errors import Unavailable
+from cluster.membership.rename.changes import ROOT, new_name, note_path
+from cluster.membership.workflow.journal import replace_durably
 from cluster.node.metrics.archive import Archive
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.log import TaskFiles
-from cluster.workflow.journal import replace_durably
-from cluster.workflow.rename_changes import ROOT, new_name, note_path
 
 LOOK_EVERY_S = 0.2
 

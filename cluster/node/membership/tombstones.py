@@ -1,14 +1,14 @@
 """Was a node taken out of the cluster? What a removal wrote says so, not what a file lacks: a name can be misspelt.
 
-The record itself is `cluster/workflow/tombstone.py`'s.
+The record itself is `cluster/membership/removal/tombstone.py`'s.
 """
 
 from __future__ import annotations
 
-from cluster.core.tree import Tree
 from cluster.errors import Unavailable
+from cluster.membership.removal import tombstone
 from cluster.node.certificates import certificate_authority, first_start
-from cluster.workflow import tombstone
+from cluster.replica.tree import Tree
 
 
 def was_removed(tree: Tree, name: str) -> bool:

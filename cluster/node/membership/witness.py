@@ -2,7 +2,7 @@
 
 The record in the tree and the device in corosync.conf say what shall be: certificates kept and corosync-qdevice
 running, certificates kept and the device at rest, or neither. So a node that was away, or comes later, arrives at the
-same as the others by itself. Setting up and taking away are tasks: `cluster/workflow/set_up_witness.py`.
+same as the others by itself. Setting up and taking away are tasks: `cluster/membership/votes/witness_setup.py`.
 """
 
 from __future__ import annotations
@@ -14,12 +14,25 @@ import uuid
 from collections.abc import Awaitable, Callable
 
 from cluster.control.witness_requests import PlanWitness, RemoveWitness, SetUpWitness
-from cluster.core.quorum import Options as QuorumOptions
 from cluster.corosync import conf
 from cluster.corosync.conf.device_edits import device_of
 from cluster.corosync.qdevice_service import QdeviceService
 from cluster.engine.quorum_options import quorum_options, witness_of
 from cluster.errors import Conflict, QuireError, Unavailable
+from cluster.health.what_if.quorum import Options as QuorumOptions
+from cluster.membership.votes import witness_rule
+from cluster.membership.votes.witness_rule import WitnessRecord, read_invitation
+from cluster.membership.votes.witness_setup import (
+    foretell_removal,
+    foretell_set_up,
+    remove_witness,
+    set_up_witness,
+    undo_steps,
+)
+from cluster.membership.workflow.clock import SystemClock
+from cluster.membership.workflow.dry_run import Foretold
+from cluster.membership.workflow.journal import Journal
+from cluster.membership.workflow.steps import take_back
 from cluster.model import ClusterState, WitnessSeen, WitnessState
 from cluster.node.membership import qdevice
 from cluster.node.membership.host import NodeHost
@@ -29,19 +42,6 @@ from cluster.node.status.board import Board
 from cluster.node.status.messages import Witnessed, encode
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
-from cluster.workflow import witness_rule
-from cluster.workflow.clock import SystemClock
-from cluster.workflow.dry_run import Foretold
-from cluster.workflow.journal import Journal
-from cluster.workflow.set_up_witness import (
-    foretell_removal,
-    foretell_set_up,
-    remove_witness,
-    set_up_witness,
-    undo_steps,
-)
-from cluster.workflow.steps import take_back
-from cluster.workflow.witness_rule import WitnessRecord, read_invitation
 
 LOOK_EVERY_S = 1.0
 TELL_EVERY_TURNS = 60

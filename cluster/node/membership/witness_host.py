@@ -1,20 +1,21 @@
-"""The node as setting up a witness sees it: `WitnessHost` of `cluster/workflow/set_up_witness.py`, over this daemon."""
+"""The node as setting up a witness sees it: `WitnessHost` of `cluster/membership/votes/witness_setup.py`, over this
+daemon."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
 from cluster.control import witness_agent
-from cluster.core.machine import CONFIGURATION
-from cluster.core.operations import Expect, Mkdir, Remove, Write, digest_of
-from cluster.core.tree import AnyOperation
 from cluster.errors import Conflict, StoreRefusal
+from cluster.membership.votes.witness_rule import PATH, WitnessInvitation
 from cluster.model import ClusterState, WitnessSeen
 from cluster.node.membership.change_host import ChangingHost
 from cluster.node.membership.host import NodeHost
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
-from cluster.workflow.witness_rule import PATH, WitnessInvitation
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
+from cluster.replica.tree import AnyOperation
 
 
 class NodeWitnessHost(ChangingHost):

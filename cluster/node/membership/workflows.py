@@ -1,6 +1,6 @@
 """The workflows as this node runs them: each create, join or leave is a task, one at a time; peers ask for additions.
 
-Ties `cluster/workflow/` to the task runner, the real host and the real peers. What the steps are is theirs.
+Ties `cluster/membership/` to the task runner, the real host and the real peers. What the steps are is theirs.
 """
 
 from __future__ import annotations
@@ -26,26 +26,26 @@ from cluster.control.requests import (
 )
 from cluster.control.token_requests import TokenAdd
 from cluster.errors import Conflict, NoQuorum, NotInCluster, QuireError
+from cluster.membership.create import CreatePlan, create, foretell_create, plan_create
+from cluster.membership.host import Host
+from cluster.membership.join.add_node import AddedNode, Additions
+from cluster.membership.join.plan import JoinPlan, plan_join
+from cluster.membership.join.tokens import JoinToken, JoinTokens
+from cluster.membership.join.undo import JoinMemory
+from cluster.membership.join.workflow import foretell_join, join
+from cluster.membership.links.move_node import Move, move_node
+from cluster.membership.removal.leave import foretell_leave, leave, undo_join
+from cluster.membership.removal.remove_node import read_plan, remove_node
+from cluster.membership.removal.tombstone import UNDO_S
+from cluster.membership.removal.undo import foretell_undo, removed_nodes, undo_removal
+from cluster.membership.rename.workflow import foretell_rename, plan_rename, rename
+from cluster.membership.resume import resume_or_undo
+from cluster.membership.workflow.clock import SystemClock
+from cluster.membership.workflow.dry_run import Foretold
+from cluster.membership.workflow.journal import Journal
 from cluster.model import Link
 from cluster.node.options import Options
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
-from cluster.workflow.add_node import AddedNode, Additions
-from cluster.workflow.before_join import JoinMemory
-from cluster.workflow.clock import SystemClock
-from cluster.workflow.create import CreatePlan, create, foretell_create, plan_create
-from cluster.workflow.dry_run import Foretold
-from cluster.workflow.host import Host
-from cluster.workflow.join import foretell_join, join
-from cluster.workflow.join_plan import JoinPlan, plan_join
-from cluster.workflow.join_tokens import JoinToken, JoinTokens
-from cluster.workflow.journal import Journal
-from cluster.workflow.leave import foretell_leave, leave, undo_join
-from cluster.workflow.move_node import Move, move_node
-from cluster.workflow.remove_node import read_plan, remove_node
-from cluster.workflow.rename import foretell_rename, plan_rename, rename
-from cluster.workflow.resume import resume_or_undo
-from cluster.workflow.tombstone import UNDO_S
-from cluster.workflow.undo_removal import foretell_undo, removed_nodes, undo_removal
 
 WATCH_EVERY_S = 1.0
 RESUME_AGAIN_S = 30.0  # between tries to tell a peer what it could not be told before

@@ -6,12 +6,12 @@ import asyncio
 import logging
 
 from cluster.access.names import ROOT
-from cluster.core.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.errors import QuireError
 from cluster.guests import placement
 from cluster.node.guests.files import Store
 from cluster.node.migration.maintenance import Maintenance
 from cluster.node.migration.planning import Planning, Wish
+from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 
 LOOK_EVERY_S, LOOKS = 60.0, 5  # a node has to be full that often in a row
 

@@ -14,13 +14,13 @@ from weakref import WeakValueDictionary
 import msgspec
 
 from cluster.access.names import ROOT
-from cluster.core.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError
 from cluster.guests import unfinished
 from cluster.guests.drives import owner_of
 from cluster.hypervisor.base import Hypervisor
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles, Store
+from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 
 log = logging.getLogger(__name__)
 

@@ -13,7 +13,6 @@ from typing import Protocol
 
 import msgspec
 
-from cluster.core.operations import Mkdir, Remove, Write
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, Forbidden, QuireError, TaskFailed
 from cluster.guests import placement
@@ -29,6 +28,7 @@ from cluster.node.migration.departure import AT_ONCE, Departure
 from cluster.node.migration.messages import SendBack
 from cluster.node.migration.planning import Planning, Wish
 from cluster.node.peer_lines import OpenLine
+from cluster.replica.operations import Mkdir, Remove, Write
 
 WORKERS = 2
 MOVE_S, STOP_S = 48 * 3600.0, 120.0

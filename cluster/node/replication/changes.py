@@ -6,9 +6,9 @@ import errno
 from collections.abc import Callable, Sequence
 
 from cluster.access.names import ROOT
-from cluster.core.operations import AnyOperation
 from cluster.errors import Changed, StoreRefusal
 from cluster.node.guests.files import TRIES, Store
+from cluster.replica.operations import AnyOperation
 
 
 async def propose(store: Store, make: Callable[[], Sequence[AnyOperation]], user: str = ROOT) -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from cluster.core.tree import Tree
 from cluster.guests.config import parse
 from cluster.node.guests.files import KINDS, path_of
+from cluster.replica.tree import Tree
 from cluster.replication import records
 from cluster.replication.volumes import LocalDisk, local_disks
 from cluster.storage import definition

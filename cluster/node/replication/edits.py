@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 
-from cluster.core.operations import AnyOperation, Expect, Remove, digest_of
 from cluster.errors import Changed, Conflict, InvalidInput
 from cluster.guests.migration import storage_of
 from cluster.node.guests.files import Found, GuestFiles, Store
 from cluster.node.replication.changes import propose
 from cluster.node.replication.copies import shared
+from cluster.replica.operations import AnyOperation, Expect, Remove, digest_of
 from cluster.replication import jobs, moves, records, volumes
 from cluster.replication.jobs import Job
 from cluster.storage import definition

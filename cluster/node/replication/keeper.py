@@ -10,7 +10,6 @@ from typing import Any
 from weakref import WeakValueDictionary
 
 from cluster.access.names import ROOT
-from cluster.core.operations import AnyOperation, Remove
 from cluster.errors import Changed, Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests.migration import storage_of
 from cluster.hypervisor.base import Run
@@ -23,6 +22,7 @@ from cluster.node.replication.changes import propose
 from cluster.node.replication.copies import present_disks, shared
 from cluster.node.storage.volumes import LOOK_S
 from cluster.node.storage.watch import StorageWatch
+from cluster.replica.operations import AnyOperation, Remove
 from cluster.replication import moves, records, volumes
 from cluster.replication.records import Copy
 from cluster.storage import names

@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any
 
 from cluster.control.line import Line
-from cluster.core.operations import AnyOperation, Expect
 from cluster.errors import Changed, Conflict
 from cluster.guests.keys import Kind
 from cluster.hypervisor.backups import Export
@@ -27,6 +26,7 @@ from cluster.node.replication import messages
 from cluster.node.replication.changes import propose
 from cluster.node.replication.copies import shared
 from cluster.node.replication.moments import Moments
+from cluster.replica.operations import AnyOperation, Expect
 from cluster.replication import records, volumes
 from cluster.replication.jobs import Job
 from cluster.replication.records import Copied, Copy, Outcome

@@ -14,12 +14,12 @@ from pathlib import Path
 import msgspec
 
 from cluster.backup.calendar import read_event
-from cluster.core.operations import AnyOperation
 from cluster.errors import Changed, PeerError, QuireError, Unavailable
 from cluster.node.guests.holders import Account, Task
 from cluster.node.replication.changes import propose
 from cluster.node.replication.run import Run, Source
 from cluster.node.replication.status import next_run_s
+from cluster.replica.operations import AnyOperation
 from cluster.replication import moves, records
 from cluster.replication.jobs import Job
 from cluster.replication.records import Outcome

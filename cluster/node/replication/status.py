@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from cluster.alerts.condition import Condition
-from cluster.core.tree import Tree
 from cluster.node.replication.copies import present_disks
+from cluster.replica.tree import Tree
 from cluster.replication import jobs, records, schedule
 from cluster.replication.jobs import Job
 

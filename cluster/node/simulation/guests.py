@@ -7,8 +7,6 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache
 
 from cluster.availability.files import Files
-from cluster.core.operations import AnyOperation
-from cluster.core.tree import Tree
 from cluster.errors import Unavailable
 from cluster.guests.config import Values
 from cluster.hypervisor.base import Run
@@ -17,6 +15,8 @@ from cluster.model import MachineState
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.listing import cores_and_memory
 from cluster.node.status.schedule import BEAT_S
+from cluster.replica.operations import AnyOperation
+from cluster.replica.tree import Tree
 
 UPTIME_S = (3600.0, 90 * 86400.0)
 

@@ -12,11 +12,6 @@ import time
 from typing import TYPE_CHECKING
 
 from cluster import version
-from cluster.core.effects import Fetch
-from cluster.core.events import HistoryFetched
-from cluster.core.replica import Replica
-from cluster.core.snapshot import Snapshot
-from cluster.core.tree import Tree
 from cluster.engine.base import EngineEvent, GroupChanged
 from cluster.engine.simulated import SimulatedEngine
 from cluster.errors import QuireError, Unavailable
@@ -40,6 +35,11 @@ from cluster.node.status.messages import (
 )
 from cluster.node.store.driver import Driver
 from cluster.node.store.local_store import votes_of
+from cluster.replica.effects import Fetch
+from cluster.replica.events import HistoryFetched
+from cluster.replica.replica import Replica
+from cluster.replica.snapshot import Snapshot
+from cluster.replica.tree import Tree
 from cluster.storage.definition import PATH as STORAGES
 from cluster.storage.definition import storages
 from cluster.store.memory import MemoryDisk

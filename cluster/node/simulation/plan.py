@@ -8,11 +8,11 @@ import hashlib
 import os
 from pathlib import Path
 
-from cluster.core.machine import CONFIGURATION
-from cluster.core.snapshot import Snapshot
-from cluster.core.tree import Entry
 from cluster.corosync import conf
 from cluster.model import Link, Node
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.snapshot import Snapshot
+from cluster.replica.tree import Entry
 from cluster.store import disk as store
 from cluster.store import lineage as lineages
 from cluster.store.base import first_point

@@ -13,9 +13,6 @@ from collections.abc import Callable, Collection, Coroutine
 
 import msgspec
 
-from cluster.core.effects import Fetch
-from cluster.core.events import HistoryFetched
-from cluster.core.machine import Machine
 from cluster.corosync import conf
 from cluster.engine.base import Engine, LinkCount, Measured
 from cluster.engine.simulated import SimulatedEngine, SimulatedNetwork
@@ -28,6 +25,9 @@ from cluster.node.simulation import events, history, plan
 from cluster.node.simulation.figures import Host
 from cluster.node.simulation.peer import SimulatedPeer
 from cluster.node.store import catch_up
+from cluster.replica.effects import Fetch
+from cluster.replica.events import HistoryFetched
+from cluster.replica.machine import Machine
 from cluster.store.base import Disk
 
 TICK_S = 0.025

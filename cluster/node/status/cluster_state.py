@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
-from cluster.core.membership import View
-from cluster.core.replica import Replica
 from cluster.corosync.conf import Document
 from cluster.model import ClusterState, Node, NodeState, Revision, StoreState, Trends
 from cluster.node.status.board import Board
+from cluster.replica.replica import Replica
+from cluster.replica.views import View
 
 
 @dataclass(frozen=True, slots=True)

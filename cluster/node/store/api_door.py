@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from cluster.core.operations import AnyOperation
-from cluster.core.tree import Tree
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.operations import AnyOperation
+from cluster.replica.tree import Tree
 
 
 class ApiDoor:

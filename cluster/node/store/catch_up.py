@@ -12,13 +12,13 @@ from collections.abc import Callable
 import msgspec
 
 from cluster.control import peer
-from cluster.core.effects import Fetch
-from cluster.core.events import HistoryFetched
-from cluster.core.log import Entry
-from cluster.core.machine import Machine
-from cluster.core.messages import Point
-from cluster.core.snapshot import Snapshot
 from cluster.errors import FingerprintMismatch, InvalidInput, PeerError, StoreDamaged
+from cluster.replica.effects import Fetch
+from cluster.replica.events import HistoryFetched
+from cluster.replica.log import Entry
+from cluster.replica.machine import Machine
+from cluster.replica.messages import Point
+from cluster.replica.snapshot import Snapshot
 from cluster.store.base import Disk
 
 POINTS_NAMED = 256  # the newest ones, and as many of the rest; a request may have 256 KiB, and a point has 45 bytes

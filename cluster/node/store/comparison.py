@@ -12,10 +12,10 @@ import logging
 from collections import deque
 from collections.abc import Callable, Mapping
 
-from cluster.core import electorate as votes
-from cluster.core.effects import Committed
-from cluster.core.entries import Entries
 from cluster.node.status.messages import Compared
+from cluster.replica import electorate as votes
+from cluster.replica.effects import Committed
+from cluster.replica.entries import Entries
 from cluster.store.schema import NOTHING, digest, tree_checksum, xor
 
 KEPT = 4096  # changes whose digests are remembered

@@ -1,6 +1,6 @@
 """The one place where a replica's effects are performed: engine, disk, other nodes' histories, waiting askers, timers.
 
-Keeps the order that `cluster/core/effects.py` states. One driver lives as long as one life of the store: when the
+Keeps the order that `cluster/replica/effects.py` states. One driver lives as long as one life of the store: when the
 store becomes another cluster's, the daemon makes a new one. It decides nothing; asked from outside is `propose`.
 """
 
@@ -15,7 +15,12 @@ from collections.abc import Callable, Sequence
 from errno import EIO
 from typing import Protocol
 
-from cluster.core.effects import (
+from cluster.deadline import within
+from cluster.engine import base as engine_base
+from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, StoreRefusal, Unavailable
+from cluster.model import Revision
+from cluster.node.store.reading import BARRIER_TIMEOUT_S, Readers
+from cluster.replica.effects import (
     Alarm,
     Committed,
     Done,
@@ -35,7 +40,7 @@ from cluster.core.effects import (
     SetTimer,
     Unknown,
 )
-from cluster.core.events import (
+from cluster.replica.events import (
     Delivered,
     Event,
     Expired,
@@ -49,14 +54,9 @@ from cluster.core.events import (
     ViewChanged,
     ViewLost,
 )
-from cluster.core.operations import Command, encode_body
-from cluster.core.replica import Phase, Replica
-from cluster.core.tree import AnyOperation
-from cluster.deadline import within
-from cluster.engine import base as engine_base
-from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, StoreRefusal, Unavailable
-from cluster.model import Revision
-from cluster.node.store.reading import BARRIER_TIMEOUT_S, Readers
+from cluster.replica.operations import Command, encode_body
+from cluster.replica.replica import Phase, Replica
+from cluster.replica.tree import AnyOperation
 from cluster.store.base import Disk
 
 GROUP = "config"

@@ -10,14 +10,14 @@ import asyncio
 import time
 from collections.abc import Callable, Mapping
 
-from cluster.core.effects import Committed
-from cluster.core.replica import Replica
 from cluster.node.status.board import Board
 from cluster.node.status.messages import Compared, Trouble
 from cluster.node.store.comparison import Comparison
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.recovery import Recovery
 from cluster.node.store.scrubbing import Scrubbing
+from cluster.replica.effects import Committed
+from cluster.replica.replica import Replica
 
 Said = Compared | Trouble
 

@@ -15,11 +15,6 @@ from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
 
-from cluster.core.effects import Committed
-from cluster.core.events import ViewLost
-from cluster.core.machine import CONFIGURATION, Durable
-from cluster.core.replica import Replica
-from cluster.core.tree import Tree
 from cluster.corosync import conf
 from cluster.engine.base import Engine, EngineEvent, EngineLost
 from cluster.engine.standalone import StandaloneEngine
@@ -31,6 +26,11 @@ from cluster.node.membership.tombstones import was_removed
 from cluster.node.polling import until
 from cluster.node.store.driver import Driver, Histories
 from cluster.node.store.opening import ALONE_NODE_ID, wake, wake_blank
+from cluster.replica.effects import Committed
+from cluster.replica.events import ViewLost
+from cluster.replica.machine import CONFIGURATION, Durable
+from cluster.replica.replica import Replica
+from cluster.replica.tree import Tree
 from cluster.store import disk as store
 from cluster.store import lineage as lineages
 from cluster.store.base import Disk

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from cluster.core.locks import FOLDER
-from cluster.core.tree import Entry, Tree
+from cluster.replica.locks import FOLDER
+from cluster.replica.tree import Entry, Tree
 
 LIFETIME_S = 120.0
 

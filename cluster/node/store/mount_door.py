@@ -11,11 +11,6 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from cluster.core.effects import Committed
-from cluster.core.guests import guest_id_of, place_of
-from cluster.core.locks import FOLDER, is_lock
-from cluster.core.operations import AnyOperation, Expire
-from cluster.core.tree import Tree
 from cluster.errors import QuireError
 from cluster.model import ClusterState
 from cluster.node.engine.configuration_check import ConfigurationCheck
@@ -23,6 +18,11 @@ from cluster.node.status.keys import StatusKeys
 from cluster.node.store import virtual_files
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.lock_ages import LockWatch
+from cluster.replica.effects import Committed
+from cluster.replica.guests import guest_id_of, place_of
+from cluster.replica.locks import FOLDER, is_lock
+from cluster.replica.operations import AnyOperation, Expire
+from cluster.replica.tree import Tree
 
 LogRows = list[dict[str, Any]]
 

@@ -11,8 +11,8 @@ import time
 import uuid
 from pathlib import Path
 
-from cluster.core.machine import Durable
 from cluster.errors import StoreDamaged, StoreTooNew
+from cluster.replica.machine import Durable
 from cluster.store import disk as store
 from cluster.store import mark as marks
 from cluster.store.base import Disk

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from cluster.core.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write
-from cluster.core.tree import Tree
-from cluster.workflow.tree_change import TreeChange
+from cluster.membership.tree_change import TreeChange
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write
+from cluster.replica.tree import Tree
 
 
 def writes(files: Mapping[str, bytes]) -> list[AnyOperation]:

@@ -2,7 +2,7 @@
 
 A *point* is how far a node's committed state reaches, as text that a session carries from one request to the next,
 perhaps to another node: eight characters of the store's identity, then epoch and index. A point of another store, from
-before the node joined a cluster say, binds nobody. What makes a state the newest is `cluster/core/reading.py`.
+before the node joined a cluster say, binds nobody. What makes a state the newest is `cluster/replica/reading.py`.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ import re
 import uuid
 from collections.abc import Callable
 
-from cluster.core.effects import ReadReady, ReadRefused
-from cluster.core.events import Event, ReadAsked, ReadGivenUp
-from cluster.core.replica import Replica
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NoQuorum, Unavailable
+from cluster.replica.effects import ReadReady, ReadRefused
+from cluster.replica.events import Event, ReadAsked, ReadGivenUp
+from cluster.replica.replica import Replica
 
 BARRIER_TIMEOUT_S = 5.0
 POINT = re.compile(r"([0-9a-f]{1,8})-([0-9]{1,19})\.([0-9]{1,19})")

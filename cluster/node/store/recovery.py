@@ -13,9 +13,9 @@ import logging
 import os
 from collections.abc import Callable
 
-from cluster.core.replica import Phase
 from cluster.errors import QuireError, Unavailable
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.replica import Phase
 
 LOOK_EVERY_S, LOOK_AGAIN_S = 0.5, 0.2  # the second while the store has failed: a look at the disk costs little
 TRY_FIRST_S, TRY_MAX_S = 1.0, 30.0

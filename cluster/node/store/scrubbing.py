@@ -12,9 +12,9 @@ import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from cluster.core.replica import Phase
 from cluster.errors import Unavailable
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.replica import Phase
 from cluster.store.scrub import Scrub
 
 REST_PER_WORK = 4.0  # so many times as long as a slice took

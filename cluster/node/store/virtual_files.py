@@ -9,8 +9,8 @@ import json
 from collections.abc import Iterable
 from typing import Any
 
-from cluster.core.tree import Tree
 from cluster.model import ClusterState, Sample
+from cluster.replica.tree import Tree
 
 LOG_ROWS_MAX = 50
 

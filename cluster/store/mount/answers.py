@@ -7,8 +7,8 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from cluster.core.entry import NAME_BYTES_MAX
 from cluster.errors import Busy, Forbidden, InvalidInput, NoQuorum, QuireError, StoreRefusal
+from cluster.replica.entry import NAME_BYTES_MAX
 
 T = TypeVar("T")
 U = TypeVar("U")

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol
 
-from cluster.core.operations import AnyOperation
-from cluster.core.tree import Tree
+from cluster.replica.operations import AnyOperation
+from cluster.replica.tree import Tree
 
 
 class StoreDoor(Protocol):

@@ -13,9 +13,9 @@ import os
 from collections.abc import Callable, Sequence
 from typing import TypeVar
 
-from cluster.core.entry import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
-from cluster.core.operations import AnyOperation, Touch, Write
 from cluster.errors import QuireError, StoreRefusal
+from cluster.replica.entry import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
+from cluster.replica.operations import AnyOperation, Touch, Write
 from cluster.store.mount import virtual
 from cluster.store.mount.answers import Failure, Later, errno_of, text_of
 from cluster.store.mount.door import StoreDoor

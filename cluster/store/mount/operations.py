@@ -9,7 +9,7 @@ import errno
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from cluster.core.operations import AnyOperation, Mkdir, Remove, Rename, Touch, Write
+from cluster.replica.operations import AnyOperation, Mkdir, Remove, Rename, Touch, Write
 from cluster.store.mount import attributes, virtual
 from cluster.store.mount.answers import Failure, Later, after
 from cluster.store.mount.file_operations import WritingFileSystem

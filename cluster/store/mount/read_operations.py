@@ -11,7 +11,7 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterator
 from typing import TypeVar
 
-from cluster.core.entry import ENTRIES_MAX, NAME_BYTES_MAX, ROOT, TREE_SIZE_MAX, Entry
+from cluster.replica.entry import ENTRIES_MAX, NAME_BYTES_MAX, ROOT, TREE_SIZE_MAX, Entry
 from cluster.store.mount import attributes, protocol, virtual
 from cluster.store.mount.answers import Later, after, text_of
 from cluster.store.mount.door import StoreDoor

@@ -11,9 +11,9 @@ import threading
 from collections.abc import Iterable
 from pathlib import Path
 
-from cluster.core.effects import Committed
-from cluster.core.entry import Applied
 from cluster.errors import Unavailable
+from cluster.replica.effects import Committed
+from cluster.replica.entry import Applied
 from cluster.store.mount import channel, points
 from cluster.store.mount.channel import Channel
 from cluster.store.mount.door import StoreDoor

@@ -12,8 +12,8 @@ from __future__ import annotations
 
 import errno
 
-from cluster.core.entry import ROOT, Applied, Entry
-from cluster.core.tree import Tree
+from cluster.replica.entry import ROOT, Applied, Entry
+from cluster.replica.tree import Tree
 from cluster.store.mount import virtual
 from cluster.store.mount.answers import Failure
 from cluster.store.mount.protocol import ROOT_NODE

@@ -11,9 +11,9 @@ import pytest
 
 from cluster.control.alert_requests import Alerts, AlertSet, AlertTest
 from cluster.secret import Secret
+from tests.membership.test_killed_daemon import wait_until
 from tests.node.alerts.test_delivery import Target
 from tests.node.trio import SOON_S, trio
-from tests.workflow.test_killed_daemon import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 

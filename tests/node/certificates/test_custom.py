@@ -13,10 +13,10 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
 from cluster.control.node_requests import CustomCertificateRemove, CustomCertificateSet, NodeCertificates
-from cluster.core.operations import Remove, Write
 from cluster.errors import Conflict, InvalidInput
 from cluster.node.certificates import custom
 from cluster.node.certificates.certificate_authority import fingerprint
+from cluster.replica.operations import Remove, Write
 from cluster.secret import Secret
 from tests.node.alone import Alone, alone
 

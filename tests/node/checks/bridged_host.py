@@ -9,8 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from cluster.health.facts import GuestSupport
-from cluster.health.guest_support import check_guest_support
+from cluster.health.hosts.facts import GuestSupport
+from cluster.health.hosts.guest_support import check_guest_support
 from cluster.node.checks.host_facts import HostFiles, read_filter_tables
 
 GUEST = """

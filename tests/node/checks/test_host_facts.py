@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.health.facts import Kvm, Watchdog
-from cluster.health.host import check_host
+from cluster.health.hosts.checks import check_host
+from cluster.health.hosts.facts import Kvm, Watchdog
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node.checks import host_facts
 from cluster.node.checks.host_facts import PACKAGE_FILES, HostCollector, HostFiles

@@ -6,8 +6,8 @@ import asyncio
 
 import pytest
 
-from cluster.core.findings import Finding
 from cluster.errors import Busy, NotFound, Unavailable
+from cluster.health.findings import Finding
 from cluster.node.checks.running import KEPT_MAX, RUNNING_MAX, Checks
 
 FINE = Finding("udp", "ok", "It passes.")

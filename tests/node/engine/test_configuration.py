@@ -23,11 +23,11 @@ from cluster.control.requests import (
     StoreRestore,
     TaskStatus,
 )
-from cluster.core.operations import Remove, Rename, Write
-from cluster.core.tree import AnyOperation
 from cluster.engine import wire
 from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError
 from cluster.node.engine.configuration import HeldConfiguration
+from cluster.replica.operations import Remove, Rename, Write
+from cluster.replica.tree import AnyOperation
 from cluster.store.mount.answers import errno_of
 from tests.corosync.test_conf import GOLDEN
 from tests.node.alone import Alone, alone

@@ -7,7 +7,7 @@ import pytest
 
 from cluster.control.requests import ClusterLog, KeyRead, KeyWrite
 from cluster.errors import NotFound
-from tests.workflow.test_killed_daemon import (
+from tests.membership.test_killed_daemon import (
     READY_S,
     WORKFLOW_S,
     Node,

@@ -13,8 +13,8 @@ from cluster.control.requests import Status
 from cluster.engine import wire, wire_frames
 from cluster.errors import QuireError
 from cluster.events.partings import SHORTEST_S
+from tests.membership.test_killed_daemon import Node, wait_until
 from tests.node.trio import NAMES, SOON_S, trio, write
-from tests.workflow.test_killed_daemon import Node, wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 

@@ -9,14 +9,14 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from cluster.core.effects import Committed
-from cluster.core.entry import Applied, PathChange
-from cluster.core.messages import Point
 from cluster.errors import PeerError
 from cluster.events.recorded import Recorded
 from cluster.model import ClusterState, LinkState, NodeState
 from cluster.node.events import event_files, peer_events
 from cluster.node.events.recorder import Recorder
+from cluster.replica.effects import Committed
+from cluster.replica.entry import Applied, PathChange
+from cluster.replica.messages import Point
 
 NODES = tuple(
     NodeState(name, number, 1, local=number == 1, online=True) for number, name in enumerate(("alpha", "beta"), 1)

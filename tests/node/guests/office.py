@@ -10,8 +10,6 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock
 
-from cluster.core.operations import AnyOperation, Command
-from cluster.core.tree import Tree
 from cluster.errors import QuireError, Unavailable
 from cluster.guests.config import parse
 from cluster.guests.identifiers import Identifiers
@@ -32,6 +30,8 @@ from cluster.node.guests.room import ANY_ROOM
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
 from cluster.node.guests.together import GuestsTogether
+from cluster.replica.operations import AnyOperation, Command
+from cluster.replica.tree import Tree
 from cluster.storage.definition import storages
 from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.volumes import act

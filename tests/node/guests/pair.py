@@ -9,8 +9,6 @@ from unittest.mock import AsyncMock, Mock
 
 import msgspec
 
-from cluster.core.operations import Command, Write
-from cluster.core.tree import Tree
 from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node import peer_lines
@@ -21,6 +19,8 @@ from cluster.node.options import Options
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.tasks.task_runner import TaskRunner
+from cluster.replica.operations import Command, Write
+from cluster.replica.tree import Tree
 from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.volumes import act
 

@@ -8,11 +8,11 @@ from collections.abc import AsyncIterator
 import pytest
 
 from cluster.control.line import Line
-from cluster.core.operations import Command, Mkdir, Write
 from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.node.guests import consoles as module
 from cluster.node.guests.consoles import Consoles
 from cluster.node.peer_lines import ConsoleWanted
+from cluster.replica.operations import Command, Mkdir, Write
 from tests.node.guests.office import Office
 
 ALICE, BOB = "alice@pve", "bob@pve"

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.tree import Tree
 from cluster.errors import InvalidInput
 from cluster.guests import tpm_volume
 from cluster.guests.config import parse
@@ -16,6 +15,7 @@ from cluster.guests.firmware import OVMF, STORE_2M, choose_ovmf
 from cluster.hypervisor.state_files import StateFiles
 from cluster.node.guests.firmware import FirmwareState
 from cluster.node.guests.state_volumes import read_state, write_state
+from cluster.replica.tree import Tree
 
 pytestmark = pytest.mark.skipif(not (Path(OVMF).is_dir() and shutil.which("swtpm_setup")), reason="needs ovmf, swtpm")
 

@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from cluster.control.guest_requests import NextGuestId
+from tests.membership.test_killed_daemon import wait_until
 from tests.node.trio import SOON_S, store, trio
-from tests.workflow.test_killed_daemon import wait_until
 
 pytestmark = pytest.mark.slow
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.operations import Command, Write
 from cluster.errors import NotFound, QuireError
 from cluster.guests.config import GuestConfig, parse
+from cluster.replica.operations import Command, Write
 from tests.node.guests.office import CONFIG, Office
 
 

@@ -11,7 +11,6 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.operations import Mkdir, Write
 from cluster.errors import TaskFailed
 from cluster.guests.config import parse
 from cluster.hypervisor.libvirt import LibvirtHypervisor
@@ -19,6 +18,7 @@ from cluster.node.guests import cloud_init
 from cluster.node.guests.ballooning import Ballooning
 from cluster.node.guests.settings import Wanted
 from cluster.node.guests.tagged_nics import restore_paused
+from cluster.replica.operations import Mkdir, Write
 from cluster.storage import fstab
 from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes

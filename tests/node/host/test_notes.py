@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.health import health
+from cluster.health.summary import health
 from cluster.model import ClusterState
 from cluster.node.host import notes as host_notes
 from cluster.node.host.notes import HostNotes

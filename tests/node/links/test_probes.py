@@ -8,7 +8,7 @@ import socket
 
 import pytest
 
-from cluster.core.survey import UDP_PORT
+from cluster.health.survey import UDP_PORT
 from cluster.node.links.probes import ECHO, MARK, PING, SENT_MAX, exchanging
 from tests.places import own_network
 

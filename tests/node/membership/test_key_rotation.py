@@ -11,10 +11,10 @@ import pytest
 
 from cluster.control.proof import proof
 from cluster.control.requests import PeerStanding
-from cluster.core.operations import Expect, Mkdir, Remove, Write, digest_of
-from cluster.core.tree import Tree
 from cluster.corosync import conf
 from cluster.errors import StoreRefusal, Unauthenticated
+from cluster.membership.removal import tombstone
+from cluster.membership.removal.tombstone import KEY, KEY_ACTIVE, KEY_DUE, KEY_FORMER
 from cluster.model import Link, Node
 from cluster.node.certificates import certificate_authority, own_files
 from cluster.node.certificates.own_files import OwnFiles
@@ -22,10 +22,10 @@ from cluster.node.handlers import membership_status
 from cluster.node.membership import key_rotation
 from cluster.node.membership.key_rotation import KeyRotation
 from cluster.node.options import Options
+from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
+from cluster.replica.tree import Tree
 from cluster.secret import Secret
-from cluster.workflow import tombstone
-from cluster.workflow.tombstone import KEY, KEY_ACTIVE, KEY_DUE, KEY_FORMER
-from tests.core.trees import do
+from tests.replica.trees import do
 
 NODES = [
     Node(name, number, 1, (Link(0, f"10.0.0.{number}"),)) for number, name in enumerate(("alpha", "beta", "gamma"), 1)

@@ -12,8 +12,8 @@ import pytest
 
 from cluster.control.requests import Status, StoreWrite
 from cluster.corosync import conf
+from tests.membership.test_killed_daemon import Node, wait_until
 from tests.node.trio import SOON_S, make_trio, one_store, read, trio
-from tests.workflow.test_killed_daemon import Node, wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 CONFIGURATION = "corosync.conf"

@@ -13,9 +13,9 @@ from cluster.control.requests import JoinInfo, Status, TaskList, TaskStatus
 from cluster.errors import QuireError
 from cluster.node.certificates.certificate_authority import fingerprint
 from demo.visitor import eventually
+from tests.membership.test_killed_daemon import WORKFLOW_S, Node, wait_until
+from tests.membership.test_leaving_daemons import finish
 from tests.node.trio import SOON_S, one_store, read, trio, write
-from tests.workflow.test_killed_daemon import WORKFLOW_S, Node, wait_until
-from tests.workflow.test_leaving_daemons import finish
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from cluster.core.operations import Write
 from cluster.errors import Conflict
 from cluster.hypervisor.base import Run
 from cluster.node.migration.balance import LOOKS
+from cluster.replica.operations import Write
 from tests.node.migration.hall import ROOT, Hall
 
 

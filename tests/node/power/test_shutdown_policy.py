@@ -8,11 +8,11 @@ import pytest
 from cluster.availability import resources, status
 from cluster.availability.agent import Agent
 from cluster.availability.files import Files
-from cluster.core.operations import Command
-from cluster.core.tree import Tree
 from cluster.node.availability.shutdown import ShutdownPolicy
 from cluster.node.guests.holders import Account
 from cluster.node.store.operations import writes
+from cluster.replica.operations import Command
+from cluster.replica.tree import Tree
 
 
 @pytest.mark.parametrize(

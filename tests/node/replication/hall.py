@@ -7,7 +7,6 @@ from typing import Any
 
 import msgspec
 
-from cluster.core.operations import Mkdir
 from cluster.node import peer_lines
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import written
@@ -19,6 +18,7 @@ from cluster.node.replication.messages import CopyCall
 from cluster.node.replication.moments import Moments
 from cluster.node.replication.run import Source
 from cluster.node.replication.runs import Runs
+from cluster.replica.operations import Mkdir
 from cluster.replication import records
 from cluster.storage.definition import Storage, storages
 from tests.node.migration.hall import ROOT, Door, Hall, Node

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.operations import Remove
 from cluster.errors import Conflict, InvalidInput, TaskFailed
 from cluster.hypervisor.base import Run
 from cluster.node.replication import status
 from cluster.node.replication.copies import copies
+from cluster.replica.operations import Remove
 from cluster.replication import records
 from cluster.storage.copies.pieces import PIECE_BYTES
 from tests.node.migration.hall import CONTENT, ROOT

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
-from cluster.core.operations import Remove
 from cluster.deadline import time_limit
+from cluster.replica.operations import Remove
 from tests.node.alone import Alone, alone
 
 MARKER = "nodes/alpha/maintenance"

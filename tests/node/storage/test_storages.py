@@ -27,11 +27,11 @@ from cluster.control.storage_requests import (
     VolumeRemove,
     VolumeShow,
 )
-from cluster.core.operations import Mkdir, Write
 from cluster.errors import Changed, Conflict, Forbidden, NotFound, Unavailable
 from cluster.node.polling import until
 from cluster.node.status.schedule import BEAT_S
 from cluster.node.storage.listing import rows
+from cluster.replica.operations import Mkdir, Write
 from lab import processes
 from tests.node.alone import Alone, alone
 from tests.storage.mute import mute

@@ -7,10 +7,10 @@ import ssl
 import msgspec
 import pytest
 
-from cluster.core.effects import Fetch
-from cluster.core.messages import Point
 from cluster.errors import FingerprintMismatch
 from cluster.node.store.catch_up import POINTS_NAMED, History, PeerHistories, contact_of, some_of
+from cluster.replica.effects import Fetch
+from cluster.replica.messages import Point
 from datacenter.peers.views import BODY_BYTES_MAX
 from tests.control.tls import certificate, tls_server
 

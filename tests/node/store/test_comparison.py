@@ -7,14 +7,14 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from cluster.core.effects import Committed
-from cluster.core.machine import Durable, Machine
-from cluster.core.operations import Command, Mkdir, Remove, Write, encode_body
-from cluster.core.snapshot import Snapshot
-from cluster.core.tree import AnyOperation
 from cluster.node.status.messages import Compared
 from cluster.node.store import comparison
 from cluster.node.store.comparison import Comparison, Digests
+from cluster.replica.effects import Committed
+from cluster.replica.machine import Durable, Machine
+from cluster.replica.operations import Command, Mkdir, Remove, Write, encode_body
+from cluster.replica.snapshot import Snapshot
+from cluster.replica.tree import AnyOperation
 from tests.store.scribe import EPOCH
 
 VOTES = {1: 1, 2: 1, 3: 1}
@@ -25,7 +25,7 @@ def machine() -> Machine:
 
 
 def commit(one: Machine, *operations: AnyOperation) -> tuple[Committed, ...]:
-    from cluster.core.effects import Effect, Keep
+    from cluster.replica.effects import Effect, Keep
 
     name = f"request-{one.log.last.index}"
     one.log.append(EPOCH, encode_body(Command(name, 1, 1000, "alice@pve", "api", operations)))

@@ -18,8 +18,8 @@ from msgspec.structs import replace
 from cluster.control.requests import CheckNode, StoreConflicts, StoreHealth
 from cluster.store import quarantine, schema
 from cluster.store.load import load
+from tests.membership.test_killed_daemon import Node, wait_until
 from tests.node.trio import SOON_S, await_read, one_store, read, store, trio, write
-from tests.workflow.test_killed_daemon import Node, wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from cluster.core.events import HistoryFetched
-from cluster.core.replica import Replica
 from cluster.errors import Unavailable
 from cluster.node.store import driver as module
 from cluster.node.store.driver import GROUP, Driver
+from cluster.replica.events import HistoryFetched
+from cluster.replica.replica import Replica
 from cluster.store.memory import MemoryDisk
 
 

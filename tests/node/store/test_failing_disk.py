@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from cluster.errors import StoreRefusal
+from tests.membership.test_killed_daemon import wait_until
 from tests.node.trio import SOON_S, one_store, outcome, read, store, trio, write
 from tests.store.failing import Failing, compiled
-from tests.workflow.test_killed_daemon import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 

@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from cluster.core.operations import Remove
 from cluster.node.certificates.first_start import certificate_paths
+from cluster.replica.operations import Remove
 from tests.node.alone import alone
 
 

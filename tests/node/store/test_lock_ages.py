@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.core.operations import Mkdir, Remove, Touch
-from cluster.core.tree import Entry, Tree
 from cluster.node.store.lock_ages import LIFETIME_S, LockWatch
+from cluster.replica.operations import Mkdir, Remove, Touch
+from cluster.replica.tree import Entry, Tree
 from tests.cast import ALPHA
-from tests.core.trees import NOW_MS, do, tree_with
+from tests.replica.trees import NOW_MS, do, tree_with
 
 LOCK = "priv/lock/name"
 

@@ -8,12 +8,12 @@ from typing import Any, cast
 
 import pytest
 
-from cluster.core.tree import Tree
 from cluster.model import ClusterState, NodeState
 from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.status.keys import StatusKeys
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.mount_door import MountDoor
+from cluster.replica.tree import Tree
 from tests.cast import ALPHA, BETA
 
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import errno
 
-from cluster.core.operations import Write
+from cluster.membership.tree_change import TreeChange
 from cluster.node.store.operations import cleans
-from cluster.workflow.tree_change import TreeChange
-from tests.core.trees import do, refused, tree_with
+from cluster.replica.operations import Write
+from tests.replica.trees import do, refused, tree_with
 
 FOLDER = "nodes/gamma"
 

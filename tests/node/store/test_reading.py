@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from cluster.control.requests import StorePoint
-from cluster.core.events import ViewLost
 from cluster.errors import NoQuorum, Unavailable
 from cluster.node.handlers import store
 from cluster.node.store import driver as drivers
+from cluster.replica.events import ViewLost
 from tests.node.alone import Alone, alone
 
 

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster.core.replica import Phase
 from cluster.errors import Unavailable
 from cluster.node.store import recovery
 from cluster.node.store.recovery import TRY_FIRST_S, Recovery
+from cluster.replica.replica import Phase
 
 
 class FailedReplica:

@@ -17,8 +17,8 @@ import pytest
 
 from cluster.control.access_requests import UserShow
 from cluster.control.requests import Login
-from cluster.core.operations import Mkdir, Remove, Rename, Touch, Write
 from cluster.errors import InvalidInput
+from cluster.replica.operations import Mkdir, Remove, Rename, Touch, Write
 from cluster.store.dump import DATABASE, unpack
 from tests.cli.node import Ran, pvecm
 from tests.node.alone import CHEAP, Alone, alone

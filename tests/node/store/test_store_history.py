@@ -25,9 +25,13 @@ from cluster.control.requests import (
     StoreShow,
     StoreWrite,
 )
-from cluster.core.log import chained
-from cluster.core.messages import Point
-from cluster.core.operations import (
+from cluster.errors import Conflict as Contradiction
+from cluster.errors import Forbidden, InvalidInput, NotFound, StoreRefusal, Unavailable
+from cluster.node.handlers import history
+from cluster.node.handlers.conflicts import id_of
+from cluster.replica.log import chained
+from cluster.replica.messages import Point
+from cluster.replica.operations import (
     Command,
     EpochStart,
     Expect,
@@ -39,10 +43,6 @@ from cluster.core.operations import (
     digest_of,
     encode_body,
 )
-from cluster.errors import Conflict as Contradiction
-from cluster.errors import Forbidden, InvalidInput, NotFound, StoreRefusal, Unavailable
-from cluster.node.handlers import history
-from cluster.node.handlers.conflicts import id_of
 from cluster.store import writer
 from cluster.store.base import Conflict
 from cluster.store.schema import connect

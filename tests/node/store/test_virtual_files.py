@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import json
 
-from cluster.core.operations import Mkdir, Write
 from cluster.model import ClusterState, NodeState, Quorum, Sample
 from cluster.node.store import virtual_files
-from tests.core.trees import do, tree_with
+from cluster.replica.operations import Mkdir, Write
+from tests.replica.trees import do, tree_with
 
 
 def node(name: str, node_id: int, online: bool | None, address: str = "") -> NodeState:

@@ -11,8 +11,8 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 
-from cluster.core.tree import AnyOperation
 from cluster.node.engine.configuration_check import ConfigurationCheck
+from cluster.replica.tree import AnyOperation
 
 
 async def admit(_check: ConfigurationCheck, operations: Sequence[AnyOperation]) -> list[AnyOperation]:

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cluster.core import electorate as votes
-from cluster.core import tree as limits
-from cluster.core.effects import Committed, InstallRecord, Outcome, PromiseRecord
-from cluster.core.messages import Point, decode, encode
-from cluster.core.proposals import BYTES_MAX, COMMANDS_MAX
-from cluster.core.replica import QUEUE_BYTES_MAX, Phase
+from cluster.replica import electorate as votes
+from cluster.replica import tree as limits
+from cluster.replica.effects import Committed, InstallRecord, Outcome, PromiseRecord
+from cluster.replica.messages import Point, decode, encode
+from cluster.replica.proposals import BYTES_MAX, COMMANDS_MAX
+from cluster.replica.replica import QUEUE_BYTES_MAX, Phase
 from cluster.store.base import Record
 from cluster.store.memory import MemoryDisk
 

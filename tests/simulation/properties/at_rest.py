@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cluster.core.log import Entry
-from cluster.core.machine import body_of
-from cluster.core.operations import Command
-from cluster.core.tree import Tree
 from cluster.errors import StoreRefusal
+from cluster.replica.log import Entry
+from cluster.replica.machine import body_of
+from cluster.replica.operations import Command
+from cluster.replica.tree import Tree
 from tests.history.check import judge as judge_history
 from tests.simulation.disk import WatchedDisk
 

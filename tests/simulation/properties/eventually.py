@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cluster.core.effects import Done, Refused
-from cluster.core.replica import Phase
+from cluster.replica.effects import Done, Refused
+from cluster.replica.replica import Phase
 
 if TYPE_CHECKING:
     from tests.simulation.judge import Judge

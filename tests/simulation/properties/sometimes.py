@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cluster.core.effects import InstallRecord
-from cluster.core.machine import body_of
-from cluster.core.operations import Command
-from cluster.core.replica import Phase
+from cluster.replica.effects import InstallRecord
+from cluster.replica.machine import body_of
+from cluster.replica.operations import Command
+from cluster.replica.replica import Phase
 from cluster.store.base import Record
 
 if TYPE_CHECKING:

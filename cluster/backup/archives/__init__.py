@@ -1,0 +1,1 @@
+"""Backup archives on a storage: writing, reading and browsing them."""

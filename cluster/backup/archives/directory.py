@@ -1,0 +1,229 @@
+"""The backups in a storage's folder `dump`. Each public method is an act of `worker.py`; `name` is a volume's.
+
+A backup is written under a hidden name and renamed once all of it is on disk. What a failure leaves, `tidy` removes.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import re
+import shutil
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+from cluster.backup.archives import layers, tars
+from cluster.backup.archives.programs import Progress
+from cluster.errors import Conflict, NotFound, TaskFailed
+from cluster.storage import durable, names
+from cluster.storage.definition import Storage
+from cluster.storage.durable import flush
+from cluster.storage.restic import volumes_of
+
+SETTINGS = {"config": "qemu-server.conf", "firewall": "qemu-server.fw"}
+FOLDER_MODE = 0o711  # QEMU's account passes through while a machine runs from its backup
+Rows = list[dict[str, Any]]
+Texts = list[str]
+
+
+class DirectoryArchives:
+    def __init__(self, storage: Storage, progress: Progress) -> None:
+        self._storage, self._progress = storage, progress
+        self._volumes = volumes_of(storage)
+        self._folder = Path(names.folder_of(storage, "backup"))
+
+    # --- as volumes -------------------------------------------------------------------------------------------------
+
+    def list(self, guest: int | None = None) -> Rows:
+        return [asdict(each) for each in self._volumes.list("backup", guest)]
+
+    def free(self, name: str) -> None:
+        self._volumes.free(name)
+
+    def describe(self, name: str, notes: str, protected: bool) -> None:
+        self._volumes.describe(name, notes, protected)
+
+    def keep_log(self, name: str, lines: Texts) -> None:
+        place = names.place_of(name)
+        (self._folder / f"{place.file.removesuffix(place.format)}log").write_text("".join(f"{one}\n" for one in lines))
+
+    # --- writing ----------------------------------------------------------------------------------------------------
+
+    def prepare(self, guest: int) -> str:
+        """→ the folder."""
+        if not os.path.isdir(self._storage.path):
+            raise NotFound(f"{self._storage.path} is no folder.")
+        if not self._folder.exists():
+            durable.make_directory(self._folder)
+            self._folder.chmod(0o755)
+        self.tidy(guest)
+        return str(self._folder)
+
+    def tidy(self, guest: int) -> None:
+        for left in self._folder.glob(f".vzdump-*-{guest}-*.partial"):
+            _remove(left)
+
+    def write_machine(self, name: str, texts: dict[str, str], disks: Rows, compress: str, limit_kib_s: int) -> Any:
+        """→ {size, written, whole: the keys of disks of which all was read}."""
+        folder, made = self._partial(name), {}
+        folder.mkdir(mode=0o700)
+        for part, file in SETTINGS.items():
+            if texts[part] or part == "config":
+                (folder / file).write_text(texts[part])
+        for number, disk in enumerate(disks):
+
+            def progress(share: float, number: int = number) -> None:
+                self._progress((number + share) / len(disks))
+
+            made[disk["key"]] = layers.save(folder, disk, compress, limit_kib_s, progress)
+        for path in (*made.values(), *folder.glob("qemu-server.*")):
+            path.chmod(0o400)
+            flush(path)
+        size, written = (sum(one.stat().st_size for one in each) for each in (folder.iterdir(), made.values()))
+        folder.chmod(FOLDER_MODE)
+        self._publish(name)
+        return {"size": size, "written": written, "whole": [key for key in made if ".0." in made[key].name]}
+
+    def stage(self, tree: dict[str, Any]) -> None:
+        tars.on_tree("stage", **tree)
+
+    def write_container(
+        self, name: str, texts: dict[str, str], tree: dict[str, Any], compress: str, threads: int, limit_kib_s: int
+    ) -> Any:
+        """→ {size, written}."""
+        packer = {"": ["cat"], "gzip": ["gzip"], "lzo": ["lzop"], "zstd": ["zstd", "-q", f"-T{threads}"]}[compress]
+        file = self._partial(name)
+        tars.write(file, texts, tree, packer, limit_kib_s)
+        size = file.stat().st_size
+        self._publish(name)
+        return {"size": size, "written": size}
+
+    # --- reading ----------------------------------------------------------------------------------------------------
+
+    def settings(self, name: str) -> dict[str, Any]:
+        """→ {type, config, firewall, sizes: of a machine's disks by key, size: of the backup}."""
+        return settings_of(self._there(name)) | {"size": self._volumes.look(name)[0].size}
+
+    def restore_disk(self, name: str, key: str, target: str, format: str, limit_kib_s: int) -> None:
+        layers.restore(layers.layers_of(self._there(name), key), target, format, limit_kib_s, self._progress)
+
+    def unpack(self, name: str, config: str, paths: dict[str, str], ignore_errors: bool) -> None:
+        if paths:
+            tars.on_tree(
+                "unpack", config=config, paths=paths, archive=str(self._there(name)), ignore_errors=ignore_errors
+            )
+
+    def put_away(self, name: str) -> None:
+        """It was read, and is not needed again soon."""
+
+    def lend(self, name: str, guest: int, targets: dict[str, str]) -> bool:
+        """Empty qcow2 images read from links to the backup's files, which stay when it is removed. → whether the
+        storage allows that."""
+        path, lent = self._there(name), self._lent(guest)
+        self.end_loan(guest)
+        try:
+            lent.mkdir()
+            lent.chmod(FOLDER_MODE)
+            for key in targets:
+                for layer in layers.layers_of(path, key):
+                    os.link(layer, lent / layer.name)
+        except OSError:
+            self.end_loan(guest)
+            return False
+        flush(lent, self._folder)
+        for key, target in targets.items():
+            layers.lay_under(layers.layers_of(lent, key), target)
+        return True
+
+    def take_in(self, target: str) -> None:
+        layers.take_in(target)
+
+    def end_loan(self, guest: int) -> None:
+        _remove(self._lent(guest))
+
+    def files(self, name: str, path: str, cache: str) -> Rows:
+        """`cache` is a folder of the node. A machine's begin with the disk and the file system."""
+        archive = self._there(name)
+        if not archive.is_dir():
+            return tars.listing(archive, _index(archive, cache), path)
+        from cluster.backup.archives import disk_files
+
+        if path == "/":
+            return [{"name": key, "type": "v"} for key in layers.keys_in(archive)]
+        key, system, inside = _steps(archive, path)
+        with disk_files.opened(layers.layers_of(archive, key)) as systems:
+            if not system:
+                return [{"name": each, "type": "v"} for each in systems]
+            if system not in systems or disk_files.entry_of(systems[system], inside)["type"] != "d":
+                raise NotFound(f"The backup has no folder {path}.")
+            return disk_files.listing(systems[system] + inside)
+
+    def extract(self, name: str, path: str, cache: str, target: str) -> bool:
+        """→ whether it is a folder, which has become a tar."""
+        archive = self._there(name)
+        with open(target, "wb") as file:
+            if not archive.is_dir():
+                return tars.extract(archive, _index(archive, cache), path, file)
+            from cluster.backup.archives import disk_files
+
+            key, system, inside = _steps(archive, path)
+            with disk_files.opened(layers.layers_of(archive, key)) as systems:
+                if system not in systems:
+                    raise NotFound(f"{path} is neither a file nor a folder.")
+                return disk_files.extract(systems[system], inside, file)
+
+    # --- where ------------------------------------------------------------------------------------------------------
+
+    def _partial(self, name: str) -> Path:
+        return self._folder / f".{names.place_of(name).file}.partial"
+
+    def _lent(self, guest: int) -> Path:
+        return self._folder / f".restoring-{guest}"
+
+    def _publish(self, name: str) -> None:
+        flush(self._partial(name))
+        try:
+            durable.rename(self._partial(name), self._folder / names.place_of(name).file)
+        except FileExistsError:
+            raise Conflict(f"The backup {self._storage.name}:{name} already exists. Try again.") from None
+
+    def _there(self, name: str) -> Path:
+        if names.place_of(name).format.startswith("vma"):
+            raise Conflict("Quire does not read .vma files. Unpack it with Proxmox VE's vma, and import its disks.")
+        return Path(self._volumes.look(name)[1])
+
+
+def settings_of(path: Path) -> dict[str, Any]:
+    if not path.is_dir():
+        return {"type": "lxc", "sizes": {}, **tars.settings(path)}
+    sizes = {key: layers.size_of(layers.layers_of(path, key)) for key in layers.keys_in(path)}
+    return {"type": "qemu", "sizes": sizes, **{part: _text(path / file) for part, file in SETTINGS.items()}}
+
+
+def _steps(archive: Path, path: str) -> tuple[str, str, str]:
+    found = re.fullmatch(r"/([^/]+)/?([^/]*)(.*)", path, re.DOTALL)
+    if found is None or found[1] not in layers.keys_in(archive):
+        raise NotFound(f"The backup has no {path}.")
+    return found[1], found[2], found[3]
+
+
+def _index(archive: Path, cache: str) -> Path:
+    status = archive.stat()
+    return Path(cache, hashlib.sha256(repr((archive, status.st_size, status.st_mtime_ns)).encode()).hexdigest())
+
+
+def _text(path: Path) -> str:
+    if path.is_symlink():
+        raise TaskFailed(f"The backup is damaged: {path.name} is a symbolic link.")
+    with contextlib.suppress(FileNotFoundError), path.open(errors="replace") as file:
+        return file.read(tars.SETTINGS_BYTES_MAX)
+    return ""
+
+
+def _remove(path: Path) -> None:
+    if path.is_dir():
+        shutil.rmtree(path)
+    else:
+        path.unlink(missing_ok=True)

@@ -1,0 +1,196 @@
+"""A disk in a machine's backup: `scsi0.0.qcow2` has all of it, and each higher number what had changed since.
+
+A backup has hard links to the layers that it shares with the one before. So its folder is whole by itself, and no file
+is ever written again. Other hosts can write to a backup storage, so layers are read as untrusted images.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import time
+from collections.abc import Iterator, Mapping
+from itertools import count, takewhile
+from pathlib import Path
+from typing import Any
+
+from cluster.backup.archives.programs import Progress, output, running
+from cluster.errors import TaskFailed
+from cluster.storage import untrusted
+from cluster.storage.durable import flush
+from cluster.storage.headers import HEAD_BYTES, Head, read_head
+
+LAYERS_MAX = 32
+READ_BYTES, BATCH_BYTES, BATCH_READS = 8 << 20, 256 << 20, 2000
+_FIRST = re.compile(r"([a-z]+[0-9]+)\.0\.qcow2")
+_PERCENT = re.compile(rb"\(([0-9.]+)/100%\)")
+
+
+def keys_in(folder: Path) -> list[str]:
+    return sorted(found[1] for name in os.listdir(folder) if (found := _FIRST.fullmatch(name)))
+
+
+def layers_of(folder: Path, key: str) -> list[Path]:
+    """The lowest first. Raises TaskFailed where one is missing, or needs a file that is not the one below."""
+    found = list(takewhile(Path.is_file, (folder / f"{key}.{number}.qcow2" for number in count())))
+    if not found or len(found) != sum(name.startswith(f"{key}.") for name in os.listdir(folder)):
+        raise TaskFailed(f"The backup is damaged: a file of {key} is missing.")
+    for below, layer in zip(["", *(each.name for each in found)], found, strict=False):
+        head = None if layer.is_symlink() else _head(layer)
+        if head is None or (head.parent, head.leans) != (below, bool(below)) or head.has_data_file:
+            raise TaskFailed(f"The backup is damaged: {layer.name} failed verification.")
+    return found
+
+
+def size_of(layers: list[Path]) -> int:
+    head = _head(layers[-1])
+    return head.size if head else 0
+
+
+def _head(image: Path) -> Head | None:
+    with image.open("rb") as file:
+        return read_head("qcow2", file.read(HEAD_BYTES))
+
+
+def described(layers: list[Path]) -> dict[str, Any]:
+    """For QEMU, which then follows no name that a file holds."""
+    below = described(layers[:-1]) if layers[1:] else None
+    return {"driver": "qcow2", "file": {"driver": "file", "filename": str(layers[-1])}, "backing": below}
+
+
+def save(folder: Path, disk: Mapping[str, Any], compress: str, limit_kib_s: int, progress: Progress) -> Path:
+    """`disk` has `key`, and `path` and `format`, or an export of `cluster/hypervisor/backups.py`. → the file."""
+    key = disk["key"]
+    if "socket" in disk:
+        source = _exported(disk["socket"], key)
+        if disk["base"] and (changed := _changed(disk)) and (below := _linked(folder, disk["base"], key, changed[0])):
+            target = folder / f"{key}.{len(below)}.qcow2"
+            _save_changes(source, target, *changed, limit_kib_s, progress)
+            output("qemu-img", "rebase", "-u", "-f", "qcow2", "-F", "qcow2", "-b", below[-1].name, "--", str(target))
+            return target
+    else:
+        driver = "host_device" if Path(disk["path"]).is_block_device() else "file"
+        source = _named({"driver": disk["format"], "file": {"driver": driver, "filename": disk["path"]}})
+    target = folder / f"{key}.0.qcow2"
+    packed = ["-c", "-W", "-o", f"compression_type={'zlib' if compress == 'gzip' else 'zstd'}"] if compress else []
+    cache = "writeback" if compress else _cache_for(folder)
+    # Without a lock: a process that hangs at its target must not keep the machine from starting.
+    _convert(
+        [*_converting(limit_kib_s), "-U", *packed, "-t", cache, "-O", "qcow2", "--", source, str(target)], progress
+    )
+    return target
+
+
+def restore(layers: list[Path], target: str, format: str, limit_kib_s: int, progress: Progress) -> None:
+    """Into an image that is there and empty."""
+    words = [*_converting(limit_kib_s), "-n", "--target-is-zero", "-t", _cache_for(Path(target).parent), "-O", format]
+    _convert(
+        untrusted.command(*words, "--", _named(described(layers)), target, reads=layers, writes=[target]), progress
+    )
+    untrusted.check_standalone(Path(target), format)
+    flush(Path(target))
+
+
+def lay_under(layers: list[Path], target: str) -> None:
+    """An empty qcow2 image reads them from now on."""
+    output("qemu-img", "rebase", "-u", "-f", "qcow2", "-F", "qcow2", "-b", str(layers[-1]), "--", target)
+    flush(Path(target))
+
+
+def take_in(target: str) -> None:
+    """Such an image stands by itself again."""
+    head = _head(Path(target))
+    if head is not None and head.parent:
+        top = Path(head.parent)
+        layers = layers_of(top.parent, top.name.partition(".")[0])
+        words = ("qemu-img", "rebase", "-f", "qcow2", "-b", "", "--", target)
+        output(*untrusted.command(*words, reads=layers, writes=[target]))
+    untrusted.check_standalone(Path(target), "qcow2")
+    flush(Path(target))  # the layers are deleted next
+
+
+def _converting(limit_kib_s: int) -> list[str]:
+    return ["qemu-img", "convert", "-p", *(["-r", f"{limit_kib_s}K"] if limit_kib_s else [])]
+
+
+def _convert(command: list[str], progress: Progress) -> None:
+    with running(command, stdout=subprocess.PIPE) as process:
+        while said := process.stdout.read1():
+            for percent in _PERCENT.findall(said)[-1:]:
+                progress(float(percent) / 100)
+
+
+def _cache_for(folder: Path) -> str:
+    """Past the host's cache where that is possible: what waits there for a slow target slows everybody's writes."""
+    probe = folder / f".direct-{os.getpid()}"
+    try:
+        os.close(os.open(probe, os.O_WRONLY | os.O_CREAT | os.O_DIRECT, 0o600))
+    except OSError:
+        return "writeback"
+    finally:
+        probe.unlink(missing_ok=True)
+    return "none"
+
+
+def _named(options: Mapping[str, Any]) -> str:
+    return f"json:{json.dumps(options)}"
+
+
+def _exported(socket: str, name: str, **more: str) -> str:
+    return _named({"driver": "nbd", "server": {"type": "unix", "path": socket}, "export": name, **more})
+
+
+def _changed(disk: Mapping[str, Any]) -> tuple[int, list[tuple[int, int]]]:
+    """→ the disk's size, and where it was written. qemu-img tells what a bitmap marks as `data: false`."""
+    marks = {"x-dirty-bitmap": f"qemu:dirty-bitmap:{disk['bitmap']}"}
+    found = json.loads(output("qemu-img", "map", "--output=json", _exported(disk["socket"], disk["changes"], **marks)))
+    return sum(each["length"] for each in found), [(one["start"], one["length"]) for one in found if not one["data"]]
+
+
+def _linked(folder: Path, base: str, key: str, size: int) -> list[Path]:
+    """The layers of the backup `base`, now also in `folder`; none where it is time to write all anew."""
+    try:
+        layers = layers_of(folder.with_name(base), key)
+        first, *later = (each.stat().st_size for each in layers)
+        if size_of(layers) != size or len(layers) >= LAYERS_MAX or sum(later) > first:
+            return []
+        for layer in layers:
+            os.link(layer, folder / layer.name)
+    except (OSError, TaskFailed):  # it was removed a moment ago, is damaged, or the storage has no links
+        for link in folder.glob(f"{key}.*"):
+            link.unlink()
+        return []
+    return layers
+
+
+def _save_changes(
+    source: str, target: Path, size: int, extents: list[tuple[int, int]], limit_kib_s: int, progress: Progress
+) -> None:
+    """What is read through an image that copies on reading stays in it."""
+    output("qemu-img", "create", "-q", "-f", "qcow2", "-u", "-F", "nbd", "-b", source, "--", str(target), str(size))
+    total, done, began_s = sum(length for _, length in extents), 0, time.monotonic()
+    for batch in _batches(extents, min(BATCH_BYTES, limit_kib_s << 10 or BATCH_BYTES)):
+        reads = (word for start, length in batch for word in ("-c", f"read -q {start} {length}"))
+        said = output("qemu-io", "-C", "-f", "qcow2", "-t", "writeback", *reads, "-c", "flush", "--", str(target))
+        if said:
+            raise TaskFailed(said.decode(errors="replace").partition("\n")[0])
+        done += sum(length for _, length in batch)
+        progress(done / total)
+        if limit_kib_s:
+            time.sleep(max(done / (limit_kib_s << 10) - (time.monotonic() - began_s), 0))
+
+
+def _batches(extents: list[tuple[int, int]], bytes_max: int) -> Iterator[list[tuple[int, int]]]:
+    batch: list[tuple[int, int]] = []
+    held, step = 0, min(READ_BYTES, max(bytes_max >> 16, 1) << 16)  # whole clusters
+    for start, length in extents:
+        for offset in range(start, start + length, step):
+            batch.append((offset, min(step, start + length - offset)))
+            held += batch[-1][1]
+            if held >= bytes_max or len(batch) >= BATCH_READS:
+                yield batch
+                batch, held = [], 0
+    if batch:
+        yield batch

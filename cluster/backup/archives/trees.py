@@ -1,0 +1,128 @@
+"""A container's files, in a process whose mounts are its own: `trees.py stage|pack|unpack`, with JSON as its input.
+
+All of it is done as the container's own root, so owners are the numbers that they have inside. `pack` prints a tar.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import IO, Any
+
+from cluster.backup.archives.programs import running
+from cluster.backup.archives.tars import SETTINGS, unpacker_of
+from cluster.errors import QuireError, TaskFailed
+from cluster.guests.config import GuestConfig, parse
+from cluster.guests.id_maps import id_map, on_host
+from cluster.guests.keys import Kind
+from cluster.guests.properties import parse_properties
+from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
+from cluster.hypervisor.containers.worker import SCRATCH, mount_together
+from cluster.storage import file_systems
+from cluster.storage.file_systems import run
+
+EXACTLY = ("--numeric-owner", "--acls", "--xattrs", "--xattrs-include=user.*", "--xattrs-include=security.capability")
+VANISHED = 24  # rsync's, of files that went while it looked
+
+
+def stage(config: GuestConfig, paths: dict[str, str], buffer: str, left_out: list[str]) -> None:
+    """The files of a running one to a folder of the host; of what is there already, only what differs."""
+    ranges = id_map(config)
+    os.chown(buffer, on_host(ranges, "u"), on_host(ranges, "g"))
+    os.chmod(buffer, 0o700)  # its setuid programs are not for the host's users
+    _mount(paths, is_running=True)
+    file_systems.mount(buffer, SCRATCH / "to", ["nodev", "nosuid"])
+    patterns = (f"--exclude={each}" for each in _excluded(config, paths, left_out, "/"))
+    words = ["-aHAXS", "--numeric-ids", "--delete", "--modify-window=-1", *patterns, *paths, f"{SCRATCH}/to/"]
+    as_its_root(ranges, lambda: run("rsync", *words, good=(0, VANISHED)))
+
+
+def pack(config: GuestConfig, paths: dict[str, str], buffer: str, left_out: list[str]) -> None:
+    """Of images that nobody has mounted, or of what `stage` has left in `buffer`."""
+    _mount({key: f"{buffer}/{key}" for key in paths} if buffer else paths, is_running=False)
+    places = {key: re.sub(r"[\\&,]", r"\\\g<0>", _place(config, key)) for key in paths}
+    command = [
+        "tar", "--create", "--file=-", "--format=posix", "--sparse", *EXACTLY, "--warning=no-file-ignored",
+        *(rf"--transform=s,^{key}\(/\|$\),.{place}\1,S" for key, place in places.items()),
+        *(word for each in _excluded(config, paths, left_out, "\0") for word in (
+            "--anchored" if each.startswith("\0") else "--no-anchored", f"--exclude={each.lstrip(chr(0))}")),
+        *sorted(paths, key=lambda key: places[key]),
+    ]  # fmt: skip
+    as_its_root(id_map(config), lambda: _run(command))
+
+
+def unpack(config: GuestConfig, paths: dict[str, str], archive: str, ignore_errors: bool) -> None:
+    """Into file systems that are new."""
+    ranges = mount_together(config, paths)
+    os.chdir(SCRATCH)
+    left_out = (f"--exclude={each}" for each in ("./dev/*", *SETTINGS.values()))
+    command = ["tar", "--extract", "--file=-", "--preserve-permissions", *EXACTLY, "--anchored", *left_out]
+    try:
+        with running(unpacker_of(Path(archive)), stdout=subprocess.PIPE) as source:
+            as_its_root(ranges, lambda: _run(command, source.stdout))
+            source.stdout.read()  # its checksum stands at the end
+    except TaskFailed as error:
+        if "no space left" in error.message.lower():
+            raise TaskFailed("The backup does not fit: give the container a larger disk.") from None
+        if not ignore_errors:
+            raise
+    os.chdir("/")
+    run("umount", "--recursive", str(SCRATCH))
+
+
+def _run(command: list[str], stdin: IO[bytes] | int = subprocess.DEVNULL) -> None:
+    ran = subprocess.run(command, stdin=stdin, stderr=subprocess.PIPE, text=True, errors="replace", check=False)
+    if ran.returncode:
+        raise TaskFailed(" ".join(ran.stderr.splitlines()[:3]))
+
+
+def _mount(paths: dict[str, str], *, is_running: bool) -> None:
+    """Side by side, each under its key, in the current folder: no link of the container's is followed."""
+    own_mounts()
+    SCRATCH.mkdir(exist_ok=True)
+    run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", str(SCRATCH))
+    for key, path in paths.items():
+        options = ["ro"]
+        if is_running and os.path.isfile(path):  # the same file system once more, as it is mounted
+            path = run("losetup", "--noheadings", "--output", "NAME", "--associated", path).strip()
+            if not path:
+                raise TaskFailed("The container has ended.")
+            options = ["rw"]
+        file_systems.mount(path, SCRATCH / key, [*options, "nodev", "nosuid", "noatime"])
+    os.chdir(SCRATCH)
+
+
+def _place(config: GuestConfig, key: str) -> str:
+    return "" if key == "rootfs" else parse_properties(config.main[key], "volume")["mp"].rstrip("/")
+
+
+def _excluded(config: GuestConfig, paths: dict[str, str], left_out: list[str], anchor: str) -> Iterator[str]:
+    """A pattern that begins with a slash is a path in the container; it gets `anchor` and its volume's key."""
+    yield from (each for each in left_out if not each.startswith("/"))
+    for key in paths:
+        place = _place(config, key)
+        for pattern in (*left_out, f"{place}/lost+found", *(name[1:] for name in SETTINGS.values())):
+            if pattern.startswith(f"{place}/"):
+                yield f"{anchor}{key}{pattern.removeprefix(place).rstrip('/')}"
+
+
+ACTS: dict[str, Callable[..., Any]] = {"stage": stage, "pack": pack, "unpack": unpack}
+
+
+def main(act: str) -> None:
+    given = json.load(sys.stdin)
+    try:
+        ACTS[act](**given | {"config": parse(given["config"].encode(), Kind.CONTAINER)})
+    except QuireError as error:
+        sys.exit(error.message)
+    except OSError as error:
+        sys.exit(f"{error.filename or act}: {error.strerror}.")
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

@@ -1,0 +1,1 @@
+"""The failure simulator: which partition keeps quorum when nodes or links fail."""

@@ -1,0 +1,1 @@
+"""Changing corosync links and node addresses."""

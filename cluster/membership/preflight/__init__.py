@@ -1,0 +1,1 @@
+"""Checks that run before a node creates or joins a cluster."""

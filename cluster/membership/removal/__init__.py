@@ -1,0 +1,1 @@
+"""Leaving a cluster, removing a node, and undoing a removal."""

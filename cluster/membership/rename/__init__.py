@@ -1,0 +1,1 @@
+"""Renaming a node or the cluster."""

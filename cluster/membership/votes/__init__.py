@@ -1,0 +1,1 @@
+"""The QDevice, and expected votes."""

@@ -1,0 +1,162 @@
+"""Backup jobs on a node, put together."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import time
+from collections.abc import Callable
+from typing import Any
+
+from cluster.alerts.condition import Condition
+from cluster.backup import job_file
+from cluster.backup.job_file import STORE, Job
+from cluster.backup.options import PARAMETERS
+from cluster.control.backup_requests import DrillBackup
+from cluster.control.line import Line
+from cluster.deadline import time_limit
+from cluster.errors import Conflict, NoQuorum, NotFound, QuireError
+from cluster.model import TaskState
+from cluster.node.backup.assembly import Backups
+from cluster.node.backup.jobs.changes import JobChanges
+from cluster.node.backup.jobs.files import JobFiles
+from cluster.node.backup.jobs.overview import Overview
+from cluster.node.backup.jobs.scheduler import LOOK_S, Scheduler
+from cluster.node.backup.jobs.store_copy import StoreCopies
+from cluster.node.context import NodeContext
+from cluster.node.migration.calls import Answer, call
+from cluster.node.peer_lines import JobWanted
+from cluster.node.store.api_door import ApiDoor
+from cluster.node.tasks.task_runner import TaskContext, TaskLines
+
+STORE_TASK = "storedump"
+FOLLOWED_TASKS = ("vzdump", "vzdrill", STORE_TASK)
+
+log = logging.getLogger(__name__)
+
+
+class Jobs:
+    def __init__(self, node: NodeContext, backups: Backups, is_shutting_down: Callable[[], bool]) -> None:
+        self._node, self._work = node, BackupWork(node, backups)
+        self._is_shutting_down = is_shutting_down
+        self.files = JobFiles(ApiDoor(node.local_store), node.guests.files)
+        self.changes = JobChanges(self.files, node.rights, node.storages)
+        self.overview = Overview(self.files, self._nodes, time.time)
+        path = node.options.state_dir / "jobs.json"
+        self._scheduler = Scheduler(node.options.name, self.files, self._work, path, time.time)
+        self._news = asyncio.Event()
+        node.tasks.subscribe(self._task_changed)
+
+    def conditions(self) -> tuple[Condition, ...]:
+        return self._scheduler.conditions
+
+    def look_soon(self) -> None:
+        self._news.set()
+
+    async def watch(self) -> None:
+        """For ever: a look at each full minute, and when there is news."""
+        try:
+            while True:
+                self._news.clear()
+                time.tzset()  # the host may have been given another zone
+                if self._is_writable() and not self._is_shutting_down():
+                    try:
+                        await self._scheduler.look()
+                    except QuireError as error:
+                        log.warning("How the backup jobs went cannot be told yet: %s", error.message)
+                with contextlib.suppress(TimeoutError):
+                    async with time_limit(LOOK_S - time.time() % LOOK_S):
+                        await self._news.wait()
+        finally:
+            await self._work.copies.close()
+
+    async def run_everywhere(self, job_id: str, user: str) -> list[dict[str, Any]]:
+        """A node that cannot begin keeps no other from it. Raises NotFound, Forbidden."""
+        self.changes.demand_run(job := self.files.job(job_id), user)
+
+        async def on(node: str) -> dict[str, Any]:
+            try:
+                if node == self._node.options.name:
+                    return {"node": node, "upid": await self._run_here(job_id, user)}
+                return {"node": node, "upid": await call(self._node.open_line, node, JobWanted(job_id, user))}
+            except QuireError as error:
+                return {"node": node, "error": error.message}
+
+        return [row for row in await asyncio.gather(*map(on, self.overview.nodes_of(job))) if row.get("upid") != ""]
+
+    def line_for(self, wanted: JobWanted) -> Line:
+        """For a node that has proved to be a member, and has looked at the user's rights."""
+        return Answer(self._run_here(wanted.job_id, wanted.user))
+
+    async def forget(self, guest_id: int, user: str, *, purge: bool) -> None:
+        """Of a guest that is removed: its excuse is not for the next one of that id. With `purge` no job names it."""
+
+        def edit(data: bytes) -> bytes:
+            if guest_id in job_file.read(data).excuses:
+                data = job_file.with_excuse(data, guest_id, None)
+            return job_file.without_guest(data, guest_id) if purge else data
+
+        await self.files.change(edit, user)
+        self.look_soon()
+
+    async def _run_here(self, job_id: str, user: str) -> str:
+        if not self._is_writable():
+            raise NoQuorum(f"The configuration on {self._node.options.name} is read-only.")
+        if self._is_shutting_down():
+            raise Conflict(f"{self._node.options.name} is shutting down.")
+        self.look_soon()
+        return self._scheduler.run(self.files.job(job_id), user)
+
+    def _is_writable(self) -> bool:
+        return self._node.local_store.is_open and self._node.local_store.replica.writable
+
+    def _nodes(self) -> list[str]:
+        """Of a simulated cluster only this one does any work."""
+        members = () if self._node.options.engine == "simulated" else self._node.local_store.nodes()
+        return sorted(each.name for each in members) or [self._node.options.name]
+
+    def _task_changed(self, what: TaskState | TaskLines) -> None:
+        if isinstance(what, TaskState) and what.end_time_s is not None and what.type in FOLLOWED_TASKS:
+            self.look_soon()
+
+
+class BackupWork:
+    """The tasks of a job on this node."""
+
+    def __init__(self, node: NodeContext, backups: Backups) -> None:
+        self._node, self._tasks, self._backups, self.copies = node, node.tasks, backups, StoreCopies(node)
+
+    def back_up(self, job: Job, guest_ids: list[int], user: str) -> list[str]:
+        values = {key: value for key, value in job.parameters.items() if key in PARAMETERS}
+
+        async def save_store(task: TaskContext) -> None:
+            await self.copies.save(task, self._backups.in_force(values))
+
+        upids = [self._tasks.start(STORE_TASK, "", user, save_store)] if job.is_on(STORE) else []
+        if guest_ids and (upid := self._save_guests(values | {"vmid": ",".join(map(str, guest_ids))}, user)):
+            upids.append(upid)
+        return upids
+
+    def drill(self, guest_id: int) -> str:
+        good = self._backups.records.of(guest_id).good
+        is_from_elsewhere = good is not None and good.node != self._node.options.name
+        if good is not None and is_from_elsewhere and not self._node.storages.one(good.volid.partition(":")[0]).shared:
+            raise NotFound(f"Its last backup lies on {good.node}.")  # it has moved since; the backup is no worse for it
+        return self._backups.drill(DrillBackup(guest_id))
+
+    def status(self, upid: str) -> TaskState:
+        return self._tasks.status(upid)
+
+    def _save_guests(self, values: dict[str, str], user: str) -> str | None:
+        """What keeps a run from beginning is a failed task like any other: there is nobody to tell it to."""
+        try:
+            return self._backups.start(values, user)
+        except QuireError as error:
+            reasons = " ".join(f"{key} {reason}." for key, reason in error.fields.items())
+            failure = QuireError(reasons or error.message)
+
+        async def fail(_task: TaskContext) -> None:
+            raise failure
+
+        return self._tasks.start("vzdump", "", user, fail)

@@ -1,0 +1,83 @@
+"""What the tree says about jobs: their file, the guests as jobs see them, and each node's last runs."""
+
+from __future__ import annotations
+
+import errno
+from collections.abc import Callable, Mapping
+from functools import lru_cache
+
+import msgspec
+
+from cluster.access import user_cfg
+from cluster.backup import job_file, record
+from cluster.backup.coverage import Guest
+from cluster.backup.job_file import Job, JobFile
+from cluster.backup.job_runs import Outcome
+from cluster.errors import Changed, NotFound, StoreRefusal
+from cluster.node.guests.files import TRIES, GuestFiles, Store
+from cluster.replica.operations import Expect, Mkdir, Write, digest_of
+
+
+class JobFiles:
+    def __init__(self, store: Store, guests: GuestFiles) -> None:
+        self.store, self._guests = store, guests
+
+    def text(self) -> bytes:
+        return self.store.tree.read(job_file.PATH) or b""
+
+    def read(self) -> JobFile:
+        return job_file.read(self.text())
+
+    def job(self, job_id: str) -> Job:
+        """Raises NotFound in the words programs look for."""
+        if (found := self.read().jobs.get(job_id)) is None:
+            raise NotFound(f"No such job '{job_id}'")
+        return found
+
+    async def change(self, edit: Callable[[bytes], bytes], user: str) -> None:
+        """`edit` is done again when somebody was quicker. Raises what it does."""
+        for _ in range(TRIES):
+            before = self.store.tree.read(job_file.PATH)
+            if (after := edit(before or b"")) == (before or b""):
+                return
+            try:
+                expected = Expect(job_file.PATH, "" if before is None else digest_of(before))
+                await self.store.propose([expected, Write(job_file.PATH, after)], user)
+                return
+            except StoreRefusal as error:
+                if error.errno != errno.ESTALE:
+                    raise
+        raise Changed("The jobs are changed by others again and again. Try again.")
+
+    def guests(self, wanted: Callable[[int, str], bool] = lambda guest_id, node: True) -> list[Guest]:
+        tree = self.store.tree
+        pools = _pools(tree.read(user_cfg.PATH) or b"")
+        return [
+            Guest(
+                guest_id, kind.value, node, pools.get(str(guest_id), ""),
+                self._guests.settings(guest_id), record.parse(tree.read(record.path_of(guest_id))),
+            )
+            for guest_id, (node, kind) in self._guests.ids().items()
+            if wanted(guest_id, node)
+        ]  # fmt: skip
+
+    def outcomes(self, node: str) -> dict[str, Outcome]:
+        """By the job's id. A file that cannot be read says that nothing is known."""
+        try:
+            return msgspec.json.decode(self.store.tree.read(_runs_path(node)) or b"{}", type=dict[str, Outcome])
+        except (msgspec.DecodeError, ValueError):
+            return {}
+
+    async def tell_outcomes(self, node: str, outcomes: Mapping[str, Outcome]) -> None:
+        if outcomes != self.outcomes(node):
+            told = Write(_runs_path(node), msgspec.json.format(msgspec.json.encode(outcomes), indent=1) + b"\n")
+            await self.store.propose([Mkdir(f"nodes/{node}", parents=True), told], "root@pam")
+
+
+def _runs_path(node: str) -> str:
+    return f"nodes/{node}/backup-jobs.json"
+
+
+@lru_cache(maxsize=1)
+def _pools(users: bytes) -> dict[str, str]:
+    return {guest: name for name, pool in user_cfg.parse(users).pools.items() for guest in pool.guests}

@@ -1,0 +1,129 @@
+"""What is told about jobs: how they and the guests stand, and what their schedules will bring."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import asdict
+from datetime import date
+from typing import Any
+
+from cluster.backup import coverage, forecast, record
+from cluster.backup.calendar import read_event
+from cluster.backup.coverage import Guest
+from cluster.backup.forecast import Work
+from cluster.backup.job_file import STORE, Job
+from cluster.backup.job_runs import next_run_s
+from cluster.backup.retention import read_retention
+from cluster.node.backup.jobs.files import JobFiles
+from cluster.node.backup.jobs.scheduler import window_s
+from cluster.replica.operations import digest_of
+from cluster.replication import records as replications
+
+# Where nothing was timed yet.
+DRILL_GUESSED_S, REPLICATION_GUESSED_S, STORE_GUESSED_S = 60, 10, 1
+
+
+class Overview:
+    """`nodes` names all of the cluster."""
+
+    def __init__(self, files: JobFiles, nodes: Callable[[], list[str]], now_s: Callable[[], float]) -> None:
+        self._files, self._nodes, self._now_s = files, nodes, now_s
+
+    def jobs(self) -> dict[str, Any]:
+        file, guests = self._files.read(), self._files.guests()
+        outcomes = {node: self._files.outcomes(node) for node in self._nodes()}
+
+        def told(job: Job) -> dict[str, Any]:
+            runs = [{"node": node, **asdict(last[job.name])} for node, last in outcomes.items() if job.name in last]
+            return {
+                "id": job.name, "values": dict(job.values), "next_s": next_run_s(job, int(self._now_s()), None),
+                "guests": len(coverage.selected(job, guests, file.excuses)), "runs": [] if job is file.drill else runs,
+            }  # fmt: skip
+
+        jobs = [told(job) for job in file.jobs.values()]
+        return {"jobs": jobs, "drill": told(file.drill), "notes": file.notes, "digest": digest_of(self._files.text())}
+
+    def nodes_of(self, job: Job) -> list[str]:
+        """Those that have a part in it."""
+        busy = {each.node for each in coverage.selected(job, self._files.guests(), self._files.read().excuses)}
+        return [node for node in self._nodes() if node in busy or (job.is_on(STORE) and job.is_for(node))]
+
+    def volumes(self, job: Job, may_see: Callable[[int], bool]) -> list[dict[str, Any]]:
+        every = self._files.guests()
+        rows = [
+            {"id": each.guest_id, "name": each.name, "type": each.kind, "children": coverage.volumes(each)}
+            for each in coverage.selected(job, every, self._files.read().excuses)
+            if may_see(each.guest_id)
+        ]
+        gone = sorted(job.ids("vmid") - {each.guest_id for each in every})
+        return [*rows, *({"id": guest_id, "type": "unknown"} for guest_id in gone)]
+
+    def coverage(self, wanted: Callable[[int], bool]) -> list[dict[str, Any]]:
+        file, guests = self._files.read(), self._files.guests(lambda guest_id, _node: wanted(guest_id))
+        jobs = coverage.jobs_by_guest(file, guests)
+
+        def told(guest: Guest) -> dict[str, Any]:
+            standing = coverage.standing(guest, jobs[guest.guest_id], file, self._now_s())
+            return {
+                "vmid": guest.guest_id, "name": guest.name, "type": guest.kind, "node": guest.node,
+                "jobs": [job.name for job in jobs[guest.guest_id]], "standing": standing,
+                "sound": int(standing in coverage.SOUND), **record.told(guest.record),
+            } | ({"excuse": file.excuses[guest.guest_id]} if guest.guest_id in file.excuses else {})  # fmt: skip
+
+        return [told(guest) for guest in guests]
+
+    def work(self) -> list[Work]:
+        """Of backups, the drill and replication."""
+        guests = self._files.guests()
+        return [
+            Work(job.kind, job.name, node, event, lasts_s)
+            for job, parts in (*self._backups(guests), *self._replications(guests))
+            if job.enabled and (event := job.event) is not None
+            for node, lasts_s in parts.items()
+        ]
+
+    def _backups(self, guests: list[Guest]) -> Iterator[tuple[Job, dict[str, float]]]:
+        file = self._files.read()
+        saved = {each.guest_id: each for each in guests if each.record.good is not None}
+        for job in file.jobs.values():
+            parts: dict[str, float] = dict.fromkeys(self.nodes_of(job) if job.is_on(STORE) else (), STORE_GUESSED_S)
+            for guest in coverage.selected(job, guests, file.excuses):
+                parts[guest.node] = parts.get(guest.node, 0) + coverage.backup_lasts_s(guest)
+                saved[guest.guest_id] = guest
+            yield job, parts
+        drills: Counter[str] = Counter()
+        for guest in saved.values():
+            if not guest.is_template and guest.guest_id not in file.excuses:
+                drills[guest.node] += guest.record.drill.seconds if guest.record.drill else DRILL_GUESSED_S
+        yield file.drill, {node: min(lasts_s, window_s(file.drill)) for node, lasts_s in drills.items()}
+
+    def _replications(self, guests: list[Guest]) -> Iterator[tuple[Job, dict[str, float]]]:
+        tree, nodes = self._files.store.tree, {each.guest_id: each.node for each in guests}
+        for each in replications.all_jobs(tree):
+            if each.guest_id in nodes and not each.is_disabled and not each.removal:
+                lasts_s = replications.outcome_of(tree, each).duration_s or REPLICATION_GUESSED_S
+                job = Job("replication", each.name, {"schedule": each.schedule})
+                yield job, dict.fromkeys((nodes[each.guest_id], each.target), lasts_s)
+
+
+def calendar(work: list[Work], now_s: float, days: int) -> list[dict[str, Any]]:
+    """From today on, by this host's clock."""
+    return [
+        {
+            "day": day.isoformat(), "hour": hour, "busy": {node: round(s) for node, s in sorted(told.busy_s.items())},
+            "jobs": [{"type": kind, "id": name} for kind, name in sorted(told.jobs)],
+        }
+        for (day, hour), told in sorted(forecast.busy_hours(work, date.fromtimestamp(now_s), days, None).items())
+    ]  # fmt: skip
+
+
+def kept_days(schedule: str, keep: str, now_s: float) -> list[dict[str, Any]]:
+    """Raises InvalidInput."""
+    event, retention = read_event(schedule), read_retention(keep)
+    days: dict[str, dict[str, Any]] = {}
+    for moment_s, option in forecast.left_by(event, retention, int(now_s), None) if retention else ():
+        day = date.fromtimestamp(moment_s).isoformat()
+        row = days.setdefault(day, {"day": day, "made": 0, "kept": 0, "by": ""})
+        row.update(made=row["made"] + 1, kept=row["kept"] + bool(option), by=option or row["by"])
+    return list(days.values())

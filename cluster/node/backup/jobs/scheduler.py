@@ -1,0 +1,196 @@
+"""Starts this node's part of each job when it is due, and notes what came of it. One look does all there is to do.
+
+When a job is due is `cluster/backup/job_runs.py`. What this node remembers lies in its state folder; lost, it costs
+one missed run at most.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from datetime import tzinfo
+from pathlib import Path
+from typing import Protocol
+
+import msgspec
+
+from cluster.access.names import ROOT
+from cluster.alerts.condition import Condition
+from cluster.backup import coverage, job_runs
+from cluster.backup.coverage import Guest
+from cluster.backup.job_file import DRILL_DEFAULTS, Job, JobFile
+from cluster.backup.job_runs import Outcome, Turn
+from cluster.errors import Conflict, NotFound, QuireError
+from cluster.model import TaskState
+from cluster.node.backup.jobs.files import JobFiles
+from cluster.node.engine.corosync_files import write_durably
+from cluster.node.tasks.task_runner import UNEXPECTED
+
+LOOK_S = 60
+GRACE_S = 2 * coverage.DAY_S  # a new guest has two nights to be saved and proven
+NAMED_MAX = 12
+
+log = logging.getLogger(__name__)
+
+
+class Work(Protocol):
+    """What a scheduler starts: tasks, known by their UPIDs."""
+
+    def back_up(self, job: Job, guest_ids: list[int], user: str) -> list[str]:
+        """Raises Busy, Unavailable where no task can begin."""
+
+    def drill(self, guest_id: int) -> str: ...
+
+    def status(self, upid: str) -> TaskState:
+        """Raises NotFound."""
+
+
+@dataclass(slots=True)
+class Memory:
+    """`running` and `outcomes` are by a job's id; `wanting_since_s` says since when a guest is without a proof."""
+
+    turns: dict[str, Turn] = field(default_factory=dict)
+    running: dict[str, list[str]] = field(default_factory=dict)
+    outcomes: dict[str, Outcome] = field(default_factory=dict)
+    wanting_since_s: dict[int, int] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
+class Night:
+    """The drill under way: no guest is begun after `until_s`."""
+
+    until_s: int
+    waiting: list[int]
+    upid: str = ""
+
+
+class Scheduler:
+    """`conditions` are what the last look found wrong. `zone` None is the host's."""
+
+    def __init__(
+        self, node: str, files: JobFiles, work: Work, path: Path, now_s: Callable[[], float], zone: tzinfo | None = None
+    ) -> None:
+        self._node, self._files, self._work, self._path, self._now_s, self._zone = node, files, work, path, now_s, zone
+        self._started_s = self._looked_s = int(now_s())
+        self._is_first_look = True
+        self._night: Night | None = None
+        try:
+            self._kept = path.read_bytes()
+            self._memory = msgspec.json.decode(self._kept, type=Memory)
+        except (OSError, msgspec.DecodeError, ValueError):
+            self._kept, self._memory = b"", Memory()
+        self.conditions: tuple[Condition, ...] = ()
+
+    async def look(self) -> None:
+        """Only while the store can be written: without quorum a job waits. Raises what a change of the store does."""
+        now_s, file, memory = int(self._now_s()), self._files.read(), self._memory
+        every = [*file.jobs.values(), file.drill]
+        if self._is_first_look:
+            self._is_first_look, memory.turns = False, job_runs.at_start(memory.turns, every, self._started_s)
+        memory.turns = job_runs.followed(memory.turns, every, min(now_s, max(self._looked_s, now_s - LOOK_S)))
+        self._looked_s = now_s
+        self._settle(file, now_s)
+        guests = self._files.guests(lambda _id, node: node == self._node)
+        for job in every:
+            is_running = self._night is not None if job is file.drill else job.name in memory.running
+            if not is_running and job_runs.is_due(job, memory.turns[job.key], now_s, self._zone):
+                memory.turns[job.key] = Turn(now_s, job.schedule)
+                self._begin_due(job, file, guests, now_s)
+        self._drill_next(file, guests, now_s)
+        self.conditions = (*self._failed(file), *self._wanting(file, guests, now_s))
+        self._keep()
+        await self._files.tell_outcomes(self._node, dict(memory.outcomes))
+
+    def run(self, job: Job, user: str) -> str:
+        """This node's part, now. → the UPID of its last task; empty where it has no part. Raises QuireError."""
+        now_s, file, every = int(self._now_s()), self._files.read(), self._files.guests()
+        self._settle(file, now_s)
+        if job.name in self._memory.running:
+            raise Conflict(f"The job {job.name} is already running on {self._node}.")
+        own = [each.guest_id for each in coverage.selected(job, every, file.excuses) if each.node == self._node]
+        gone = job.ids("vmid") - {each.guest_id for each in every}
+        upids = self._work.back_up(job, sorted({*own, *gone}), user) if job.is_for(self._node) else []
+        if not upids:
+            self._memory.outcomes.pop(job.name, None)
+            return ""
+        self._memory.running[job.name] = upids
+        before = self._memory.outcomes.get(job.name)  # a failure is over when a run has ended well, not when it begins
+        self._memory.outcomes[job.name] = Outcome(upids[-1], now_s, 0, before.status if before else "OK")
+        return upids[-1]
+
+    def _begin_due(self, job: Job, file: JobFile, guests: list[Guest], now_s: int) -> None:
+        if job is file.drill:
+            waiting = [each.guest_id for each in coverage.to_drill(guests, file.excuses, now_s)]
+            self._night = Night(now_s + window_s(job), waiting)
+            return
+        try:
+            self.run(job, ROOT)
+        except QuireError as error:
+            self._memory.outcomes[job.name] = Outcome("", now_s, now_s, error.message)
+
+    def _settle(self, file: JobFile, now_s: int) -> None:
+        memory = self._memory
+        for name, upids in list(memory.running.items()):
+            ends = [self._end(upid) for upid in upids]
+            if None not in ends:
+                del memory.running[name]
+                begun = memory.outcomes.get(name, Outcome("", now_s, 0, ""))
+                each = [replace(begun, upid=u, end_s=now_s, status=s or "") for u, s in zip(upids, ends, strict=True)]
+                memory.outcomes[name] = max(reversed(each), key=lambda one: (one.failed, one.status != "OK"))
+        mine = {name for name, job in file.jobs.items() if job.is_for(self._node)}
+        memory.outcomes = {name: outcome for name, outcome in memory.outcomes.items() if name in mine}
+
+    def _end(self, upid: str) -> str | None:
+        """How the task has ended; None while it runs."""
+        try:
+            state = self._work.status(upid)
+        except NotFound:
+            return UNEXPECTED
+        return None if state.end_time_s is None else state.status
+
+    def _drill_next(self, file: JobFile, guests: list[Guest], now_s: int) -> None:
+        night, here = self._night, {each.guest_id for each in guests}
+        if night is None or (night.upid and self._end(night.upid) is None):
+            return
+        while night.waiting and now_s < night.until_s and file.drill.enabled:
+            if (guest_id := night.waiting.pop(0)) in here:
+                try:
+                    night.upid = self._work.drill(guest_id)
+                    return
+                except QuireError as error:
+                    log.warning("The drill of %d cannot begin: %s", guest_id, error.message)
+        self._night = None
+
+    def _failed(self, file: JobFile) -> list[Condition]:
+        return [
+            Condition(
+                f"backup-failed/{self._node}/{name}", "backup-failed", self._node,
+                f"The backup job {name} failed on {self._node}: {outcome.status}",
+            )
+            for name, outcome in self._memory.outcomes.items()
+            if outcome.failed and file.jobs[name].enabled
+        ]  # fmt: skip
+
+    def _wanting(self, file: JobFile, guests: list[Guest], now_s: int) -> list[Condition]:
+        jobs, before = coverage.jobs_by_guest(file, guests), self._memory.wanting_since_s
+        stands = {each.guest_id: coverage.standing(each, jobs[each.guest_id], file, now_s) for each in guests}
+        since_s = {one: before.get(one, now_s) for one, standing in stands.items() if standing not in coverage.SOUND}
+        self._memory.wanting_since_s = since_s
+        late = [str(one) for one in since_s if stands[one] == "drill-failed" or now_s - since_s[one] >= GRACE_S]
+        more = f" and {len(late) - NAMED_MAX} more" if len(late) > NAMED_MAX else ""
+        sentence = f"Guests on {self._node} without a verified backup: {', '.join(late[:NAMED_MAX])}{more}."
+        return [Condition(f"backup-unproven/{self._node}", "backup-unproven", self._node, sentence)] if late else []
+
+    def _keep(self) -> None:
+        if (data := msgspec.json.encode(self._memory)) != self._kept:
+            try:
+                write_durably(self._path, data, 0o600)
+                self._kept = data
+            except (OSError, QuireError) as error:  # a full disk must not stop the jobs
+                log.warning("%s cannot be written: %s", self._path, error)
+
+
+def window_s(drill: Job) -> int:
+    minutes = drill.values["window"]
+    return 60 * int(minutes if minutes.isascii() and minutes.isdigit() else DRILL_DEFAULTS["window"])

@@ -1,1 +1,0 @@
-"""The daemon's part in backup jobs; `assembly.py` puts it together."""

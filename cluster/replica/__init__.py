@@ -1,0 +1,1 @@
+"""The replicated store's state machine: events in, effects out. Pure. Start at `replica.py`."""

@@ -1,0 +1,86 @@
+"""The files of a disk in a machine's backup."""
+
+from __future__ import annotations
+
+import struct
+from pathlib import Path
+
+import pytest
+
+from cluster.backup.archives import layers
+from cluster.backup.archives.directory import settings_of
+from cluster.backup.archives.programs import output
+from cluster.errors import TaskFailed
+from cluster.storage import images
+from tests.storage.test_untrusted import qcow2_with_data_file
+
+
+def make(path: Path, *options: str) -> None:
+    output("qemu-img", "create", "-q", "-f", "qcow2", *options, str(path), "1M")
+
+
+@pytest.mark.parametrize("options", [("-u", "-F", "raw", "-b", "../other"), ("-o", "data_file=other")])
+def test_a_layer_that_needs_another_file_is_refused(tmp_path: Path, monkeypatch, options: tuple[str, ...]) -> None:
+    monkeypatch.chdir(tmp_path)
+    make(tmp_path / "scsi0.0.qcow2", *options)
+    with pytest.raises(TaskFailed, match="failed verification"):
+        layers.layers_of(tmp_path, "scsi0")
+
+
+def test_a_layer_that_is_missing_is_noticed(tmp_path: Path) -> None:
+    make(tmp_path / "scsi0.0.qcow2")
+    make(tmp_path / "scsi0.2.qcow2", "-u", "-F", "qcow2", "-b", "scsi0.1.qcow2")
+    with pytest.raises(TaskFailed, match="is missing"):
+        layers.layers_of(tmp_path, "scsi0")
+
+
+def test_a_backing_file_named_beyond_the_header_is_noticed(tmp_path):
+    layer = tmp_path / "scsi0.0.qcow2"
+    make(layer)
+    with layer.open("r+b") as file:
+        file.seek(8)
+        file.write(struct.pack(">QI", 8192, len("../other")))
+        file.seek(8192)
+        file.write(b"../other")
+    assert b"backing file: ../other" in output("qemu-img", "info", str(layer))
+    with pytest.raises(TaskFailed, match="failed verification"):
+        layers.layers_of(tmp_path, "scsi0")
+
+
+def test_a_backup_cannot_link_to_files_of_the_host(tmp_path):
+    backup = tmp_path / "backup"
+    backup.mkdir()
+    (tmp_path / "secret").write_text("secret")
+    (backup / "qemu-server.conf").symlink_to(tmp_path / "secret")
+    with pytest.raises(TaskFailed, match="qemu-server.conf is a symbolic link"):
+        settings_of(backup)
+    make(tmp_path / "other.qcow2")
+    (backup / "scsi0.0.qcow2").symlink_to(tmp_path / "other.qcow2")
+    with pytest.raises(TaskFailed, match="failed verification"):
+        layers.layers_of(backup, "scsi0")
+
+
+def test_the_sandbox_alone_keeps_a_host_file_out_of_a_restored_disk(tmp_path):
+    layer, secret, target = (tmp_path / name for name in ("scsi0.0.qcow2", "secret", "disk.raw"))
+    qcow2_with_data_file(layer, secret)
+    target.write_bytes(bytes(1 << 20))
+    with pytest.raises(TaskFailed, match="secret': Permission denied"):
+        layers.restore([layer], str(target), "raw", 0, lambda share: None)
+    assert not any(target.read_bytes())
+
+
+def test_layers_are_restored_or_merged_into_the_disk_that_borrowed_them(tmp_path):
+    make(tmp_path / "scsi0.0.qcow2")
+    make(tmp_path / "scsi0.1.qcow2", "-F", "qcow2", "-b", "scsi0.0.qcow2")
+    for number in (0, 1):
+        output("qemu-io", "-c", f"write -P {65 + number} {number} 1", str(tmp_path / f"scsi0.{number}.qcow2"))
+    chain, restored, live = layers.layers_of(tmp_path, "scsi0"), tmp_path / "a.qcow2", tmp_path / "b.qcow2"
+    make(restored)
+    make(live)
+    layers.restore(chain, str(restored), "qcow2", 1 << 20, lambda share: None)
+    layers.lay_under(chain, str(live))
+    for _ in range(2):
+        layers.take_in(str(live))
+    for layer in chain:
+        layer.unlink()
+    assert images.read(restored, "qcow2") == images.read(live, "qcow2") == b"AB".ljust(1 << 20, b"\0")
