@@ -63,6 +63,8 @@ def revealed(value: object) -> str:
     Raises TypeError for anything else."""
     if isinstance(value, Secret):
         return value.reveal()
+    if isinstance(value, str):  # a `Message`
+        return str.__str__(value)
     raise TypeError(f"{type(value).__name__} is not written out")
 
 

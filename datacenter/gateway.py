@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import asyncio
 from contextvars import ContextVar
-from typing import Any
 
 from django.conf import settings
 
 from cluster.control.client import Client
 from cluster.control.line import Line
 from cluster.control.requests import Request
+from cluster.control.responses import R
 from cluster.secret import Secret
 
 # The daemon makes guessers wait their turn; whoever waits longer is told to come again.
@@ -40,7 +40,7 @@ async def line(request: Request) -> Line:
     return await client().line(request, by, settings.QUIRE_CALL_TIMEOUT_S)
 
 
-async def call(request: Request, timeout_s: float | None = None) -> Any:
+async def call(request: Request[R], timeout_s: float | None = None) -> R:
     """Ask the daemon. Raises the `QuireError` it answered with, `Unavailable` when it does not answer."""
     by = shown_by.get() if getattr(request, "user", None) is not None else None
     return await client().call(request, timeout_s or settings.QUIRE_CALL_TIMEOUT_S, by)

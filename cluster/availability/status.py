@@ -9,6 +9,8 @@ from typing import Annotated, TypeVar
 
 import msgspec
 
+from cluster import codec
+
 PATH = "ha/manager_status"
 MOVING = ("migrate", "relocate", "request_start_balance")
 OK, FAILED, RUNS_ALREADY = 0, 1, 8
@@ -119,4 +121,4 @@ def read(data: bytes | None, kind: type[T]) -> T | None:
 
 
 def render(value: msgspec.Struct) -> bytes:
-    return msgspec.json.encode(value) + b"\n"
+    return codec.to_json(value) + b"\n"

@@ -19,6 +19,7 @@ from cluster.control.blocking import CALL_TIMEOUT_S, BlockingClient, lost, unfin
 from cluster.control.framing import HEADER, Deframer
 from cluster.control.line import BULK_BYTES, Line, StreamLine
 from cluster.control.requests import Request
+from cluster.control.responses import R, decode
 from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError
 from cluster.secret import Secret
@@ -38,14 +39,14 @@ class Client:
         self._connecting = asyncio.Lock()
         self._places = asyncio.Semaphore(CALLS_MAX)
 
-    async def call(self, request: Request, timeout_s: float = CALL_TIMEOUT_S, by: Secret | None = None) -> Any:
+    async def call(self, request: Request[R], timeout_s: float = CALL_TIMEOUT_S, by: Secret | None = None) -> R:
         """→ the result; `by` is the ticket or token of whom it is asked for. Raises the `QuireError` the daemon raised;
         `Unavailable` when it is not there or too slow, `OutcomeUnknown` when it is too slow for a request that carries
         an id to ask again by."""
         try:
             async with time_limit(timeout_s), self._places:
                 connection = await self._connected()
-                return await connection.ask(request, by)
+                return decode(request, await connection.ask(request, by))
         except TimeoutError:
             method = str(request.__struct_config__.tag)
             raise unfinished(self.path, method, timeout_s, getattr(request, "request_id", None)) from None

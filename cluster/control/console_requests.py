@@ -5,6 +5,7 @@ Each node answers for every machine of the cluster. The last three open a line (
 
 from __future__ import annotations
 
+from cluster.control.line import Line
 from cluster.control.requests import Request
 from cluster.secret import Secret
 
@@ -20,7 +21,7 @@ class OfferConsole(Request, tag="console.offer"):
     user: str = "root@pam"
 
 
-class TakeConsole(Request, tag="console.take"):
+class TakeConsole(Request[Line], tag="console.take"):
     """A line: what was offered. Raises Unauthenticated, NotFound."""
 
     vmid: int
@@ -29,7 +30,7 @@ class TakeConsole(Request, tag="console.take"):
     user: str = "root@pam"
 
 
-class OpenConsole(Request, tag="console.open"):
+class OpenConsole(Request[Line], tag="console.open"):
     """A line, without an offer before it. Raises as `OfferConsole`."""
 
     vmid: int
@@ -38,7 +39,7 @@ class OpenConsole(Request, tag="console.open"):
     user: str = "root@pam"
 
 
-class PeerLine(Request, tag="peer.line"):
+class PeerLine(Request[Line], tag="peer.line"):
     """A line, for another node of the cluster, which proves that it is one. `body` says what, and for whom."""
 
     node_id: int

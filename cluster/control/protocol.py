@@ -14,6 +14,7 @@ from typing import Any
 
 import msgspec
 
+from cluster import codec
 from cluster.control import (  # noqa: F401 - so that their requests are known
     access_requests,
     alert_requests,
@@ -84,7 +85,7 @@ REQUESTS: dict[str, type[Request]] = {str(each.__struct_config__.tag): each for 
 _asked = msgspec.msgpack.Decoder(Asked, dec_hook=hidden)
 _told = msgspec.msgpack.Decoder(Told)
 _plain = msgspec.msgpack.Decoder()
-_encode = msgspec.msgpack.Encoder().encode
+_encode = msgspec.msgpack.Encoder(enc_hook=codec.english).encode
 _encode_request = msgspec.msgpack.Encoder(enc_hook=revealed).encode  # answers hold no secrets that are still hidden
 
 
@@ -132,7 +133,8 @@ def read_request(raw: msgspec.Raw) -> Request:
     """Raises `InvalidInput` naming the method or the field that is wrong; never repeats a value."""
     try:
         kind = _kind(_plain.decode(raw))
-        return msgspec.msgpack.decode(raw, type=kind, dec_hook=hidden)
+        request: Request = msgspec.msgpack.decode(raw, type=kind, dec_hook=hidden)
+        return request
     except msgspec.ValidationError as error:
         raise _at_field(str(error)) from None
     except UNREADABLE:

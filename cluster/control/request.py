@@ -3,11 +3,21 @@
 from __future__ import annotations
 
 from functools import cache
-from typing import Any
+from typing import TYPE_CHECKING, Any, Generic, Self
 
 import msgspec
 
+from cluster.message import Message
 from cluster.secret import Secret
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeVar
+
+    R_co = TypeVar("R_co", covariant=True, default=Any)
+else:  # Python 3.11 has no defaults for type variables
+    from typing import TypeVar
+
+    R_co = TypeVar("R_co", covariant=True)
 
 # Never shown: not in a repr, so not in a log, a traceback or a failing test either.
 SECRET_FIELDS = frozenset(
@@ -29,8 +39,14 @@ SECRET_FIELDS = frozenset(
 )
 
 
-class Request(msgspec.Struct, forbid_unknown_fields=True, tag_field="method"):
-    """Base of all requests; the tag is the method's name on the wire. A text given for a secret becomes a `Secret`."""
+class Request(msgspec.Struct, Generic[R_co], forbid_unknown_fields=True, tag_field="method"):
+    """A request whose response has the type `R_co`. The tag is the method's name on the wire.
+
+    `user`, where a request has it, is the signed-in user. Text given for a secret field becomes a `Secret`."""
+
+    if TYPE_CHECKING:
+
+        def _types(self) -> tuple[Self, R_co]: ...
 
     def __post_init__(self) -> None:
         for name in _secrets(type(self)):
@@ -53,4 +69,4 @@ def _secrets(kind: type[Request]) -> tuple[str, ...]:
 
 def as_plain(value: Any) -> Any:
     """Dataclasses, tuples and bytes-free containers as plain dict/list, the form results and changes travel in."""
-    return msgspec.to_builtins(value, str_keys=True, builtin_types=(bytes,))
+    return msgspec.to_builtins(value, str_keys=True, builtin_types=(bytes, Message))

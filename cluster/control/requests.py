@@ -8,6 +8,9 @@ Framing is `protocol.py`; who may connect is `server.py`; what each request does
 
 from __future__ import annotations
 
+from collections.abc import AsyncGenerator
+from typing import Any
+
 from cluster.control.request import SECRET_FIELDS as SECRET_FIELDS
 from cluster.control.request import Request as Request
 from cluster.control.request import as_plain as as_plain
@@ -48,7 +51,7 @@ class Status(Request, tag="status"):
     `source` names this life of the daemon: when it differs from the one before, numbers start anew."""
 
 
-class Subscribe(Request, tag="subscribe"):
+class Subscribe(Request[AsyncGenerator[Any, None]], tag="subscribe"):
     """A stream: first the result of Status, then every Change with a greater number, in order, without gaps."""
 
 

@@ -1,28 +1,55 @@
-"""The daemon of one node: its parts, and the control socket by which commands and pages ask them."""
+"""The daemon of one node: its services, behind the control socket."""
 
 from __future__ import annotations
 
+from collections.abc import AsyncGenerator, AsyncIterator
+from contextlib import aclosing
+from functools import partial
+from typing import Any, get_origin
+
+from cluster.control.conversation import Handler
+from cluster.control.line import Line
+from cluster.control.request import Request
+from cluster.control.responses import response_type
 from cluster.control.server import ControlServer
-from cluster.node import handlers
+from cluster.node import dispatch, handlers
 from cluster.node.options import Options
 from cluster.node.parts import Parts
+from cluster.node.wiring import access, guests, membership, status, storage
 
 __all__ = ["Daemon", "Options"]
 
 
 class Daemon(Parts):
     async def start(self) -> None:
-        """Raises QuireError with what is wrong: another daemon runs here, the store is damaged …"""
+        """Raises QuireError if, for example, another daemon is running or the store is damaged."""
         await super().start()
+        subjects = [each for group in (access, guests, membership, status, storage) for each in group.handlers(self)]
+        self.handlers = handlers.table(self)
+        self.handlers |= dispatch.table(subjects, self.access.rights, self.availability.protected.before)
+        calls, streams, lines = {}, {}, {}
+        for kind, handler in self.handlers.items():
+            if response_type(kind) is Line:
+                lines[kind] = handler
+            elif get_origin(response_type(kind)) is AsyncGenerator:
+                streams[kind] = partial(_stream, handler)
+            else:
+                calls[kind] = handler
         web = self.options.web_user
         self.control = ControlServer(
             self.options.socket,
-            handlers.table(self),
-            handlers.streams(self),
+            calls,
+            streams,
             () if web is None else (web.user_id,),
             group_id=None if web is None else web.group_id,
             admit=self.access.callers.admit,
-            lines=handlers.lines(self),
+            lines=lines,
         )
         await self.control.start()
         self._closers.append(self.control.stop)
+
+
+async def _stream(handler: Handler, request: Request) -> AsyncIterator[Any]:
+    async with aclosing(await handler(request)) as items:
+        async for item in items:
+            yield item

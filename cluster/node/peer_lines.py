@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 
 import msgspec
 
+from cluster import codec
 from cluster.control.line import Line
 from cluster.control.peer import LINE_PATH, NODE_HEADER, PROOF_HEADER
 from cluster.control.peer_line import open_line
@@ -54,7 +55,7 @@ class PeerLines:
         return await self._forwarding.pinned(self._forwarding.locate(node), lambda said: self._open(said, wanted))
 
     async def _open(self, said: Announcement, wanted: Wanted) -> Line:
-        body = msgspec.json.encode(wanted)
+        body = codec.to_json(wanted)
         headers = {
             NODE_HEADER: str(self._node_id()), ASKED_HEADER: base64.b64encode(body).decode(),
             PROOF_HEADER: proof(self._key(), self._node_id(), time.time(), body),

@@ -11,6 +11,7 @@ from typing import Annotated
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import InvalidInput
 from cluster.model import Member, RingId
 
@@ -122,7 +123,7 @@ class Part(Message, frozen=True):
 
 AnyMessage = State | Proceed | Promise | Append | Ack | Barrier | Confirm | StartAgain | Gone | Part
 
-_encoder = msgspec.msgpack.Encoder()
+_encoder = msgspec.msgpack.Encoder(enc_hook=codec.english)
 _decoder: msgspec.msgpack.Decoder[AnyMessage] = msgspec.msgpack.Decoder(AnyMessage)
 _VERSION_BYTE = bytes([VERSION])
 

@@ -10,6 +10,7 @@ from typing import TypeVar
 
 import msgspec
 
+from cluster import codec
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, digest_of
 from cluster.replica.tree import Tree
 from cluster.replication import jobs
@@ -90,7 +91,7 @@ def outcome_of(tree: Tree, job: Job) -> Outcome:
 
 
 def writing(path: str, record: Copy | Outcome | Stale) -> list[AnyOperation]:
-    return [Mkdir(path.rpartition("/")[0], parents=True), Write(path, msgspec.json.encode(record) + b"\n")]
+    return [Mkdir(path.rpartition("/")[0], parents=True), Write(path, codec.to_json(record) + b"\n")]
 
 
 def unchanged(tree: Tree, path: str) -> AnyOperation:

@@ -9,10 +9,10 @@ from __future__ import annotations
 import time
 from typing import Any
 
-import msgspec
 from django.http import HttpResponse
 from django.utils.http import http_date
 
+from cluster import codec
 from cluster.errors import (
     Busy,
     Changed,
@@ -101,7 +101,7 @@ def not_signed_in(reason: str) -> HttpResponse:
 
 
 def _answer(body: dict[str, Any], status: int, reason: str, secret: bool = False) -> HttpResponse:
-    response = HttpResponse(msgspec.json.encode(body), status=status, content_type=CONTENT_TYPE)
+    response = HttpResponse(codec.to_json(body), status=status, content_type=CONTENT_TYPE)
     return _with_headers(response, reason, secret)
 
 

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import Meta
 
+from cluster import codec
 from datacenter.api.endpoint import Parameters
 from datacenter.api.types import Count, Digest, Filter, Text, WordList
 
@@ -62,5 +63,5 @@ def parameters(title: str, base: type[Parameters], fields: Fields) -> Any:
 
 def texts(asked: Any) -> dict[str, str]:
     """What was given, by its name on the wire."""
-    given = ((name, value) for name, value in msgspec.to_builtins(asked).items() if value is not None)
+    given = ((name, value) for name, value in codec.to_builtins(asked).items() if value is not None)
     return {name: str(int(value) if isinstance(value, bool) else value) for name, value in given}

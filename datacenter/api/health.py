@@ -5,8 +5,7 @@ from __future__ import annotations
 import time
 from typing import Any
 
-import msgspec
-
+from cluster import codec
 from cluster.health.advice import advice
 from cluster.health.summary import health
 from datacenter.api.call import Call
@@ -45,8 +44,8 @@ class HealthRow(Row):
 
 async def tell(_call: Call, _asked: NoParameters) -> dict[str, Any]:
     state, now_s = await cluster_state(), time.time()
-    found: dict[str, Any] = msgspec.to_builtins(health(state, now_s))
-    return found | {"advice": msgspec.to_builtins(advice(state, now_s))}
+    found: dict[str, Any] = codec.to_builtins(health(state, now_s))
+    return found | {"advice": codec.to_builtins(advice(state, now_s))}
 
 
 ENDPOINTS = (

@@ -13,8 +13,7 @@ from functools import cache
 from typing import Any
 from urllib.parse import quote, urlencode
 
-import msgspec
-
+from cluster import codec
 from cluster.control.node_requests import ForwardCall
 from cluster.errors import InvalidInput, PeerError, QuireError
 from datacenter import gateway
@@ -56,7 +55,7 @@ async def ask_nodes(request: Any, path: str, given: Mapping[str, Any] | None = N
                 rows = await ask(request, "GET", path, {**(given or {}), "node": node})
         except QuireError:
             return []
-        return [{**row, "node": node} for row in msgspec.to_builtins(rows if isinstance(rows, list) else [rows])]
+        return [{**row, "node": node} for row in codec.to_builtins(rows if isinstance(rows, list) else [rows])]
 
     nodes = sorted(each["node"] for each in await ask(request, "GET", "/cluster/resources", {"type": "node"}))
     return [row for rows in await asyncio.gather(*map(of, nodes)) for row in rows]

@@ -12,6 +12,7 @@ from typing import Any
 
 import msgspec
 
+from cluster import codec
 from datacenter.api.endpoint import Endpoint, Row
 from datacenter.api.permission import PUBLIC
 
@@ -65,7 +66,7 @@ def document(endpoints: tuple[Endpoint, ...], version: str) -> bytes:
             "responses": {"200": FILE if endpoint.returns is bytes else _answer(answer), **refused},
         }
     used = {asked["$ref"].rpartition("/")[2] for asked in schemas[len(endpoints) : -1]}
-    return msgspec.json.encode(
+    return codec.to_json(
         {
             "openapi": "3.1.0",
             "info": {

@@ -12,6 +12,7 @@ from typing import Annotated, Any
 import msgspec
 from msgspec import Meta
 
+from cluster import codec
 from cluster.control.guest_requests import NextGuestId
 from cluster.control.requests import StoreRead, StoreWrite
 from cluster.errors import InvalidInput, NotFound
@@ -71,7 +72,7 @@ async def options(call: Call, _asked: NoParameters) -> dict[str, Any]:
 
 async def change_options(call: Call, asked: Any) -> None:
     kept, digest = await _read(call)
-    given = {name: value for name, value in msgspec.to_builtins(asked).items() if value is not None}
+    given = {name: value for name, value in codec.to_builtins(asked).items() if value is not None}
     if given.pop("digest", digest) != digest:
         raise InvalidInput(HEADLINE, fields={"digest": "the options were changed by somebody else; read them again"})
     removed = listed(given.pop("delete", ""))

@@ -7,6 +7,7 @@ from typing import Any, Literal
 import msgspec
 from msgspec import UNSET, UnsetType
 
+from cluster import codec
 from cluster.control.storage_requests import PoolAdd, PoolChange, PoolRemove, Pools
 from cluster.errors import NotFound
 from datacenter import gateway
@@ -105,7 +106,7 @@ async def _members(call: Call, pool: dict[str, Any], kind: Kind | None) -> list[
     if kind in (None, "storage") and pool["storages"]:
         rows: dict[str, Any] = {}
         for row in await resource_storages(call):
-            rows.setdefault(row.storage, msgspec.to_builtins(row))
+            rows.setdefault(row.storage, codec.to_builtins(row))
         members += [rows[name] for name in pool["storages"] if name in rows]
     return members
 

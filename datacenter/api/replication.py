@@ -99,8 +99,8 @@ class LogRow(Row, kw_only=True):
     t: str
 
 
-def _section(row: dict[str, Any]) -> dict[str, Any]:
-    return {key: row[key] for key in OF_SECTION if key in row}
+def _section(row: ask.JobStatus) -> dict[str, object]:
+    return {key: value for key, value in row.items() if key in OF_SECTION}
 
 
 def _values(asked: Settings) -> dict[str, str]:
@@ -108,7 +108,7 @@ def _values(asked: Settings) -> dict[str, str]:
     return {key: str(int(one) if isinstance(one, bool) else one) for key, one in given.items() if one is not None}
 
 
-async def every_status(call: Call, asked: NoParameters) -> Any:
+async def every_status(call: Call, asked: NoParameters) -> list[ask.JobStatus]:
     return await gateway.call(ask.ReplicationJobs(call.user))
 
 

@@ -9,10 +9,10 @@ import asyncio
 import re
 from typing import Any
 
-import msgspec
 from django.urls import reverse
 from django.utils.translation import gettext_noop as _
 
+from cluster import codec
 from cluster.errors import QuireError
 from datacenter.api import internal_call
 from datacenter.api.internal_call import NODES_AT_ONCE
@@ -60,7 +60,7 @@ async def _search(request: Any, vmid: int | None) -> tuple[list[dict[str, Any]],
         asked = {"node": nodes[0], "storage": storage, "content": "backup"} | ({"vmid": vmid} if vmid else {})
         try:
             async with turn:
-                told = msgspec.to_builtins(await internal_call.ask(request, "GET", CONTENT, asked))
+                told = codec.to_builtins(await internal_call.ask(request, "GET", CONTENT, asked))
             rows.extend(each | {"nodes": nodes, "storage": storage} for each in told)
         except QuireError as error:
             notes.append(f"{storage}@{nodes[0]}: {error.message}")

@@ -6,10 +6,10 @@ import re
 from dataclasses import replace
 from typing import Any
 
-import msgspec
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster import codec
 from cluster.errors import InvalidInput
 from datacenter.api import internal_call
 from datacenter.sheets.sheet import Choices, Field, Values
@@ -69,7 +69,7 @@ def with_retention(typed: dict[str, Any]) -> dict[str, Any]:
 
 async def storages(request: Any, content: str) -> list[dict[str, Any]]:
     """A row for each node that has one for this content."""
-    rows = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
+    rows = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
     return [each for each in rows if content in each.get("content", "").split(",")]
 
 

@@ -7,11 +7,11 @@ import time
 from datetime import date
 from typing import Any
 
-import msgspec
 from django.utils.formats import date_format
 from django.utils.translation import gettext, ngettext
 from django.utils.translation import gettext_noop as _
 
+from cluster import codec
 from cluster.errors import QuireError
 from datacenter.api import internal_call
 from datacenter.backups import jobs
@@ -105,7 +105,7 @@ async def _with_picture(request: Any, guest: Values) -> Values:
     told = {"outcome": OUTCOMES.get(drill["outcome"], "")}
     try:
         asked = {"node": drill["node"], "vmid": guest["vmid"]}
-        return {**told, **msgspec.to_builtins(await internal_call.ask(request, "GET", DRILL_PATH, asked))}
+        return {**told, **codec.to_builtins(await internal_call.ask(request, "GET", DRILL_PATH, asked))}
     except QuireError as error:
         return told | {"unseen": error.message}
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-import msgspec
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster import codec
 from cluster.control.job_requests import BackupJobs
 from cluster.errors import wrong_field
 from datacenter import gateway
@@ -139,7 +139,7 @@ async def _suggestions(request: Any) -> dict[str, Choices]:
 
 async def _choices(request: Any, job: Values) -> dict[str, Choices]:
     """What the job names stays a choice, though the caller may not see it."""
-    resources = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources"))
+    resources = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources"))
 
     def with_own(choices: Any, key: str) -> Choices:
         return tuple(({one: one for one in listed.tags_of(job.get(key, ""))} | dict(choices)).items())

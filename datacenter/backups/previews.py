@@ -7,10 +7,10 @@ from collections.abc import Iterable
 from datetime import date, datetime, timedelta
 from typing import Any
 
-import msgspec
 from django.http import HttpResponse
 from django.views.decorators.http import require_GET
 
+from cluster import codec
 from cluster.errors import QuireError
 from datacenter.api import internal_call
 from datacenter.backups.fields import KEEP, retention_of
@@ -55,7 +55,7 @@ async def pruning(request: Any) -> HttpResponse:
     asked = {name: request.GET.get(name, "") for name in ("node", "storage", "vmid")}
     asked |= {"prune-backups": keep} if (keep := retention_of(request.GET)) else {}
     try:
-        backups = msgspec.to_builtins(await internal_call.ask(request, "GET", PRUNE_PATH, asked))
+        backups = codec.to_builtins(await internal_call.ask(request, "GET", PRUNE_PATH, asked))
     except QuireError as error:
         return fragment(request, REFUSED, error=error)
     days: dict[str, dict[str, Any]] = {}

@@ -6,12 +6,12 @@ import base64
 from dataclasses import replace
 from typing import Any
 
-import msgspec
 from django.http import HttpResponse
 from django.urls import reverse
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
+from cluster import codec
 from cluster.errors import Busy, QuireError
 from datacenter.api import internal_call
 from datacenter.api.permission import AUDIT
@@ -59,7 +59,7 @@ async def files(request: Any) -> HttpResponse:
         told = await internal_call.ask(request, "GET", "/nodes/{node}/storage/{storage}/file-restore/list", asked)
     except QuireError as error:
         return fragment(request, "backups/_folder.html", error=error, is_busy=isinstance(error, Busy), **context)
-    entries = sorted(msgspec.to_builtins(told), key=lambda each: (each["leaf"], each["text"].lower()))
+    entries = sorted(codec.to_builtins(told), key=lambda each: (each["leaf"], each["text"].lower()))
     more = max(0, len(entries) - FILES_SHOWN)
     return fragment(request, "backups/_folder.html", entries=entries[:FILES_SHOWN], more=more, **context)
 
@@ -82,7 +82,7 @@ async def picture(request: Any) -> HttpResponse:
     """Where it is not to be had an empty one keeps its place; its dialog says why."""
     asked = {name: request.GET.get(name, "") for name in ("node", "vmid")}
     try:
-        told = msgspec.to_builtins(await internal_call.ask(request, "GET", guests.DRILL_PATH, asked))["picture"]
+        told = codec.to_builtins(await internal_call.ask(request, "GET", guests.DRILL_PATH, asked))["picture"]
     except QuireError:
         told = ""
     if not told:

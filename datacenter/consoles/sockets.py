@@ -13,9 +13,9 @@ import re
 from typing import Any
 from urllib.parse import parse_qs
 
-import msgspec
 from django.utils import translation
 
+from cluster import codec
 from cluster.control.console_requests import OpenConsole, PeerLine, TakeConsole
 from cluster.control.line import Line, join
 from cluster.errors import InvalidInput, QuireError
@@ -107,7 +107,7 @@ async def _open(send: Send) -> None:
 
 
 async def _refuse(send: Send, error: QuireError, sentence: str) -> None:
-    refusal = msgspec.json.encode({"code": error.code, "message": sentence}).decode()
+    refusal = codec.to_json({"code": error.code, "message": sentence}).decode()
     await send({"type": "websocket.send", "text": refusal})
     await send({"type": "websocket.close", "code": REFUSED})
 

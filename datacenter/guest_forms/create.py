@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-import msgspec
 from django.http import HttpResponse
 from django.utils.translation import gettext
 from django.views.decorators.http import require_http_methods
 
+from cluster import codec
 from cluster.errors import Forbidden
 from datacenter.api import internal_call
 from datacenter.guest_forms import create_container, create_vm, lookups
@@ -45,7 +45,7 @@ async def _dialog(request: Any, act: Act) -> HttpResponse:
 
 async def _choices(request: Any) -> dict[str, Choices]:
     """The node with the most free memory comes first."""
-    resources = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources"))
+    resources = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources"))
     nodes = [each for each in resources if each["type"] == "node" and each["status"] == "online"]
     nodes.sort(key=_free_memory, reverse=True)
     library, bridges = await asyncio.gather(files(request), lookups.bridges(request, [each["node"] for each in nodes]))

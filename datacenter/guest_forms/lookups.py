@@ -7,9 +7,9 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-import msgspec
 from django.utils.translation import gettext
 
+from cluster import codec
 from cluster.errors import QuireError
 from datacenter.api import internal_call
 from datacenter.guest_forms import boot
@@ -69,6 +69,6 @@ async def _lookup(request: Any, guest: Guest, name: str) -> Choices:
 async def _rows(request: Any, path: str, **parameters: str) -> list[dict[str, Any]]:
     """A node or storage that is unavailable, or that the user may not list, offers no choices."""
     try:
-        return list(msgspec.to_builtins(await internal_call.ask(request, "GET", path, parameters)))
+        return list(codec.to_builtins(await internal_call.ask(request, "GET", path, parameters)))
     except QuireError:
         return []

@@ -14,6 +14,7 @@ from typing import Any
 import msgspec
 from django.utils.html import format_html
 
+from cluster import codec
 from datacenter.machines.inventory import Guest
 
 CHANGES_MAX = 100  # guests; beyond that a new snapshot is sent
@@ -42,5 +43,5 @@ class Feed:
 
     def _element(self, name: str, value: Any) -> str:
         # Not a script element: htmx drops those from the pages that it loads.
-        text = msgspec.json.encode(value).decode()
+        text = codec.to_json(value).decode()
         return format_html('<div id="guest-{}" {}>{}</div>', name, "hx-swap-oob=true" if self._pushed else "", text)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-import msgspec
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster import codec
 from cluster.errors import NotFound
 from datacenter.api import internal_call
 from datacenter.live.picture import Picture
@@ -59,7 +59,7 @@ def row_of(guest: Guest, *, has_task: bool = False) -> dict[str, Any]:
 
 async def told(request: Any) -> list[dict[str, Any]]:
     """The API's rows, by ID."""
-    rows = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "vm"}))
+    rows = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "vm"}))
     return sorted(rows, key=lambda row: int(row["vmid"]))
 
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-import msgspec
 from django.http import HttpResponse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
+from cluster import codec
 from cluster.errors import InvalidInput, QuireError
 from datacenter.api import internal_call
 from datacenter.machines import listed
@@ -23,13 +23,13 @@ CONTENT = {"qemu": "images", "lxc": "rootdir"}
 
 async def nodes(request: Any) -> list[dict[str, Any]]:
     """The API's rows: online nodes first, those with the most free memory first."""
-    rows = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "node"}))
+    rows = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "node"}))
     return sorted(rows, key=lambda row: (row["status"] != "online", (row.get("mem") or 0) - (row.get("maxmem") or 0)))
 
 
 async def storage_choices(request: Any, row: Values, node: str = "") -> Choices:
     """The storages that can hold this guest's disks, on `node` or on any node."""
-    rows = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
+    rows = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
     content = CONTENT[row.get("type", "qemu")]
     usable = (each for each in rows if node in ("", each["node"]) and content in each.get("content", "").split(","))
     return (("", _("Same as source")), *((name, name) for name in sorted({each["storage"] for each in usable})))

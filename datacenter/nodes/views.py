@@ -5,13 +5,13 @@ from __future__ import annotations
 import time
 from typing import Any
 
-import msgspec
 from django.http import HttpResponse
 from django.urls import reverse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
+from cluster import codec
 from cluster.errors import Busy, NotFound, PeerError, QuireError
 from cluster.model import ClusterState, NodeState
 from datacenter.api import internal_call
@@ -98,7 +98,7 @@ async def section_context(request: Any, section: sections.NodeSection, node: Nod
     """If the node cannot be reached, the error takes the place of the content."""
     path, parameters = f"/nodes/{{node}}/{section.path}", {"node": node.name, **section.parameters}
     try:
-        result = msgspec.to_builtins(await internal_call.ask(request, "GET", path, parameters))
+        result = codec.to_builtins(await internal_call.ask(request, "GET", path, parameters))
     except QuireError as error:
         return {"section": section, "problem": error.message}
     return {"section": section, **sections.content(section, result, node.version)}

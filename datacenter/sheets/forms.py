@@ -8,10 +8,10 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
-import msgspec
 from django.http import QueryDict
 from django.utils.translation import gettext
 
+from cluster import codec
 from cluster.errors import InvalidInput
 from datacenter.sheets.sheet import Act, Field, Values
 
@@ -92,4 +92,4 @@ def filled(field: Field, values: Values) -> Any:
 
 def mark_of(rows: Any) -> str:
     """Tells one state of what a page shows from another."""
-    return hashlib.sha256(msgspec.json.encode(rows)).hexdigest()[:16]
+    return hashlib.sha256(codec.to_json(rows)).hexdigest()[:16]

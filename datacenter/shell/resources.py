@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-import msgspec
 from django.utils.translation import gettext
 
+from cluster import codec
 from cluster.errors import QuireError
 from cluster.model import ClusterState
 from datacenter.api import internal_call
@@ -30,7 +30,7 @@ def _guest_item(guest: inventory.Guest, label: str) -> Item:
 async def storage_items(request: Any) -> list[Item]:
     """Empty if the storages cannot be listed: nodes and guests are still worth showing."""
     try:
-        rows = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
+        rows = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
     except QuireError:
         return []
     states = {True: ("stopped", gettext("Available")), False: ("unknown", gettext("Unavailable"))}

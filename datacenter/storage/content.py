@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-import msgspec
 from django.http import HttpResponse
 from django.urls import reverse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
+from cluster import codec
 from cluster.errors import NotFound, QuireError
 from datacenter.api import internal_call
 from datacenter.pages import load_picture, show
@@ -36,7 +36,7 @@ TYPES = {
 async def _status(request: Any) -> dict[str, Any]:
     """Raises NotFound, also for a storage that the user may not see."""
     place = request.resolver_match.kwargs
-    for row in msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"})):
+    for row in codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"})):
         if (row["node"], row["storage"]) == (place["node"], place["storage"]):
             return dict(row)
     message = gettext("Storage {storage} does not exist on node {node}.")
@@ -51,7 +51,7 @@ async def _listing(request: Any) -> tuple[list[dict[str, Any]], str]:
         if status["status"] == "available":
             place = {key: status[key] for key in ("node", "storage")}
             try:
-                volumes = msgspec.to_builtins(await internal_call.ask(request, "GET", library.CONTENT, place))
+                volumes = codec.to_builtins(await internal_call.ask(request, "GET", library.CONTENT, place))
                 request.storage_listing = [{**place, **volume} for volume in volumes], ""
             except QuireError as error:
                 request.storage_listing = [], error.message

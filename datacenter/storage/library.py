@@ -9,10 +9,10 @@ import asyncio
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
-import msgspec
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster import codec
 from cluster.errors import InvalidInput, QuireError
 from datacenter.api import internal_call
 from datacenter.sheets.own import Own
@@ -30,7 +30,7 @@ ALGORITHMS = {32: "md5", 40: "sha1", 56: "sha224", 64: "sha256", 96: "sha384", 1
 
 async def places(request: Any) -> list[dict[str, str]]:
     """Each storage for such files with a node that has it; a shared one once."""
-    resources = msgspec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
+    resources = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
     found: dict[tuple[str, str], dict[str, str]] = {}
     for row in resources:
         kinds = set(row.get("content", "").split(",")) & set(KINDS)
@@ -49,7 +49,7 @@ async def files(request: Any) -> list[dict[str, Any]]:
             volumes = await internal_call.ask(request, "GET", CONTENT, asked)
         except QuireError:
             return []
-        return [_row(place, each) for each in msgspec.to_builtins(volumes) if each["content"] in KINDS]
+        return [_row(place, each) for each in codec.to_builtins(volumes) if each["content"] in KINDS]
 
     found = await asyncio.gather(*map(of, await places(request)))
     return sorted((row for rows in found for row in rows), key=lambda row: (row["file"].lower(), row["volume"]))

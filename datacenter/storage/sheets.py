@@ -5,9 +5,9 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-import msgspec
 from django.utils.translation import gettext_noop as _
 
+from cluster import codec
 from datacenter.api import internal_call
 from datacenter.backups.fields import KEEP, retention_fields, retention_values, with_retention
 from datacenter.sheets.own import Own
@@ -59,7 +59,7 @@ async def storages(request: Any) -> list[dict[str, Any]]:
     """With how full each is, and where it is missing."""
     resources = await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"})
     by_name: dict[str, list[dict[str, Any]]] = {}
-    for row in msgspec.to_builtins(resources):
+    for row in codec.to_builtins(resources):
         by_name.setdefault(row["storage"], []).append(row)
     found = await internal_call.ask(request, "GET", "/storage")
     return [_row(each, by_name.get(each["storage"], [])) for each in found]

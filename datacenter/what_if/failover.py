@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-import msgspec
-
+from cluster import codec
 from cluster.model import ClusterState
 from datacenter.api import internal_call
 
@@ -16,4 +15,4 @@ async def fates(request: Any, cluster: ClusterState, result: dict[str, Any]) -> 
     if cluster.availability is None or not lost:
         return []
     rows = await internal_call.ask(request, "GET", "/cluster/ha/what-if", {"off": ",".join(lost)})
-    return list(msgspec.to_builtins(rows))
+    return list(codec.to_builtins(rows))

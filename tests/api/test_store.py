@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 
-from cluster.node import handlers
 from cluster.replica.log import chained
 from cluster.replica.messages import Point
 from cluster.replica.operations import Command, Write, digest_of, encode_body
@@ -30,7 +29,7 @@ async def store(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
     settings.QUIRE_SOCKET = str(tmp_path / "site.sock")
     tickets.forget_all()
     async with alone(tmp_path / "alpha") as real:
-        table = handlers.table(real.daemon)
+        table = real.daemon.handlers
         fake = FakeNode(
             tmp_path / "site.sock", {kind: each for kind, each in table.items() if "Store" in kind.__name__}
         )

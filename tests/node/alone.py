@@ -12,7 +12,6 @@ from typing import Any
 import argon2
 
 from cluster.control.requests import Request, StoreWrite
-from cluster.node import handlers
 from cluster.node.daemon import Daemon, Options
 from cluster.replica.operations import Mkdir, Remove, Rename, Touch, Write
 
@@ -31,7 +30,7 @@ class Alone:
                 await asyncio.sleep(0.01)
 
     async def ask(self, request: Request) -> Any:
-        return await handlers.table(self.daemon)[type(request)](request)
+        return await self.daemon.handlers[type(request)](request)
 
     async def write(self, path: str, text: str, **more: Any) -> str:
         """→ the revision, as people write it."""

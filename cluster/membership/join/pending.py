@@ -11,6 +11,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import Unavailable
 from cluster.membership.workflow.journal import replace_durably
 
@@ -58,7 +59,7 @@ class PendingMembers:
             self._save({name: member for name, member in self._members.items() if name != node})
 
     def _save(self, members: dict[str, PendingMember]) -> None:
-        replace_durably(self._path, msgspec.json.encode(list(members.values())))
+        replace_durably(self._path, codec.to_json(list(members.values())))
         self._members = members
 
     def _load(self) -> list[PendingMember]:

@@ -15,6 +15,7 @@ from collections.abc import Callable
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import (
     Busy,
     Conflict,
@@ -166,7 +167,7 @@ class JoinTokens:
         """By compare-and-set: what another member did meanwhile is read again."""
         for attempt in range(ATTEMPTS):
             tokens, digest = await self._read()
-            fresh = msgspec.json.format(msgspec.json.encode(edit(tokens)), indent=1)
+            fresh = msgspec.json.format(codec.to_json(edit(tokens)), indent=1)
             if digest == digest_of(fresh):
                 return
             try:

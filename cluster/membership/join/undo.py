@@ -11,6 +11,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import Conflict, NotFound, Unavailable
 from cluster.membership.host import Host
 from cluster.membership.workflow.journal import replace_durably
@@ -41,7 +42,7 @@ class JoinMemory:
 
     def keep(self, joined: Joined) -> None:
         """Durable when it returns. Raises Unavailable."""
-        replace_durably(self._path, msgspec.json.encode(joined))
+        replace_durably(self._path, codec.to_json(joined))
 
     def forget(self) -> None:
         self._path.unlink(missing_ok=True)

@@ -11,6 +11,7 @@ from __future__ import annotations
 import msgspec
 from msgspec.structs import replace
 
+from cluster import codec
 from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput
 
@@ -36,7 +37,7 @@ class Trial(msgspec.Struct, frozen=True):
 
 
 def encode(trial: Trial) -> bytes:
-    return msgspec.json.encode(trial)
+    return codec.to_json(trial)
 
 
 def decode(data: bytes | None) -> Trial | None:

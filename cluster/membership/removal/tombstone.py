@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import Unavailable
 from cluster.membership import references
 from cluster.membership.tree_change import TreeChange
@@ -84,7 +85,7 @@ def read(data: bytes) -> Stone:
 
 
 def write(stone: Stone) -> bytes:
-    return msgspec.json.format(msgspec.json.encode(stone), indent=1)
+    return msgspec.json.format(codec.to_json(stone), indent=1)
 
 
 def made(

@@ -15,6 +15,7 @@ from typing import NoReturn
 
 import msgspec
 
+from cluster import codec
 from cluster.corosync import conf
 from cluster.corosync.conf.device_edits import device_errors, device_of, with_device, without_device
 from cluster.errors import Conflict, InvalidInput, QuireError
@@ -52,7 +53,7 @@ class WitnessInvitation(msgspec.Struct, frozen=True):
 
 
 def encode(record: WitnessRecord) -> bytes:
-    return msgspec.json.encode(record)
+    return codec.to_json(record)
 
 
 def decode(data: bytes | None) -> WitnessRecord | None:

@@ -12,6 +12,7 @@ from typing import Literal
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import Unavailable
 
 
@@ -48,7 +49,7 @@ class Journal:
 
     def write(self, record: Record) -> None:
         """Durable when it returns. Raises Unavailable."""
-        replace_durably(self._path, msgspec.json.encode(record))
+        replace_durably(self._path, codec.to_json(record))
 
     def clear(self) -> None:
         try:

@@ -37,7 +37,6 @@ from cluster.node.access.rights import Rights
 from cluster.node.availability import needs as of_availability
 from cluster.node.backup import needs as of_backup
 from cluster.node.backup.jobs import needs as of_jobs
-from cluster.node.replication import needs as of_replication
 
 GROUPS = "/access/groups"
 OPTIONS = "datacenter.cfg"
@@ -372,7 +371,7 @@ NEEDS: dict[type[Request], Need] = {
     ask.RealmAdd: privilege("Realm.Allocate", "/access/realm"),
     ask.RealmChange: privilege("Realm.Allocate", "/access/realm"),
     ask.RealmRemove: privilege("Realm.Allocate", "/access/realm"), ask.RealmSync: _realm_sync,
-    **of_availability.NEEDS, **of_backup.NEEDS, **of_jobs.NEEDS, **of_replication.NEEDS,
+    **of_availability.NEEDS, **of_backup.NEEDS, **of_jobs.NEEDS,
 }  # fmt: skip
 
 # Asked for nobody in particular: by the site to know who asks or what there is (it shows what its own table of

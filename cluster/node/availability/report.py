@@ -7,8 +7,7 @@ from collections.abc import AsyncIterator, Set
 from dataclasses import asdict
 from typing import Any
 
-import msgspec
-
+from cluster import codec
 from cluster.alerts.condition import Condition
 from cluster.availability import disk_locks, resources, rules
 from cluster.availability.affinities import affinities
@@ -93,7 +92,7 @@ class Report:
         now, timing = self.situation(), self._membership.timing
         each_alone = {fate.sid: fate for fate in await self._each_alone(now)} if foreseen else {}
         return {
-            "status": msgspec.to_builtins(now.status), "agents": msgspec.to_builtins(now.agents),
+            "status": codec.to_builtins(now.status), "agents": codec.to_builtins(now.agents),
             "nodes": [self._node_row(now, name) for name in sorted({*now.hosts, *now.status.fences})],
             "services": [self._service_row(sid, each_alone.get(sid)) for sid in now.resources],
             "quorum": {"node": self._name, "quorate": int(self._driver.sight().writable)},
@@ -150,7 +149,7 @@ class Report:
             "online": is_online, "holds_lease": agent.is_active, "mode": agent.mode, "watchdog_s": agent.watchdog_s,
             "certain_s": round(certain_after_s(agent.lease_s, agent.watchdog_s), 1) if agent.watchdog_s else 0,
             "has_fence_device": name in self._driver.switchable(), "maintenance": now.status.wants_maintenance(name),
-            "fence": msgspec.to_builtins(fence), "left_s": None if left_s is None else max(round(left_s), 0),
+            "fence": codec.to_builtins(fence), "left_s": None if left_s is None else max(round(left_s), 0),
         }  # fmt: skip
 
     def _service_row(self, sid: str, fate: Fate | None) -> dict[str, Any]:

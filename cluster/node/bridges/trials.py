@@ -17,6 +17,7 @@ from typing import Any
 
 import msgspec
 
+from cluster import codec
 from cluster.deadline import within
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.membership.workflow.journal import replace_durably
@@ -178,7 +179,7 @@ class Bridges:
 
     def _note(self, on_trial: Bridge | None) -> None:
         noted = Noted(self._noted.kept, on_trial)
-        replace_durably(self._path, msgspec.json.encode(noted))
+        replace_durably(self._path, codec.to_json(noted))
         self._noted = noted
 
 

@@ -13,12 +13,13 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.events.recorded import Recorded, is_sound
 
 FILE_BYTES_MAX = 384 << 10  # of each of the two
 
 log = logging.getLogger(__name__)
-_encoder, _decoder = msgspec.json.Encoder(), msgspec.json.Decoder(Recorded)
+_encoder, _decoder = msgspec.json.Encoder(enc_hook=codec.english), msgspec.json.Decoder(Recorded)
 
 
 class EventFile:

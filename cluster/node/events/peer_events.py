@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
+from cluster import codec
 from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError
 from cluster.events.recorded import Recorded, is_sound
@@ -106,7 +107,7 @@ class PeerEvents:
         fellow.answers, fellow.reason, fellow.heard_s = True, "", self._now_s()
 
     async def _get(self, node_id: int, after: int) -> Answer:
-        body = msgspec.msgpack.encode(Asked(after))
+        body = codec.to_msgpack(Asked(after))
         try:
             return msgspec.msgpack.decode(await self._ask(node_id, body), type=Answer)
         except (msgspec.DecodeError, ValueError):
@@ -119,4 +120,4 @@ def answer(body: bytes, since: Callable[[int], tuple[Recorded, ...]], newest: in
         asked = msgspec.msgpack.decode(body, type=Asked)
     except (msgspec.DecodeError, ValueError):
         raise InvalidInput("The question for events is malformed.") from None
-    return msgspec.msgpack.encode(Answer(newest, since(asked.after)))
+    return codec.to_msgpack(Answer(newest, since(asked.after)))

@@ -16,6 +16,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.access.names import ROOT
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, Unavailable
@@ -272,7 +273,7 @@ class BootStart:
         try:
             draft.parent.mkdir(parents=True, exist_ok=True)
             draft.touch(0o600)
-            draft.write_bytes(b"" if self._progress.is_done else msgspec.json.encode(self._progress))
+            draft.write_bytes(b"" if self._progress.is_done else codec.to_json(self._progress))
             draft.replace(self._progress_file)
         except OSError as error:
             log.warning("%s cannot be written: %s", self._progress_file, error.strerror)

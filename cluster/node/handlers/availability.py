@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-import msgspec
-
+from cluster import codec
 from cluster.access.names import ROOT
 from cluster.availability import decisions
 from cluster.control import availability_requests as ask
@@ -91,11 +90,11 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
         return report.foresee(set(map(member, request.nodes)))
 
     async def decided(_request: ask.Decisions) -> Any:
-        return msgspec.to_builtins(decisions.listed(files.tree))
+        return codec.to_builtins(decisions.listed(files.tree))
 
     async def replay(request: ask.Replay) -> Any:
         kept, again = decisions.replayed(files.tree, request.serial)
-        return msgspec.to_builtins(kept) | {"again": msgspec.to_builtins(again)}
+        return codec.to_builtins(kept) | {"again": codec.to_builtins(again)}
 
     async def listed(request: ask.FenceDevices) -> Any:
         def options(device: Section) -> str:

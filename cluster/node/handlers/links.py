@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-import msgspec
-
+from cluster import codec
 from cluster.control.conversation import Handler
 from cluster.control.link_requests import (
     ChangeLinks,
@@ -96,7 +95,7 @@ def link_rows(document: conf.Document, told: dict[int, tuple[LinkState, ...]]) -
 
 def _row(node: Node, peer: Node, link: Link, state: LinkState | None) -> dict[str, Any]:
     far = next((other.address for other in peer.links if other.number == link.number), "")
-    known = msgspec.to_builtins(state) if state is not None else {}
+    known = codec.to_builtins(state) if state is not None else {}
     far = known.get("peer_address") or far
     return {
         "node": node.name, "peer": peer.name, "link": link.number, "address": link.address, "peer_address": far,

@@ -14,6 +14,7 @@ from collections.abc import Callable
 
 import msgspec
 
+from cluster import codec
 from cluster.control.link_requests import SetExpected
 from cluster.errors import NotInCluster, QuireError, Unavailable
 from cluster.membership.votes import expected_votes
@@ -109,4 +110,4 @@ class Expected:
         if lowered is None:
             self._path.unlink(missing_ok=True)
         else:
-            write_durably(self._path, msgspec.json.encode(lowered), 0o600)
+            write_durably(self._path, codec.to_json(lowered), 0o600)

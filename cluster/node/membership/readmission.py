@@ -16,6 +16,7 @@ from typing import Annotated
 
 import msgspec
 
+from cluster import codec
 from cluster.control import peer
 from cluster.control.proof import proof
 from cluster.corosync.conf import Document, parse
@@ -181,7 +182,7 @@ class Readmission:
     async def _ask_as(self, own: bytes, address: str, fingerprint: str, deadline_s: float) -> Answer:
         number = self._local_store.replica.node_id
         key = self._options.authkey.read_bytes() if self._options.authkey.exists() else b""
-        body = msgspec.json.encode({"node": self._options.name, "fingerprint": certificate_authority.fingerprint(own)})
+        body = codec.to_json({"node": self._options.name, "fingerprint": certificate_authority.fingerprint(own)})
         shown = proof(key, number, time.time(), body)
         said = await peer.standing(address, self._options.port, fingerprint, number, shown, body, deadline_s)
         return msgspec.convert(said, Answer)
@@ -225,7 +226,7 @@ class Readmission:
         if self.told is None:
             log.warning("%s says that this node was removed from the cluster.", told.by)
         self._told = told
-        replace_durably(self._path, msgspec.json.encode(told))
+        replace_durably(self._path, codec.to_json(told))
 
     async def _come_in(self, admission: Admission) -> None:
         """The removal was taken back: the key and the configuration of now, then the engine."""

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import Unavailable
 from cluster.membership.rename.changes import ROOT, new_name, note_path
 from cluster.membership.workflow.journal import replace_durably
@@ -75,7 +76,7 @@ class Renaming:
             if (name := self.pending()) and not self._busy():
                 log.warning("This node is called %s now; it begins anew with that name.", name)
                 TaskFiles(self._options.state_dir / "tasks").retitle(self._options.name, name)
-                replace_durably(_path(self._options), msgspec.json.encode(Kept(self._given, name)))
+                replace_durably(_path(self._options), codec.to_json(Kept(self._given, name)))
                 self.changed = True
                 self._end()
                 return

@@ -12,6 +12,7 @@ from typing import Any
 
 import msgspec
 
+from cluster import codec
 from cluster.control import failures
 from cluster.deadline import time_limit
 from cluster.errors import PeerError, QuireError
@@ -57,7 +58,7 @@ class Answer:
             told = {"answer": self.work.result()}
         except QuireError as error:
             told = {"error": failures.to_wire(error)}
-        return msgspec.json.encode(told) + b"\n"
+        return codec.to_json(told) + b"\n"
 
     async def write(self, data: bytes) -> None:
         raise ConnectionResetError

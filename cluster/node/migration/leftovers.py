@@ -13,6 +13,7 @@ from weakref import WeakValueDictionary
 
 import msgspec
 
+from cluster import codec
 from cluster.access.names import ROOT
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError
 from cluster.guests import unfinished
@@ -32,7 +33,7 @@ class Left(msgspec.Struct, frozen=True):
 
 def noting(node: str, guest_id: int, task: str, volumes: Iterable[str], *, first: bool) -> list[AnyOperation]:
     """With `first` the store refuses while that node has earlier ones of this guest."""
-    data = msgspec.json.encode(Left(task, tuple(volumes))) + b"\n"
+    data = codec.to_json(Left(task, tuple(volumes))) + b"\n"
     return [Mkdir(_folder(node), parents=True), Write(f"{_folder(node)}/{guest_id}", data, create=first)]
 
 

@@ -13,6 +13,7 @@ from typing import Protocol
 
 import msgspec
 
+from cluster import codec
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, Forbidden, QuireError, TaskFailed
 from cluster.guests import placement
@@ -172,7 +173,7 @@ class Maintenance:
 
     async def _note(self, noted: Noted, user: str) -> None:
         folder = Mkdir(self._path.rpartition("/")[0], parents=True)
-        await self._store.propose([folder, Write(self._path, msgspec.json.encode(noted) + b"\n")], user)
+        await self._store.propose([folder, Write(self._path, codec.to_json(noted) + b"\n")], user)
 
 
 async def _refuse(planned: Plan) -> None:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
+from typing import cast
 
 from cluster.alerts.condition import Condition
+from cluster.control.replication_requests import JobStatus
 from cluster.node.replication.copies import present_disks
 from cluster.replica.tree import Tree
 from cluster.replication import jobs, records, schedule
@@ -21,19 +22,22 @@ def next_run_s(tree: Tree, job: Job) -> int | None:
     return schedule.next_run_s(job, records.outcome_of(tree, job), is_whole=is_whole)
 
 
-def row(tree: Tree, job: Job, now_s: float) -> dict[str, Any]:
-    """As programs know it. Quire's own are `node`, where the guest is; `sent`, the bytes of the last run; `running`,
-    since when; and `lacks`, the local disks that the copy does not hold."""
+def row(tree: Tree, job: Job, now_s: float) -> JobStatus:
     last, copy = records.outcome_of(tree, job), records.copy_on(tree, job.target, job.guest_id)
-    told = jobs.told(job) | {"last_sync": copy.time_s if copy else 0, "last_try": last.began_s}
-    told |= {"fail_count": last.failures, "duration": last.duration_s, "sent": last.sent}
+    status = cast(JobStatus, jobs.told(job))
+    status.update({"last_sync": copy.time_s if copy else 0, "last_try": last.began_s, "fail_count": last.failures})
+    status.update({"duration": last.duration_s, "sent": last.sent})
     if (guest := tree.guests.get(job.guest_id)) is not None:
-        told |= {"node": guest.node, "vmtype": guest.kind}
+        status.update({"node": guest.node, "vmtype": guest.kind})
         if (at_s := next_run_s(tree, job)) is not None:
-            told["next_sync"] = at_s or int(now_s)
-    lacks = [disk.key for disk in present_disks(tree, job.guest_id) if copy and disk.volume not in copy.disks]
-    optional = {"error": last.error, "running": last.running_s, "lacks": ",".join(lacks)}
-    return told | {key: value for key, value in optional.items() if value}
+            status["next_sync"] = at_s or int(now_s)
+    if last.error:
+        status["error"] = last.error
+    if last.running_s:
+        status["running"] = last.running_s
+    if missing := [disk.key for disk in present_disks(tree, job.guest_id) if copy and disk.volume not in copy.disks]:
+        status["lacks"] = ",".join(missing)
+    return status
 
 
 def conditions(tree: Tree, node: str) -> Iterator[Condition]:

@@ -13,6 +13,7 @@ from collections.abc import Callable, Collection, Coroutine
 
 import msgspec
 
+from cluster import codec
 from cluster.corosync import conf
 from cluster.engine.base import Engine, LinkCount, Measured
 from cluster.engine.simulated import SimulatedEngine, SimulatedNetwork
@@ -135,7 +136,7 @@ class World:
 
     async def history(self, wanted: Fetch) -> HistoryFetched:
         disk, machine = self._source(wanted.source)
-        body = msgspec.msgpack.encode(catch_up.Wanted(wanted.have, wanted.want))
+        body = codec.to_msgpack(catch_up.Wanted(wanted.have, wanted.want))
         data = await catch_up.serve(body, disk, machine, lambda _: None)
         found = msgspec.msgpack.decode(data, type=catch_up.History)
         return HistoryFetched(wanted.epoch, found.common, found.snapshot, found.entries)

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 import msgspec
 
+from cluster import codec
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Mark
 from cluster.model import LinkState, MachineState, StorageState, TotemState, WitnessSeen
@@ -195,7 +196,7 @@ AnyMessage = (
     | Together
 )
 
-_encoder = msgspec.msgpack.Encoder()
+_encoder = msgspec.msgpack.Encoder(enc_hook=codec.english)
 _decoder: msgspec.msgpack.Decoder[AnyMessage] = msgspec.msgpack.Decoder(AnyMessage)
 
 

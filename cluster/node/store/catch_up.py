@@ -11,6 +11,7 @@ from collections.abc import Callable
 
 import msgspec
 
+from cluster import codec
 from cluster.control import peer
 from cluster.errors import FingerprintMismatch, InvalidInput, PeerError, StoreDamaged
 from cluster.replica.effects import Fetch
@@ -48,10 +49,10 @@ async def serve(body: bytes, disk: Disk, machine: Machine, damaged: Callable[[st
     except StoreDamaged as error:
         damaged(error.message)
     if found is not None:
-        return msgspec.msgpack.encode(History(found[0], None, tuple(found[1])))
+        return codec.to_msgpack(History(found[0], None, tuple(found[1])))
     snapshot = machine.snapshot()
     missing = tuple(entry for entry in machine.log.suffix if entry.point.index <= wanted.want.index)
-    return msgspec.msgpack.encode(History(None, snapshot, missing))
+    return codec.to_msgpack(History(None, snapshot, missing))
 
 
 class PeerHistories:
@@ -72,7 +73,7 @@ class PeerHistories:
 
     async def _fetch(self, wanted: Fetch, contact: str) -> HistoryFetched:
         address, port, fingerprint = _split(contact)
-        body = msgspec.msgpack.encode(Wanted(some_of(wanted.have), wanted.want))
+        body = codec.to_msgpack(Wanted(some_of(wanted.have), wanted.want))
         data = await peer.fetch(address, port, fingerprint, self._node_id, self._authkey(), body)
         try:
             history = msgspec.msgpack.decode(data, type=History)

@@ -13,6 +13,7 @@ from typing import Any
 
 import msgspec
 
+from cluster import codec
 from cluster.control.failures import from_wire
 from cluster.control.line import BULK_BYTES, Line, StreamLine
 from cluster.deadline import time_limit, within
@@ -75,7 +76,7 @@ async def started(name: str, **given: Any) -> AsyncIterator[Worker]:
         raise Unavailable(f"No process can be started for the copy: {error.strerror}.") from None
     assert process.stdin is not None
     try:
-        process.stdin.write(msgspec.json.encode({"act": name, "given": given}) + b"\n")
+        process.stdin.write(codec.to_json({"act": name, "given": given}) + b"\n")
         yield Worker(process)
     finally:
         process.stdin.close()

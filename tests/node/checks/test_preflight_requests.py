@@ -8,7 +8,6 @@ import pytest
 
 from cluster.control.check_requests import CheckCreate, CheckState, MembersPreflight, RemoveLeftovers, TokenPreflight
 from cluster.errors import InvalidInput, NotFound, NotInCluster
-from cluster.node import handlers
 from cluster.node.checks.survey_messages import SurveyAsked
 from cluster.node.checks.surveys import Surveys
 from cluster.node.status.replies import REPLYING_MAX
@@ -47,7 +46,7 @@ async def test_nothing_is_tried_but_what_a_join_could_name(tmp_path, wish, field
 
 async def test_a_check_is_followed_to_its_end_and_an_unknown_one_is_not_found(tmp_path):
     async with alone(tmp_path / "alpha") as node:
-        asking = handlers.table(node.daemon)
+        asking = node.daemon.handlers
         id_ = (await asking[CheckCreate](CheckCreate()))["id"]
         state = {"done": False, "findings": []}
         while not state["done"]:

@@ -8,6 +8,7 @@ from functools import lru_cache
 
 import msgspec
 
+from cluster import codec
 from cluster.access import user_cfg
 from cluster.backup import job_file, record
 from cluster.backup.coverage import Guest
@@ -70,7 +71,7 @@ class JobFiles:
 
     async def tell_outcomes(self, node: str, outcomes: Mapping[str, Outcome]) -> None:
         if outcomes != self.outcomes(node):
-            told = Write(_runs_path(node), msgspec.json.format(msgspec.json.encode(outcomes), indent=1) + b"\n")
+            told = Write(_runs_path(node), msgspec.json.format(codec.to_json(outcomes), indent=1) + b"\n")
             await self.store.propose([Mkdir(f"nodes/{node}", parents=True), told], "root@pam")
 
 

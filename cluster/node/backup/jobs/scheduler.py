@@ -15,6 +15,7 @@ from typing import Protocol
 
 import msgspec
 
+from cluster import codec
 from cluster.access.names import ROOT
 from cluster.alerts.condition import Condition
 from cluster.backup import coverage, job_runs
@@ -183,7 +184,7 @@ class Scheduler:
         return [Condition(f"backup-unproven/{self._node}", "backup-unproven", self._node, sentence)] if late else []
 
     def _keep(self) -> None:
-        if (data := msgspec.json.encode(self._memory)) != self._kept:
+        if (data := codec.to_json(self._memory)) != self._kept:
             try:
                 write_durably(self._path, data, 0o600)
                 self._kept = data

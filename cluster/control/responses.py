@@ -1,0 +1,39 @@
+"""Response types that requests of several subjects share, and decoding a response into its declared type."""
+
+from __future__ import annotations
+
+from dataclasses import is_dataclass
+from functools import cache
+from typing import Any, TypedDict, TypeVar, get_args, get_type_hints, is_typeddict
+
+import msgspec
+
+from cluster.control.request import Request
+
+R = TypeVar("R")
+
+
+class TaskStarted(TypedDict):
+    upid: str
+
+
+@cache
+def response_type(kind: type[Request]) -> Any:
+    """The `R` of `class Kind(Request[R])`; Any if it declares none."""
+    declared = (get_args(base) for each in kind.__mro__ for base in vars(each).get("__orig_bases__", ()))
+    found = next(declared)[0]
+    return Any if isinstance(found, TypeVar) else found
+
+
+def decode(request: Request[R], result: Any) -> R:
+    """Dataclasses and structs travel as maps, and are rebuilt here. Everything else already has its type."""
+    wanted = response_type(type(request))
+    response: R = msgspec.convert(result, wanted, str_keys=True) if _has_classes(wanted) else result
+    return response
+
+
+@cache
+def _has_classes(hint: Any) -> bool:
+    if is_dataclass(hint) or hasattr(hint, "__struct_fields__"):
+        return True
+    return any(map(_has_classes, get_type_hints(hint).values() if is_typeddict(hint) else get_args(hint)))

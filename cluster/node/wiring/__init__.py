@@ -1,0 +1,1 @@
+"""The composition root: constructs the services and their handlers."""
