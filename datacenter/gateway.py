@@ -1,7 +1,7 @@
 """The site's one way to the node's daemon: the only module that imports `cluster.control.client`.
 
 Knows the socket's path and the bound on a call, and nothing of what a request means; those are in
-`cluster/control/requests.py`. Views and consumers call `gateway.call(request)` and catch `QuireError`.
+`cluster/control/*_requests.py`. Views and consumers call `gateway.call(request)` and catch `QuireError`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from django.conf import settings
 
 from cluster.control.client import Client
 from cluster.control.line import Line
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.control.responses import R
 from cluster.secret import Secret
 

@@ -14,7 +14,7 @@ from asgiref.sync import iscoroutinefunction, markcoroutinefunction
 from django.http import HttpRequest, HttpResponse
 from django.utils.translation import gettext
 
-from cluster.control.requests import StorePoint
+from cluster.control.store_requests import StorePoint
 from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.api import envelope

@@ -16,7 +16,7 @@ from django.shortcuts import render
 from django.utils.functional import SimpleLazyObject
 from django.utils.translation import gettext
 
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from cluster.errors import Forbidden
 from cluster.health.summary import health
 from cluster.model import TaskState

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from cluster.control.blocking import BlockingClient
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from cluster.errors import QuireError
 from cluster.node.simulation import plan
 from demo import sample_guests, sample_history, sample_images, showcase, visitor

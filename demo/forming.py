@@ -10,7 +10,7 @@ import time
 import urllib.request
 from collections.abc import Iterator
 
-from cluster.control import requests
+from cluster.control import status_requests
 from cluster.control.blocking import BlockingClient
 from demo.visitor import TRUSTING, Refused, Visit, Visited, eventually
 
@@ -79,7 +79,7 @@ def remove(here: Visit, name: str) -> float:
 
 def store_of(node: Visited) -> dict[str, object]:
     """The store as the node sees it, while it is a member; before that, nothing equals it."""
-    cluster = BlockingClient(node.socket).call(requests.Status())["cluster"]
+    cluster = BlockingClient(node.socket).call(status_requests.Status())["cluster"]
     store: dict[str, object] = cluster["store"] or {"writable": False, "revision": None, "digest": None}
     return store if cluster["name"] else store | {"writable": False}
 

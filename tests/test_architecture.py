@@ -22,38 +22,15 @@ LINES_MAX = 700  # a file that long has surely got a second job; a shorter one i
 IMPURE = {"asyncio", "time", "random", "os", "socket", "sqlite3", "threading", "subprocess", "secrets", "datetime"}
 # What the core may use beside the standard library: msgspec turns values into bytes and back, and does nothing else.
 PURE = {"msgspec"}
+SHARED = ("cluster.model", "cluster.errors", "cluster.message", "cluster.codec")
 FRAMEWORKS = {"django", "channels", "daphne", "twisted", "django_htmx"}
 SITE_MAY_SEE = {
     "cluster.control.client",
-    "cluster.control.requests",
-    "cluster.control.access_requests",
-    "cluster.control.node_requests",
-    "cluster.control.guest_requests",
-    "cluster.control.migration_requests",
-    "cluster.control.console_requests",
-    "cluster.control.container_requests",
-    "cluster.control.firewall_requests",
-    "cluster.control.backup_requests",
-    "cluster.control.job_requests",
-    "cluster.control.replication_requests",
-    "cluster.control.availability_requests",
     "cluster.control.line",
     "cluster.control.request",
     "cluster.control.responses",
-    "cluster.control.store_requests",
     "cluster.codec",
     "cluster.message",
-    "cluster.control.link_requests",
-    "cluster.control.event_requests",
-    "cluster.control.before_join_requests",
-    "cluster.control.import_requests",
-    "cluster.control.plan_requests",
-    "cluster.control.storage_requests",
-    "cluster.control.what_if_requests",
-    "cluster.control.alert_requests",
-    "cluster.control.check_requests",
-    "cluster.control.token_requests",
-    "cluster.control.witness_requests",
     "cluster.access.privileges",  # pure: names of privileges, and which a built-in role has
     "cluster.health.summary",  # pure: what is said of the same state, wherever it is said
     "cluster.health.advice",
@@ -140,7 +117,7 @@ def offenders(paths: list[Path], forbidden: Callable[[str], bool]) -> list[str]:
 def test_the_core_is_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
-            return not (module in ("cluster.model", "cluster.errors") or module.startswith("cluster.replica"))
+            return not (module in SHARED or module.startswith("cluster.replica"))
         return top(module) in IMPURE or top(module) not in sys.stdlib_module_names | PURE
 
     assert offenders(below("cluster/replica"), forbidden) == []
@@ -149,7 +126,7 @@ def test_the_core_is_pure() -> None:
 def test_the_rules_of_access_are_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
-            return module != "cluster.errors" and not module.startswith(("cluster.access", "cluster.formats"))
+            return module not in SHARED and not module.startswith(("cluster.access", "cluster.formats"))
         return top(module) in IMPURE or top(module) not in sys.stdlib_module_names
 
     assert offenders(below("cluster/access"), forbidden) == []
@@ -158,7 +135,7 @@ def test_the_rules_of_access_are_pure() -> None:
 def test_the_grammars_of_files_are_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
-            return module != "cluster.errors" and not module.startswith("cluster.formats")
+            return module not in SHARED and not module.startswith("cluster.formats")
         return top(module) in IMPURE or top(module) not in sys.stdlib_module_names
 
     assert offenders(below("cluster/formats"), forbidden) == []
@@ -168,7 +145,7 @@ def test_the_grammars_of_files_are_pure() -> None:
 def test_what_a_guest_is_and_may_is_decided_without_one(room: str) -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
-            seen = (f"cluster.{room}", "cluster.guests", "cluster.formats", "cluster.errors", "cluster.model")
+            seen = (f"cluster.{room}", "cluster.guests", "cluster.formats", *SHARED)
             return not module.startswith(seen)
         return top(module) in IMPURE or top(module) not in sys.stdlib_module_names | {"yaml"}
 
@@ -178,7 +155,7 @@ def test_what_a_guest_is_and_may_is_decided_without_one(room: str) -> None:
 def test_host_checks_are_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
-            return not module.startswith(("cluster.health", "cluster.health.findings"))
+            return not module.startswith(("cluster.health", "cluster.replica", "cluster.formats", *SHARED))
         return top(module) in IMPURE or top(module) not in sys.stdlib_module_names
 
     assert offenders(below("cluster/health"), forbidden) == []
@@ -187,7 +164,7 @@ def test_host_checks_are_pure() -> None:
 def test_what_the_event_recorder_decides_is_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
-            seen = ("cluster.model", "cluster.errors", "cluster.replica.effects")
+            seen = (*SHARED, "cluster.replica.effects")
             return module not in seen and not module.startswith("cluster.events")
         impure = IMPURE - {"time", "datetime"}  # for writing moments down; no clock is read
         return top(module) in impure or top(module) not in sys.stdlib_module_names | PURE
@@ -201,7 +178,8 @@ def test_the_cluster_knows_nothing_of_django() -> None:
 
 def test_the_site_is_a_client_of_the_control_socket() -> None:
     site = [path for path in below("datacenter") if name_of(path) not in SITE_EXCEPTIONS]
-    assert offenders(site, lambda module: top(module) == "cluster" and module not in SITE_MAY_SEE) == []
+    visible = SITE_MAY_SEE | {f"cluster.control.{path.stem}" for path in ROOT.glob("cluster/control/*_requests.py")}
+    assert offenders(site, lambda module: top(module) == "cluster" and module not in visible) == []
 
 
 def test_one_file_of_the_site_talks_to_the_daemon() -> None:

@@ -14,15 +14,16 @@ import msgspec
 from cluster.alerts.condition import Condition
 from cluster.alerts.link_conditions import link_conditions
 from cluster.health.summary import certificate_ends
+from cluster.message import Message
 from cluster.model import ClusterState
 
 KINDS = {
-    "quorum-lost": "Quorum lost", "node-gone": "Node offline", "link-down": "Link down", "latency": "High link latency",
-    "store-read-only": "Configuration read-only", "disk": "Disk failing or full", "certificate": "Certificate expiring",
-    "clock": "Clock skew", "witness-gone": "QDevice offline", "task-failed": "Task failed",
-    "configuration": "Invalid corosync.conf", "backup-failed": "Backup job failed",
-    "backup-unproven": "Guests without a verified backup", "replication-failed": "Replication failed",
-    "ha-failed": "HA guest not running", "ha-unprotected": "HA failover not possible",
+    "quorum-lost": Message("Quorum lost"), "node-gone": Message("Node offline"), "link-down": Message("Link down"), "latency": Message("High link latency"),
+    "store-read-only": Message("Configuration read-only"), "disk": Message("Disk failing or full"), "certificate": Message("Certificate expiring"),
+    "clock": Message("Clock skew"), "witness-gone": Message("QDevice offline"), "task-failed": Message("Task failed"),
+    "configuration": Message("Invalid corosync.conf"), "backup-failed": Message("Backup job failed"),
+    "backup-unproven": Message("Guests without a verified backup"), "replication-failed": Message("Replication failed"),
+    "ha-failed": Message("HA guest not running"), "ha-unprotected": Message("HA failover not possible"),
 }  # fmt: skip
 DISK_EASED_PERCENT = 2.0  # what is wrong is over this far below its threshold, and not before
 THRESHOLDS = {"latency": 10, "disk": 95, "certificate": 14, "clock": 10}  # ms, percent, days, s
@@ -60,11 +61,19 @@ def _own(
         votes = f"{quorum.total_votes} of {quorum.expected_votes} votes, {quorum.quorum} needed"
         yield _one("quorum-lost", me, f"{me} has lost quorum: {votes}.")
     if store is not None and not store.writable and (quorum is None or quorum.quorate):
-        yield _one("store-read-only", me, f"The configuration on {me} is read-only. {store.reason}")
+        yield _one(
+            "store-read-only",
+            me,
+            Message("The configuration on {me} is read-only. {reason}", me=me, reason=store.reason),
+        )
     if store is not None and store.trouble:
         yield _one("disk", me, f"{me}: {store.trouble}")
     elif facts.disk_percent is not None and facts.disk_percent >= full_percent:
-        yield _one("disk", me, f"The disk of {me} is {facts.disk_percent:.0f} % full.")
+        yield _one(
+            "disk",
+            me,
+            Message("The disk of {me} is {disk_percent} % full.", me=me, disk_percent=f"{facts.disk_percent:.0f}"),
+        )
     yield from _witness(state, facts)
     if facts.certificate_days is not None and facts.certificate_days < thresholds["certificate"]:
         yield _one("certificate", me, certificate_ends(me, facts.certificate_days))
@@ -78,8 +87,13 @@ def _witness(state: ClusterState, facts: Facts) -> Iterator[Condition]:
     own = dict(witness.seen).get(state.local_node)
     if own is None or own.connected or own.since_s is None or facts.now_s - own.since_s < WITNESS_S:
         return
-    counts = "Its vote still counts." if witness.votes else "Its vote is missing."
-    sentence = f"QDevice {witness.host} is unreachable from {state.local_node}. {counts}"
+    counts = Message("Its vote still counts.") if witness.votes else Message("Its vote is missing.")
+    sentence = Message(
+        "QDevice {host} is unreachable from {local_node}. {counts}",
+        host=witness.host,
+        local_node=state.local_node,
+        counts=counts,
+    )
     yield _one("witness-gone", state.local_node, sentence, witness.host)
 
 
@@ -90,14 +104,19 @@ def _others(
     own = state.node(state.local_node)
     for node in state.nodes:
         if not node.local and node.online is False:
-            yield _one("node-gone", node.name, f"Node {node.name} is offline.")
+            yield _one("node-gone", node.name, Message("Node {name} is offline.", name=node.name))
         elif not node.local and node.online and node.sample is not None:
             apart_s = node.sample.time_s - facts.now_s
             if abs(apart_s) > thresholds["clock"]:
                 yield _one(
                     "clock",
                     node.name,
-                    f"The clocks of {node.name} and {state.local_node} differ by {abs(apart_s):.0f} s.",
+                    Message(
+                        "The clocks of {name} and {local_node} differ by {apart_s} s.",
+                        name=node.name,
+                        local_node=state.local_node,
+                        apart_s=f"{abs(apart_s):.0f}",
+                    ),
                 )
     if own is not None:
         yield from link_conditions(state.local_node, own.link_states, names, thresholds["latency"], before)

@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from cluster.alerts.condition import Condition
+from cluster.message import Message
 from cluster.model import LinkState, NodeState
 
 DOWN, SLOW = "link-down", "latency"
@@ -73,8 +74,14 @@ def _step_ms(latency_ms: float, threshold_ms: float) -> float:
 
 def _of_two(kind: str, number: int, me: str, peer: str, least_ms: float) -> str:
     if kind == DOWN:
-        return f"Link {number} between {me} and {peer} is down."
-    return f"High latency on link {number} from {me} to {peer} (over {least_ms:g} ms)."
+        return Message("Link {number} between {me} and {peer} is down.", number=number, me=me, peer=peer)
+    return Message(
+        "High latency on link {number} from {me} to {peer} (over {least_ms} ms).",
+        number=number,
+        me=me,
+        peer=peer,
+        least_ms=f"{least_ms:g}",
+    )
 
 
 def _of_node(kind: str, number: int, me: str, peers: str, least_ms: float) -> str:

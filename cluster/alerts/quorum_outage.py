@@ -6,6 +6,7 @@ import time
 
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import HOLD_S
+from cluster.message import Message
 
 
 class QuorumOutage:
@@ -20,7 +21,12 @@ class QuorumOutage:
         since_s, self._since_s = self._since_s, None
         if since_s is None or now_s - since_s < HOLD_S:
             return None
-        sentence = f"{node} had no quorum from {_clock(since_s)} to {_clock(now_s)}. This notification was delayed."
+        sentence = Message(
+            "{node} had no quorum from {since_s} to {now_s}. This notification was delayed.",
+            node=node,
+            since_s=_clock(since_s),
+            now_s=_clock(now_s),
+        )
         return Condition(f"quorum-lost/{node}/{int(since_s)}", "quorum-lost", node, sentence, once=True)
 
 

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from cluster.availability.rules import OF_NODES, Rule
+from cluster.message import Message
 
 ELSEWHERE = -1  # the priority of a node that a rule neither names nor forbids
 Fault = tuple[str, Iterable[Rule]]
@@ -73,26 +74,32 @@ def _faults(of_nodes: list[Rule], positive: list[Rule], negative: list[Rule], no
 
     for sid, several in homes.items():
         if len(several) > 1:
-            yield f"{sid} is in more than one node affinity rule.", several
+            yield Message("{sid} is in more than one node affinity rule.", sid=sid), several
     for rule in (*positive, *negative):
         if len(rule.resources) < 2:
-            yield "A guest affinity rule requires at least two guests.", [rule]
+            yield Message("A guest affinity rule requires at least two guests."), [rule]
         if ranked := [home for home in homes_of(rule.resources) if len(set(home.nodes.values())) > 1]:
-            yield "Node priorities cannot be combined with a guest affinity rule for the same guests.", [rule, *ranked]
+            yield (
+                Message("Node priorities cannot be combined with a guest affinity rule for the same guests."),
+                [rule, *ranked],
+            )
     bundles = _bundles(positive)
     bundle_of = {sid: number for number, (bundle, _) in enumerate(bundles) for sid in bundle}
     for bundle, joined in bundles:
         if len(several := homes_of(bundle)) > 1:
-            yield "Guests in an affinity rule have different node affinity rules.", [*joined, *several]
+            yield Message("Guests in an affinity rule have different node affinity rules."), [*joined, *several]
     for rule in negative:
         if len(rule.resources) > node_count:
-            yield "The anti-affinity rule has more guests than the cluster has nodes.", [rule]
+            yield Message("The anti-affinity rule has more guests than the cluster has nodes."), [rule]
         shared = [bundle_of[sid] for sid in rule.resources if sid in bundle_of]
         for number in {each for each in shared if shared.count(each) > 1}:
-            yield "The same guests are in both an affinity and an anti-affinity rule.", [rule, *bundles[number][1]]
+            yield (
+                Message("The same guests are in both an affinity and an anti-affinity rule."),
+                [rule, *bundles[number][1]],
+            )
         several = homes_of(rule.resources)
         if len({node for home in several for node in home.nodes}) < sum(sid in homes for sid in rule.resources):
-            yield "The guests in the anti-affinity rule have too few eligible nodes.", [rule, *several]
+            yield Message("The guests in the anti-affinity rule have too few eligible nodes."), [rule, *several]
 
 
 def _bundles(positive: Iterable[Rule]) -> list[tuple[frozenset[str], list[Rule]]]:

@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
+from cluster.message import Message
+
 RELEASE_S = 180.0  # twice the default lease of a Linux NFSv4 server
 RETRY_S, OVERDUE_RETRY_S = 10.0, 60.0
 
@@ -40,7 +42,8 @@ class LockWait:
 
 
 def reason(holder: str) -> str:
-    return (
-        f"Waiting for the storage server to release the disk locks of {holder}. "
-        "NFSv4 releases them after about 90 seconds, NFSv3 only when that node has restarted."
+    return Message(
+        "Waiting for the storage server to release the disk locks of {holder}. NFSv4 releases them after about 90 "
+        "seconds, NFSv3 only when that node has restarted.",
+        holder=holder,
     )

@@ -10,13 +10,14 @@ from msgspec.structs import replace
 from cluster.availability import master
 from cluster.availability.situation import Situation
 from cluster.availability.status import UNHEARD
+from cluster.message import Message
 
-NO_MAJORITY = "The remaining nodes have no quorum, so failover is not possible."
+NO_MAJORITY = Message("The remaining nodes have no quorum, so failover is not possible.")
 NO_PROOF = "{node} has no watchdog or fence device, so failover requires manual confirmation."
 NOT_PLEDGED = "The HA lease of {node} does not cover the guest yet."
-DISARMED = "High availability is disarmed."
-IN_ERROR = "The guest is in the error state. Fix the cause, then retry."
-DISABLED = "HA is disabled for the guest."
+DISARMED = Message("High availability is disarmed.")
+IN_ERROR = Message("The guest is in the error state. Fix the cause, then retry.")
+DISABLED = Message("HA is disabled for the guest.")
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,7 @@ from cluster.availability.placing import Choice, Placing
 from cluster.availability.situation import Situation
 from cluster.availability.status import MOVING, OK, RUNS_ALREADY, UNHEARD, Disarm, Fence, Result, Service, Status
 from cluster.availability.timing import MOVE_AGAIN_S
+from cluster.message import Message
 
 PASSES_MAX = 16  # no resource goes through more states in one round
 
@@ -132,7 +133,7 @@ class _Round:
                 if self.placing.blocking(sid, node):
                     return False
                 for each in self.placing.bundle(sid):
-                    self._note(each, cmd=(how, node, "Requested by a user."))
+                    self._note(each, cmd=(how, node, Message("Requested by a user.")))
             case _:
                 return False
         return True
@@ -143,7 +144,7 @@ class _Round:
             self.outcome.is_uneven = False
             if move := balance.best_move(self.now, self.placing):
                 for each in self.placing.bundle(move[0]):
-                    self._note(each, cmd=(_way_of(each), move[1], "The load was unbalanced."))
+                    self._note(each, cmd=(_way_of(each), move[1], Message("The load was unbalanced.")))
 
     # --- states -------------------------------------------------------------------------------------------------------
 
@@ -155,9 +156,9 @@ class _Round:
         is_resting = service.state in ("started", "stopped", "request_stop", "request_start")
         if disarm and not is_under_way:
             if is_resting and disarm.mode == "freeze":
-                self._enter(sid, "freeze", cmd=(), reason="High availability is disarmed.")
+                self._enter(sid, "freeze", cmd=(), reason=Message("High availability is disarmed."))
         elif is_resting and self._mode(service.node) == "restart":
-            self._enter(sid, "freeze", reason=f"{service.node} is restarting.")
+            self._enter(sid, "freeze", reason=Message("{node} is restarting.", node=service.node))
         else:
             self._next.get(service.state, self._go_on)(sid, service)
 
@@ -167,7 +168,7 @@ class _Round:
         if choice.node in ("", service.node):
             self._enter(sid, "started")
         else:
-            self._move(sid, "request_start_balance", choice, "Placement at guest start.")
+            self._move(sid, "request_start_balance", choice, Message("Placement at guest start."))
 
     def _started(self, sid: str, service: Service) -> None:
         if not fencing.is_online(self.now, service.node):
@@ -194,12 +195,16 @@ class _Round:
         choice = self.placing.choose(sid, "stay")
         if choice.node not in ("", service.node):
             is_away = self.status.node_status[service.node] == "maintenance"
-            cause = f"{service.node} is in maintenance mode." if is_away else "A more suitable node is available."
+            cause = (
+                Message("{node} is in maintenance mode.", node=service.node)
+                if is_away
+                else Message("A more suitable node is available.")
+            )
             self._move(sid, _way_of(sid), choice, cause)
         return None
 
     def _try_elsewhere(self, sid: str, service: Service, result: Result) -> None:
-        cause = f"Failed to start on {service.node}: {result.error}"
+        cause = Message("Failed to start on {node}: {error}", node=service.node, error=result.error)
         failed = self._note(sid, failed_nodes=(*service.failed_nodes, service.node), running=0).failed_nodes
         if len(failed) > self.now.resources[sid].max_relocate:
             self._enter(sid, "error", reason=cause)
@@ -230,7 +235,9 @@ class _Round:
         if result is not None and result.exit_code == OK:
             self._enter(sid, "stopped", source="")
         elif result is not None:
-            self._enter(sid, "error", reason=f"Failed to stop on {service.node}: {result.error}")
+            self._enter(
+                sid, "error", reason=Message("Failed to stop on {node}: {error}", node=service.node, error=result.error)
+            )
         elif not fencing.is_online(self.now, service.node):
             self._revoke(sid, service)
 
@@ -250,7 +257,7 @@ class _Round:
         elif result is not None and result.exit_code == RUNS_ALREADY:
             self._go_on(sid, service)
         elif result is not None and result.exit_code != OK:
-            reason = f"Failed to migrate to {service.target}: {result.error}"
+            reason = Message("Failed to migrate to {target}: {error}", target=service.target, error=result.error)
             self._go_on(sid, self._note(sid, moves_s=self.now.now_s + int(MOVE_AGAIN_S)), reason)
         elif not fencing.is_online(self.now, service.node):
             self._revoke(sid, service)
@@ -306,7 +313,7 @@ class _Round:
 
     def _revoke(self, sid: str, service: Service) -> None:
         self._mark(service.node)
-        self._enter(sid, "fence", reason=f"{service.node} is not responding.")
+        self._enter(sid, "fence", reason=Message("{node} is not responding.", node=service.node))
 
     def _mark(self, node: str) -> None:
         self.status.fences.setdefault(node, Fence(self.status.serial + 1, self.now.now_s))

@@ -10,6 +10,7 @@ from cluster.availability.affinities import Affinities, affinities
 from cluster.availability.loads import Loads, nodes_of
 from cluster.availability.situation import Situation
 from cluster.availability.status import Service, Status
+from cluster.message import Message
 
 Preference = Literal["stay", "best", "next"]  # where it is if it may; wherever is best; not where it has failed
 
@@ -49,14 +50,14 @@ class Placing:
             return Choice(here)
         able = self.able(sid)
         if alone and guest.places is not None and not (able := [each for each in able if each in guest.places]):
-            return Choice("", guest.tie or "No other node is available.")
+            return Choice("", guest.tie or Message("No other node is available."))
         if not able:
-            return Choice("", "No other node is available.")
+            return Choice("", Message("No other node is available."))
         if not (able := [node for node in able if node == here or self.loads.has_room(sid, node)]):
-            return Choice("", "No node has enough free memory.")
+            return Choice("", Message("No node has enough free memory."))
         allowed = self.rules.priorities(sid, able)
         if not allowed:
-            return Choice("", f"Rule {self.rules.homes[sid].name} excludes all eligible nodes.")
+            return Choice("", Message("Rule {name} excludes all eligible nodes.", name=self.rules.homes[sid].name))
         opponents, companions = self.opponents(sid), self._companions(sid)
         is_well = here in allowed and (here in companions or here not in opponents)
         if preference == "stay" and is_well and not self._now.resources[sid].failback:
@@ -65,7 +66,7 @@ class Placing:
         if preference == "next" and not (nodes := [node for node in nodes if node not in service.failed_nodes]):
             return Choice("", "It has failed on every node that it may use.")
         if not (nodes := [node for node in nodes if node not in opponents]):
-            return Choice("", "Anti-affinity rules exclude all eligible nodes.")
+            return Choice("", Message("Anti-affinity rules exclude all eligible nodes."))
         return self._among(sid, nodes, companions, preference, alone)
 
     def able(self, sid: str) -> list[str]:
@@ -99,27 +100,29 @@ class Placing:
     def _among(self, sid: str, nodes: list[str], companions: Counter[str], how: Preference, alone: bool) -> Choice:
         service, reason = self.services[sid], ""
         if len(nodes) < len(self.able(sid)) and sid in self.rules.homes:
-            reason = f"Rule {self.rules.homes[sid].name} prefers this node."
+            reason = Message("Rule {name} prefers this node.", name=self.rules.homes[sid].name)
         if joined := [node for node in nodes if node in companions]:
             # In a tie, follow a companion that is moving, or else stay: leaving would draw back one that just arrived.
             targets = {self.services[each].target for each in self.bundle(sid)[1:]}
             nodes = [min(joined, key=lambda node: (-companions[node], node not in targets, node != service.node, node))]
-            reason = "The other guests of its affinity rule are on this node."
+            reason = Message("The other guests of its affinity rule are on this node.")
         if service.maintenance_node in nodes:
-            return Choice(service.maintenance_node, "The guest ran on this node before maintenance.")
+            return Choice(service.maintenance_node, Message("The guest ran on this node before maintenance."))
         if how == "stay" and service.node in nodes:
             return Choice(service.node)
         if len(nodes) == 1:
             return Choice(nodes[0], reason or self._only(sid))
         if alone and (copies := self._now.guests[sid].copies):
-            return Choice(max(nodes, key=lambda node: copies.get(node, 0)), "This node has the newest replica.")
-        fewest = "This node has the fewest HA guests." if self.loads.scheduler == "basic" else ""
-        return Choice(self.loads.ranked(sid, nodes)[0], fewest or "This node gives the best load balance.")
+            return Choice(
+                max(nodes, key=lambda node: copies.get(node, 0)), Message("This node has the newest replica.")
+            )
+        fewest = Message("This node has the fewest HA guests.") if self.loads.scheduler == "basic" else ""
+        return Choice(self.loads.ranked(sid, nodes)[0], fewest or Message("This node gives the best load balance."))
 
     def _only(self, sid: str) -> str:
         if sid in self.rules.apart:
-            return "Only this node satisfies the anti-affinity rules."
-        return "This is the only eligible node."
+            return Message("Only this node satisfies the anti-affinity rules.")
+        return Message("This is the only eligible node.")
 
 
 def highest(priorities: dict[str, int]) -> list[str]:

@@ -10,6 +10,7 @@ import msgspec
 from cluster.errors import wrong_field
 from cluster.formats import sections
 from cluster.formats.sections import Section
+from cluster.message import Message
 
 PATH = "ha/resources.cfg"
 STATES = ("started", "stopped", "disabled", "ignored")
@@ -70,7 +71,7 @@ def changed(data: bytes, sid: str, values: Mapping[str, str | None] | None) -> b
     merged = kept | {key: text and _checked(key, text) for key, text in values.items()}
     new = sections.replaced(data, kind, name, Section(kind, name, {key: text for key, text in merged.items() if text}))
     if values.get("after") and _waits_for_itself(parse(new)[0], sid):
-        raise wrong_field("after", "The guest would wait for itself.")
+        raise wrong_field("after", Message("The guest would wait for itself."))
     return new
 
 
@@ -84,7 +85,7 @@ def _checked(key: str, text: str) -> str:
     if key == "after":
         words = Section("", "", {key: text}).listed(key)
         if len(_after(words)) != len(words):
-            raise wrong_field(key, "Must be like 101, or 101:5432 with a port.")
+            raise wrong_field(key, Message("Must be like 101, or 101:5432 with a port."))
         return after_text(Resource(after=_after(words)))
     if len(text) > COMMENT_MAX or not text.isprintable():
         raise wrong_field(key, f"Must be one line of at most {COMMENT_MAX} characters.")

@@ -12,6 +12,7 @@ from cluster.availability import resources
 from cluster.errors import wrong_field
 from cluster.formats import sections
 from cluster.formats.sections import Section
+from cluster.message import Message
 
 PATH, GROUPS_PATH = "ha/rules.cfg", "ha/groups.cfg"
 OF_NODES, OF_GUESTS = "node-affinity", "resource-affinity"
@@ -104,14 +105,14 @@ def nodes_text(rule: Rule) -> str:
 def _lacking(section: Section) -> tuple[str, str] | None:
     """The key that is not as it must be, and why."""
     if section.kind not in REQUIRED:
-        return "type", f"Must be {OF_NODES} or {OF_GUESTS}."
+        return "type", Message("Must be {of_nodes} or {of_guests}.", of_nodes=OF_NODES, of_guests=OF_GUESTS)
     if not section.listed("resources"):
-        return "resources", "Name at least one guest."
+        return "resources", Message("Name at least one guest.")
     if section.kind == OF_GUESTS:
         is_known = section.properties.get("affinity", "").lower() in ("positive", "negative")
-        return None if is_known else ("affinity", "Must be positive or negative.")
+        return None if is_known else ("affinity", Message("Must be positive or negative."))
     nodes = section.listed("nodes")
-    return None if nodes and all(map(_NODE.fullmatch, nodes)) else ("nodes", "Must be like alpha:2,beta.")
+    return None if nodes and all(map(_NODE.fullmatch, nodes)) else ("nodes", Message("Must be like alpha:2,beta."))
 
 
 def _rule(section: Section) -> Rule:

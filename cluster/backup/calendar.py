@@ -15,6 +15,7 @@ from datetime import UTC, date, datetime, timedelta, tzinfo
 from functools import lru_cache
 
 from cluster.errors import InvalidInput
+from cluster.message import Message
 
 LENGTH_MAX = 128
 YEAR_END = 2200  # no event comes in this year or later
@@ -104,19 +105,19 @@ class CalendarEvent:
 def read_event(text: str) -> CalendarEvent:
     """Raises InvalidInput, for the field `schedule`."""
     if len(text) > LENGTH_MAX:
-        raise _refusal(f"A schedule has at most {LENGTH_MAX} characters.")
+        raise _refusal(Message("A schedule has at most {length_max} characters.", length_max=LENGTH_MAX))
     parts = text.lower().split()
     if in_utc := parts[-1:] == ["utc"]:
         parts.pop()
     if not parts:
-        raise _refusal("A schedule needs a weekday, a date or a time, as in mon..fri 21:00.")
+        raise _refusal(Message("A schedule needs a weekday, a date or a time, as in mon..fri 21:00."))
     if len(parts) == 1:
         parts = _WORDS.get(parts[0], parts[0]).split()
     weekdays = _weekdays(parts.pop(0)) if parts[0][0].isalpha() else tuple(range(7))
     day = parts.pop(0).split("-") if parts and "-" in parts[0] else ["*", "*"]
     time = parts.pop(0).split(":") if parts else ["0", "0"]
     if parts or len(day) > 3 or len(time) > 3:
-        raise _refusal("A schedule is weekdays, a date and a time, in this order, as in sat *-1..7 15:00.")
+        raise _refusal(Message("A schedule is weekdays, a date and a time, in this order, as in sat *-1..7 15:00."))
     year, month, number = ["*", *day][-3:]
     hour, minute, second = ["*", time[0], "0"] if len(time) == 1 else [*time, "0"][:3]
     return CalendarEvent(
@@ -145,12 +146,19 @@ def _weekday(name: str) -> int:
     for number, full in enumerate(_WEEKDAYS):
         if name in (full, full[:3]):
             return number
-    raise _refusal(f"'{name}' is not a weekday. Use mon, tue, wed, thu, fri, sat or sun.")
+    raise _refusal(Message("'{name}' is not a weekday. Use mon, tue, wed, thu, fri, sat or sun.", name=name))
 
 
 def _values(text: str, first: int, end: int) -> tuple[int, ...]:
     """A month or day 0 may be written, as where a step begins, and never comes."""
-    wrong = _refusal(f"'{text}' does not fit here: this part of a schedule goes from {first} to {end - 1}.")
+    wrong = _refusal(
+        Message(
+            "'{text}' does not fit here: this part of a schedule goes from {first} to {end}.",
+            text=text,
+            first=first,
+            end=end - 1,
+        )
+    )
     if every := _EVERY.fullmatch(text):
         if (step := int(every[1] or 1)) not in range(1, end):
             raise wrong
@@ -163,7 +171,7 @@ def _values(text: str, first: int, end: int) -> tuple[int, ...]:
         start, step = int(numbers[1]), int(numbers[3] or 1)
         last = int(numbers[2]) if numbers[2] else end - 1 if numbers[3] else start
         if start > last:
-            raise _refusal(f"The range {part} ends before it begins.")
+            raise _refusal(Message("The range {part} ends before it begins.", part=part))
         found |= set(range(start, last + 1, step)) if step else {start}
     return tuple(sorted(one for one in found if one >= first))
 

@@ -12,6 +12,7 @@ from cluster.guests.drives import DriveWish, Wish, read_wish
 from cluster.guests.firmware import STATE_DISKS, TPM_DISK
 from cluster.guests.keys import Kind, is_drive, is_mount, series_of
 from cluster.guests.properties import is_true, parse_properties, render_properties, size_bytes
+from cluster.message import Message
 
 _OF_ITS_STATE = ("lock", "parent", "vmstate", "runningmachine", "runningcpu", "migration_target")
 _HOW_IT_STARTS = ("lxc.init.", "lxc.signal.")
@@ -131,7 +132,7 @@ def _of_machine(
             values[key] = before[key]
         elif key in _disks(values):
             del values[key]
-            notes.append(f"{key} is not in the backup and is skipped.")
+            notes.append(Message("{key} is not in the backup and is skipped.", key=key))
     config.main = values
     return wishes
 

@@ -18,6 +18,7 @@ from cluster.errors import InvalidInput, wrong_field
 from cluster.formats import sections
 from cluster.formats.sections import Section, is_true
 from cluster.formats.text import read_text
+from cluster.message import Message
 
 PATH = "jobs.cfg"
 JOB, DRILL, EXCUSE = "vzdump", "drill", "excuse"
@@ -106,7 +107,9 @@ def read(data: bytes) -> JobFile:
     drill = Job(DRILL, NIGHTLY, {**DRILL_DEFAULTS, **written})
     excuses = {int(one.name): one.values.get("comment", "") for one in every if one.kind == EXCUSE and _is_id(one.name)}
     never = [
-        f"{each.name} never runs because its schedule is invalid." for each in (*jobs.values(), drill) if not each.event
+        Message("{name} never runs because its schedule is invalid.", name=each.name)
+        for each in (*jobs.values(), drill)
+        if not each.event
     ]
     return JobFile(jobs, drill, excuses, (*map(str, parsed.notes), *never))
 
@@ -145,13 +148,13 @@ def changed(before: Mapping[str, str], given: Mapping[str, str], delete: Collect
 def check_job(job: Job) -> None:
     """Raises InvalidInput."""
     if not (job.is_on("all") or job.is_on(STORE) or job.values.keys() & {"vmid", "pool", "tag"}):
-        raise wrong_field("vmid", "select guests, a pool, a tag or all guests")
+        raise wrong_field("vmid", Message("select guests, a pool, a tag or all guests"))
 
 
 def check_id(name: str) -> None:
     """Of a new job. Raises InvalidInput."""
     if not _ID.fullmatch(name):
-        raise wrong_field("id", "must begin with a letter, and have 2 to 50 letters, digits, - and _")
+        raise wrong_field("id", Message("must begin with a letter, and have 2 to 50 letters, digits, - and _"))
 
 
 def with_excuse(data: bytes, guest_id: int, reason: str | None) -> bytes:
@@ -159,7 +162,9 @@ def with_excuse(data: bytes, guest_id: int, reason: str | None) -> bytes:
     if reason is None:
         return written(data, EXCUSE, str(guest_id), None)
     if not 0 < len(reason := reason.strip()) <= COMMENT_MAX:
-        raise wrong_field("reason", f"enter a reason of at most {COMMENT_MAX} characters")
+        raise wrong_field(
+            "reason", Message("enter a reason of at most {comment_max} characters", comment_max=COMMENT_MAX)
+        )
     return written(data, EXCUSE, str(guest_id), {"comment": reason})
 
 
@@ -188,7 +193,7 @@ def _check(key: str, value: str) -> None:
     elif not all(line.isprintable() for line in (value.split("\n") if key == _SEVERAL else [value])):
         raise wrong_field(key, "must be one line")
     elif key in ("vmid", "exclude") and not all(map(_is_id, Section("", "", {key: value}).listed(key))):
-        raise wrong_field(key, "must be guest IDs separated by commas")
+        raise wrong_field(key, Message("must be guest IDs separated by commas"))
 
 
 def _values(section: Section) -> dict[str, str]:

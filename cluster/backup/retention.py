@@ -13,6 +13,7 @@ from typing import Literal
 from cluster.errors import InvalidInput
 from cluster.formats.key_values import read_property_string
 from cluster.formats.sections import is_true
+from cluster.message import Message
 
 Mark = Literal["keep", "remove", "protected", "renamed"]
 
@@ -57,7 +58,7 @@ def read_retention(text: str) -> Retention:
         if option not in OPTIONS:
             raise _refusal(f"Retention has no option {option}.")
         if not (count.isascii() and count.isdigit() and len(count) < 10):
-            raise _refusal(f"{option} must be a whole number of at least 0.")
+            raise _refusal(Message("{option} must be a whole number of at least 0.", option=option))
     retention = {option: int(written[option]) for option in OPTIONS if int(written.get(option, 0))}
     if retention and is_true(keeps_all):
         raise _refusal("keep-all cannot be combined with another option.")

@@ -8,25 +8,7 @@ InvalidInput, NoQuorum, OutcomeUnknown as it applies.
 
 from __future__ import annotations
 
-from cluster.control.realm_requests import OpenIdAddress as OpenIdAddress
-from cluster.control.realm_requests import OpenIdLogin as OpenIdLogin
-from cluster.control.realm_requests import RealmAdd as RealmAdd
-from cluster.control.realm_requests import RealmChange as RealmChange
-from cluster.control.realm_requests import RealmList as RealmList
-from cluster.control.realm_requests import RealmRemove as RealmRemove
-from cluster.control.realm_requests import RealmShow as RealmShow
-from cluster.control.realm_requests import RealmSync as RealmSync
 from cluster.control.request import Request
-from cluster.control.session_requests import FactorAdd as FactorAdd
-from cluster.control.session_requests import FactorChange as FactorChange
-from cluster.control.session_requests import FactorRemove as FactorRemove
-from cluster.control.session_requests import FactorsList as FactorsList
-from cluster.control.session_requests import FactorsOf as FactorsOf
-from cluster.control.session_requests import FactorsUnlock as FactorsUnlock
-from cluster.control.session_requests import SessionEnd as SessionEnd
-from cluster.control.session_requests import SessionEndAll as SessionEndAll
-from cluster.control.session_requests import SessionList as SessionList
-from cluster.control.session_requests import SignOut as SignOut
 from cluster.secret import Secret
 
 # --- who asks, and what they may ----------------------------------------------------------------------------------

@@ -5,7 +5,7 @@ Like `requests.py`, whose manner and rules hold here too.
 
 from __future__ import annotations
 
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.secret import Secret
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.control.requests import Request
+from cluster.control.request import Request
 
 
 class BackUp(Request, tag="backup.run"):

@@ -19,9 +19,10 @@ import msgpack  # type: ignore[import-untyped]
 from cluster.control import failures
 from cluster.control.framing import HEADER, Deframer, frame
 from cluster.errors import Forbidden, OutcomeUnknown, QuireError, Unavailable
+from cluster.message import Message
 
 if TYPE_CHECKING:
-    from cluster.control.requests import Request
+    from cluster.control.request import Request
 
 CALL_TIMEOUT_S = 10.0
 # For whoever asks from a command line; pages say it without.
@@ -135,7 +136,12 @@ def unreachable(path: str, error: OSError, hint: str = "") -> QuireError:
 
 
 def unfinished(path: str, method: str, timeout_s: float, request_id: str | None) -> QuireError:
-    sentence = f"The daemon of this node did not answer {method} at {path} within {timeout_s:g} s."
+    sentence = Message(
+        "The daemon of this node did not answer {method} at {path} within {timeout_s} s.",
+        method=method,
+        path=path,
+        timeout_s=f"{timeout_s:g}",
+    )
     return OutcomeUnknown(sentence, request_id) if request_id else Unavailable(sentence)
 
 

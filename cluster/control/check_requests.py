@@ -82,3 +82,13 @@ class TokenPreflight(Request, tag="join-token.preflight"):
     port: int
     nonce: str
     links: dict[int, str] = {}
+
+
+class CheckNode(Request, tag="cluster.check"):
+    """Is this node fit to be, or become, a member? → [{code, severity: ok|warning|error, sentence}], never empty."""
+
+
+class VerifyCluster(Request, tag="cluster.verify"):
+    """Compare all nodes: configuration, key, store, certificates, versions, clocks. → {nodes: [{name, online,
+    config_version, config_digest, revision: [epoch, index], store_digest, version, clock_ms}], findings: [{node, code,
+    severity, sentence, advice}]}. Raises NotInCluster."""

@@ -18,7 +18,7 @@ from cluster.control import failures, protocol
 from cluster.control.blocking import CALL_TIMEOUT_S, BlockingClient, lost, unfinished, unreachable
 from cluster.control.framing import HEADER, Deframer
 from cluster.control.line import BULK_BYTES, Line, StreamLine
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.control.responses import R, decode
 from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError

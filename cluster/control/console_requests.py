@@ -6,7 +6,7 @@ Each node answers for every machine of the cluster. The last three open a line (
 from __future__ import annotations
 
 from cluster.control.line import Line
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.secret import Secret
 
 

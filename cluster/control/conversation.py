@@ -19,7 +19,7 @@ import msgspec
 from cluster.control import protocol
 from cluster.control.framing import Deframer
 from cluster.control.line import Line
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.deadline import time_limit, time_limit_at
 from cluster.errors import Busy, InvalidInput, OutcomeUnknown, QuireError, Unavailable
 from cluster.secret import Secret

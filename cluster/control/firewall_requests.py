@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from cluster.control.requests import Request
+from cluster.control.request import Request
 
 Part = Literal["options", "rules", "aliases", "sets", "entries", "groups"]
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.secret import Secret
 
 # --- what there is ----------------------------------------------------------------------------------------------------

@@ -5,7 +5,7 @@ A hindrance is {cause, way_out}, a forecast {size, duration_s, pause_s, slowed}.
 
 from __future__ import annotations
 
-from cluster.control.requests import Request
+from cluster.control.request import Request
 
 
 class PlanMigration(Request, tag="guest.migration-plan"):

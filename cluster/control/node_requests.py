@@ -5,10 +5,8 @@ Like `requests.py`, whose manner and rules hold here too; apart from it so that 
 
 from __future__ import annotations
 
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.secret import Secret
-
-# --- other nodes ----------------------------------------------------------------------------------------------------
 
 
 class LocateNode(Request, tag="node.locate"):
@@ -31,13 +29,6 @@ class ForwardCall(Request, tag="node.forward"):
     body: bytes = b""
 
 
-class RootSession(Request, tag="access.root-session"):
-    """→ {file, address, port, fingerprint}: where this node's site is, and a file that only root can read, with a
-    ticket of root@pam and its anti-forgery token: {ticket, CSRFPreventionToken}. Who reads it removes it."""
-
-    user: str = "root@pam"
-
-
 class NodeHistory(Request, tag="node.history"):
     """A committed node's figures over time, as this node heard them. `frame` is recent (five minutes), hour, day, week,
     month, year or decade.
@@ -54,110 +45,11 @@ class NodeCounts(Request, tag="node.counts"):
     of this node that have ended since it started. Read from memory, so that it may be asked every few seconds."""
 
 
-# --- this host ------------------------------------------------------------------------------------------------------
+class PeerHistory(Request, tag="peer.history"):
+    """What another member lacks, for its catching up. `proof` authenticates the asking node (see control/peer.py).
+    → {chunk: bytes, more: int|null}: while `more` is not null, ask again with `offset` = more and the same proof."""
 
-
-class HostTime(Request, tag="host.time"):
-    """→ {time, localtime, timezone}: seconds since 1970, the same plus the zone's offset, and the zone's name."""
-
-
-class HostShutdown(Request, tag="host.shutdown"):
-    """If the host is shutting down, migrate or shut down its guests. → {upid}, which is empty otherwise."""
-
-    user: str = "root@pam"
-
-
-class HostDns(Request, tag="host.dns"):
-    """→ {search?, dns1?, dns2?, dns3?}: what resolv.conf says."""
-
-
-class HostNames(Request, tag="host.names"):
-    """→ {data, digest}: /etc/hosts and its SHA-1."""
-
-
-class HostServices(Request, tag="host.services"):
-    """→ [{name, service, desc, state, active-state, unit-state}]: the services a cluster leans on."""
-
-
-class HostUpdates(Request, tag="host.updates"):
-    """→ [{Package, Title, Version, OldVersion, Origin, …}]: those that wait for a newer version. Raises Unavailable."""
-
-
-class HostVersions(Request, tag="host.versions"):
-    """→ [{Package, Version, OldVersion, CurrentState, …}]: those a cluster leans on. Raises Unavailable."""
-
-
-class HostJournal(Request, tag="host.journal"):
-    """→ {lines: [str], total, first, last}: the host's journal, oldest first; `since` and `until` are seconds since
-    1970. With `last` so many of the end; else from `start` on, at most `limit`. `first` and `last` of the answer are
-    cursors, to be given as `before` or `after` the next time. Raises Unavailable where none is kept."""
-
-    start: int = 0
-    limit: int = 50
-    last: int | None = None
-    since: int | None = None
-    until: int | None = None
-    service: str | None = None
-    after: str = ""
-    before: str = ""
-    user: str = "root@pam"
-
-
-class NodeCertificates(Request, tag="node.certificates"):
-    """→ [{filename, subject, issuer, fingerprint, notbefore, notafter, san, public-key-type, public-key-bits, pem}]."""
-
-
-class CustomCertificateSet(Request, tag="node.certificate-set"):
-    """→ a row as `NodeCertificates` has them. Serve this on the node's web port: PEM text, the node's own certificate
-    first. Without `key` that of the one before stays. Raises InvalidInput; Conflict without `force` where there is
-    one already."""
-
-    node: str
-    certificates: str
-    key: Secret | None = None
-    force: bool = False
-    user: str = "root@pam"
-
-
-class CustomCertificateRemove(Request, tag="node.certificate-remove"):
-    """→ null. Serve the cluster's own certificate again."""
-
-    node: str
-    user: str = "root@pam"
-
-
-class QdeviceStatus(Request, tag="cluster.qdevice"):
-    """→ {key: text}: what corosync-qdevice says of itself; {} where none runs."""
-
-
-class ClusterTasks(Request, tag="task.cluster"):
-    """→ [TaskState]: recent tasks of all nodes, newest first, of nodes that are away as last heard."""
-
-
-class BridgeList(Request, tag="bridges"):
-    """→ [{bridge, ports: [name], own: 0|1, until?}]: `own` ones are kept by this node, one with `until` is on trial."""
-
-    user: str
-
-
-class BridgeMake(Request, tag="bridge.make"):
-    """→ {upid}: it is there, and goes again unless confirmed in time. Raises InvalidInput, Conflict, Unavailable."""
-
-    user: str
-    bridge: str
-    port: str
-    confirm_s: int
-
-
-class BridgeConfirm(Request, tag="bridge.confirm"):
-    """→ null. Raises NotFound."""
-
-    user: str
-    bridge: str
-
-
-class BridgeRemove(Request, tag="bridge.remove"):
-    """→ null. Raises NotFound, and Conflict while machines are on it."""
-
-    user: str
-    bridge: str
+    node_id: int
+    proof: Secret
+    body: bytes
+    offset: int = 0

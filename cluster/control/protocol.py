@@ -8,40 +8,18 @@ frames are cut is `framing.py`; how errors travel is `failures.py`.
 
 from __future__ import annotations
 
+import importlib
+import pkgutil
 import re
 from collections.abc import Iterator
 from typing import Any
 
 import msgspec
 
-from cluster import codec
-from cluster.control import (  # noqa: F401 - so that their requests are known
-    access_requests,
-    alert_requests,
-    availability_requests,
-    backup_requests,
-    before_join_requests,
-    check_requests,
-    console_requests,
-    container_requests,
-    event_requests,
-    failures,
-    firewall_requests,
-    guest_requests,
-    import_requests,
-    job_requests,
-    link_requests,
-    migration_requests,
-    node_requests,
-    plan_requests,
-    replication_requests,
-    storage_requests,
-    token_requests,
-    what_if_requests,
-    witness_requests,
-)
+from cluster import codec, control
+from cluster.control import failures
 from cluster.control.framing import frame
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import InvalidInput, QuireError
 from cluster.secret import Secret, hidden, revealed
 
@@ -80,6 +58,9 @@ def _family(root: type[Request]) -> Iterator[type[Request]]:
         yield from _family(child)
 
 
+for _module in pkgutil.iter_modules(control.__path__):
+    if _module.name.endswith("_requests"):
+        importlib.import_module(f"{control.__name__}.{_module.name}")
 REQUESTS: dict[str, type[Request]] = {str(each.__struct_config__.tag): each for each in _family(Request)}
 
 _asked = msgspec.msgpack.Decoder(Asked, dec_hook=hidden)

@@ -19,7 +19,7 @@ from pathlib import Path
 
 from cluster.control import protocol
 from cluster.control.conversation import Admission, Conversation, Handler, Handlers, LineHandler, StreamHandler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.deadline import time_limit
 from cluster.errors import Busy, Conflict, Forbidden, QuireError, Unavailable
 

@@ -106,3 +106,56 @@ class FactorsUnlock(Request, tag="access.tfa-unlock"):
 
     user: str
     userid: str
+
+
+class ClusterMark(Request, tag="cluster.mark"):
+    """→ {mark: 16 hexadecimal digits} of the authority whose cluster signs tickets here: another one after a join."""
+
+
+class Login(Request, tag="access.login"):
+    """Check a password (or, as PVE allows, a valid ticket given as password) and issue a ticket.
+    → {username, ticket, CSRFPreventionToken, cap, clustername?}, or with a second factor to be given {username, ticket,
+    CSRFPreventionToken, NeedTFA: 1}: half a ticket, to come back as `ticket` with `kind:code` as the password. `origin`
+    is the site that is signed in to, https://host:port: security keys work at the one they were registered at.
+    With `verify` nothing is issued and no session begins: → {username, cap}; who has a second factor proves it by a
+    ticket. Raises Unauthenticated, one sentence for every cause; SecondFactorMissing where one is due and cannot be
+    given."""
+
+    username: str
+    password: Secret
+    address: str = ""
+    ticket: Secret = Secret()
+    verify: bool = False
+    origin: str = ""
+
+
+class CheckTicket(Request, tag="access.check-ticket"):
+    """→ {username, issued_s}. Raises Unauthenticated."""
+
+    ticket: Secret
+
+
+class CheckCsrf(Request, tag="access.check-csrf"):
+    """→ null. Raises Unauthenticated."""
+
+    token: Secret
+    username: str
+
+
+class RenewAfterJoin(Request, tag="access.renew-after-join"):
+    """For the browser session that started this node's join: the ticket of the node's former, stand-alone life
+    → a ticket of the cluster's, for the same user, once the join succeeded and for ten minutes after.
+    Same result as Login."""
+
+    ticket: Secret
+
+
+class WebFiles(Request, tag="web.files"):
+    """What the web process needs from the daemon. → {certificate: path, key: path, secret_key: str}"""
+
+
+class RootSession(Request, tag="access.root-session"):
+    """→ {file, address, port, fingerprint}: where this node's site is, and a file that only root can read, with a
+    ticket of root@pam and its anti-forgery token: {ticket, CSRFPreventionToken}. Who reads it removes it."""
+
+    user: str = "root@pam"

@@ -31,6 +31,7 @@ from cluster.engine.corosync_group import Group
 from cluster.engine.corosync_links import LinkCounter
 from cluster.engine.corosync_status import read_running, read_status
 from cluster.errors import CorosyncError, Unavailable
+from cluster.message import Message
 from cluster.model import Member
 
 CONNECT_TIMEOUT_S, CALL_TIMEOUT_S = 30.0, 10.0
@@ -216,7 +217,7 @@ class CorosyncEngine:
         close_apart(self._detach())
         if on_event is not None:
             how = f"{error.call}: {error.status}" if isinstance(error, CorosyncError) else error.message
-            on_event(EngineLost(f"The connection to corosync was lost ({how})."))
+            on_event(EngineLost(Message("The connection to corosync was lost ({how}).", how=how)))
 
     def _emit(self, event: EngineEvent) -> None:
         """A listener that fails is reported and hears the next event all the same: it may not be skipped."""

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 from cluster.events.recorded import Recorded
+from cluster.message import Message
 
 BEFORE_S, AFTER_S = 60.0, 5.0  # how far from its effect a cause may lie; links are looked at only now and then
 TASK_S = 600.0
@@ -58,18 +59,18 @@ def _node_gone(at: Placed, past: Past) -> str:
     gone = at.event.about
     stopped_s = _stopped(gone, at, past)
     if stopped_s is not None:
-        return f"because its service was stopped at {clock(stopped_s)}"
+        return Message("because its service was stopped at {stopped_s}", stopped_s=clock(stopped_s))
     for one in past.near(at):
         if one.event.code == "node-removed" and one.event.about == gone:
-            return f"because it was removed from the cluster at {clock(one.time_s)}"
+            return Message("because it was removed from the cluster at {time_s}", time_s=clock(one.time_s))
     down = _links_down(at, past)
     if down:
         return down
     for one in past.near(at, BEFORE_S, TASK_S):
         if one.node == gone and one.event.code == "started-unclean":
-            return f"because its service ended unexpectedly; it restarted at {clock(one.time_s)}"
+            return Message("because its service ended unexpectedly; it restarted at {time_s}", time_s=clock(one.time_s))
         if one.node == gone and one.event.code == "engine-lost":
-            return f"because its cluster engine failed: {one.event.sentence}"
+            return Message("because its cluster engine failed: {sentence}", sentence=one.event.sentence)
     return ""
 
 
@@ -109,9 +110,9 @@ def _node_here(at: Placed, past: Past) -> str:
     ends = {at.node, at.event.about}
     for one in past.near(at):
         if one.node == at.event.about and one.event.code in ("started", "started-unclean"):
-            return f"because its service started at {clock(one.time_s)}"
+            return Message("because its service started at {time_s}", time_s=clock(one.time_s))
         if one.event.code == "link-up" and {one.node, one.event.about} == ends:
-            return f"because link {one.event.link} came up at {clock(one.time_s)}"
+            return Message("because link {link} came up at {time_s}", link=one.event.link, time_s=clock(one.time_s))
     return ""
 
 
@@ -141,11 +142,11 @@ def _read_only(at: Placed, past: Past) -> str:
         if one.event.code in _VERBS and 0 <= since_s <= AFTER_S:
             moved = moved or f"because {one.event.about} {_VERBS[one.event.code]}"
         if one.event.code == "quorum-lost":
-            return f"because quorum was lost at {clock(one.time_s)}"
+            return Message("because quorum was lost at {time_s}", time_s=clock(one.time_s))
         if one.event.code == "store-trouble":
-            return f"because of this node's disk: {one.event.sentence}"
+            return Message("because of this node's disk: {sentence}", sentence=one.event.sentence)
         if one.event.code == "engine-lost":
-            return f"because its cluster engine failed at {clock(one.time_s)}"
+            return Message("because its cluster engine failed at {time_s}", time_s=clock(one.time_s))
     return moved
 
 
@@ -154,9 +155,9 @@ def _writable(at: Placed, past: Past) -> str:
         if one.event.code == "store-writable" and one.event.mono_s < at.event.mono_s:
             return ""  # what was before explains that one
         if one.event.code == "quorum-gained":
-            return f"because quorum was restored at {clock(one.time_s)}"
+            return Message("because quorum was restored at {time_s}", time_s=clock(one.time_s))
         if one.event.code == "store-well":
-            return "because its disk recovered"
+            return Message("because its disk recovered")
     return ""
 
 
@@ -164,11 +165,13 @@ def _link_down(at: Placed, past: Past) -> str:
     peer = at.event.about
     stopped_s = _stopped(peer, at, past)
     if stopped_s is not None:
-        return f"because the service of {peer} was stopped at {clock(stopped_s)}"
+        return Message(
+            "because the service of {peer} was stopped at {stopped_s}", peer=peer, stopped_s=clock(stopped_s)
+        )
     for one in past.near(at):
         theirs = one.node == peer and one.event.code == "link-down" and one.event.about == at.node
         if theirs and one.event.link == at.event.link:
-            return f"{peer} also reported it down at {clock(one.time_s)}"
+            return Message("{peer} also reported it down at {time_s}", peer=peer, time_s=clock(one.time_s))
     return ""
 
 
@@ -184,14 +187,20 @@ def _changed(at: Placed, past: Past) -> str:
             if one.time_s < at.time_s - 0.5:
                 ended.add(one.event.about)
         elif one.event.about not in ended:
-            return f"because of the task {_task_name(one.event.about)} started by {one.event.user}"
+            return Message(
+                "because of the task {about} started by {user}", about=_task_name(one.event.about), user=one.event.user
+            )
     return ""
 
 
 def _task_failed(at: Placed, past: Past) -> str:
     for one in past.near(at, BEFORE_S, 1.0):
         if one.node == at.node and one.event.code in ("quorum-lost", "node-gone"):
-            what = "quorum was lost" if one.event.code == "quorum-lost" else f"{one.event.about} went offline"
+            what = (
+                "quorum was lost"
+                if one.event.code == "quorum-lost"
+                else Message("{about} went offline", about=one.event.about)
+            )
             return f"{what} during the task, at {clock(one.time_s)}"
     return ""
 

@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 
 from cluster.events.recorded import PATHS_SHOWN, SENTENCE_CHARACTERS_MAX, Recorded
+from cluster.message import Message
 from cluster.model import ClusterState, NodeState, TaskState
 from cluster.replica.effects import Committed
 
@@ -87,10 +88,16 @@ def task(state: TaskState) -> Recorded:
     """A task's beginning, or its end."""
     what = f"{state.type} {state.id}".strip()
     if state.end_time_s is None:
-        return Recorded("task", "task-started", state.upid, f"Task {what} started.", user=state.user)
+        return Recorded("task", "task-started", state.upid, Message("Task {what} started.", what=what), user=state.user)
     fine = state.status == "OK" or state.status.startswith("WARNINGS")
     code = "task-ended" if fine else "task-failed"
-    return Recorded("task", code, state.upid, cut(f"Task {what} ended: {state.status}"), user=state.user)
+    return Recorded(
+        "task",
+        code,
+        state.upid,
+        cut(Message("Task {what} ended: {status}", what=what, status=state.status)),
+        user=state.user,
+    )
 
 
 def folded(first: Recorded, next_: Recorded) -> Recorded | None:
@@ -122,21 +129,23 @@ def _seen(now: ClusterState, kind: str, code: str, about: str, sentence: str) ->
 def _engine(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
     if before.problem != now.problem:
         code = "engine-lost" if now.problem else "engine-back"
-        yield _seen(now, "node", code, now.local_node, now.problem or "The cluster engine is available again.")
+        yield _seen(now, "node", code, now.local_node, now.problem or Message("The cluster engine is available again."))
 
 
 def _nodes(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
     for node in now.nodes:
         known = before.node(node.name)
         if known is None and before.name and before.name == now.name:
-            yield _seen(now, "membership", "node-added", node.name, f"{node.name} was added to the cluster.")
+            yield _seen(
+                now, "membership", "node-added", node.name, Message("{name} was added to the cluster.", name=node.name)
+            )
         was = known.online if known is not None else None
         if node.online and not was and not node.local:
-            yield _seen(now, "membership", "node-here", node.name, f"{node.name} came online.")
+            yield _seen(now, "membership", "node-here", node.name, Message("{name} came online.", name=node.name))
         elif was and not node.online:
-            yield _seen(now, "membership", "node-gone", node.name, f"{node.name} went offline.")
+            yield _seen(now, "membership", "node-gone", node.name, Message("{name} went offline.", name=node.name))
     for node in _removed(before, now):
-        sentence = f"{node.name} was removed from the cluster."
+        sentence = Message("{name} was removed from the cluster.", name=node.name)
         yield _seen(now, "membership", "node-removed", node.name, sentence)
 
 
@@ -163,9 +172,11 @@ def _witness(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
         return
     if old.host != new.host:
         if old.host:
-            yield _seen(now, "quorum", "witness-removed", old.host, f"QDevice {old.host} was removed.")
+            yield _seen(
+                now, "quorum", "witness-removed", old.host, Message("QDevice {host} was removed.", host=old.host)
+            )
         if new.host:
-            yield _seen(now, "quorum", "witness-set-up", new.host, f"QDevice {new.host} was set up.")
+            yield _seen(now, "quorum", "witness-set-up", new.host, Message("QDevice {host} was set up.", host=new.host))
         return
     if not new.host or old.resting != new.resting:
         return
@@ -183,14 +194,14 @@ def _store(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
     if old.writable != new.writable:
         code = "store-writable" if new.writable else "store-read-only"
         sentence = (
-            "The configuration became writable."
+            Message("The configuration became writable.")
             if new.writable
-            else f"The configuration became read-only. {new.reason}"
+            else Message("The configuration became read-only. {reason}", reason=new.reason)
         )
         yield Recorded("store", code, now.local_node, cut(sentence))
     if old.trouble != new.trouble:
         code = "store-trouble" if new.trouble else "store-well"
-        yield Recorded("store", code, now.local_node, cut(new.trouble or "The configuration store recovered."))
+        yield Recorded("store", code, now.local_node, cut(new.trouble or Message("The configuration store recovered.")))
 
 
 def _lock(path: str, kind: str, locks: set[str]) -> str:

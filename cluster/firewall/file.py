@@ -9,6 +9,7 @@ import re
 from dataclasses import dataclass, field
 
 from cluster.formats.text import read_text
+from cluster.message import Message
 
 Row = dict[str, str]
 NAME = r"[A-Za-z][A-Za-z0-9_-]{0,63}"
@@ -62,7 +63,7 @@ def parse(data: bytes) -> FirewallFile:
             rows.append(row | ({"comment": comment} if comment else {}))
         else:
             kind = "" if text.startswith("[") else kind  # what follows belongs to no section that is known
-            found.notes.append(f"Line {number} is invalid and is ignored.")
+            found.notes.append(Message("Line {number} is invalid and is ignored.", number=number))
             found.comments.append(line.strip())
     return found
 

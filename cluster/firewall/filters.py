@@ -15,10 +15,14 @@ from cluster.firewall.cards import Card
 from cluster.firewall.file import FirewallFile, Row
 from cluster.firewall.matches import Context, Match, matches, service
 from cluster.firewall.options import options_of
+from cluster.message import Message
 
 TIMED_S = 60  # `enable` may be a time, and holds that long after it
 ADMIN_PORTS, TRANSFER_PORTS, WITNESS_PORTS = "22,3128,5900:5999", "60000:60050", "5402:5403"
-CLUSTERS_OWN, ALWAYS = "Cluster ports are always allowed.", "Essential network control traffic is allowed."
+CLUSTERS_OWN, ALWAYS = (
+    Message("Cluster ports are always allowed."),
+    Message("Essential network control traffic is allowed."),
+)
 _NEIGHBOURS, _NO_SENDERS = service("icmpv6", "130:136,143"), written("224.0.0.0/4,255.255.255.255,ff00::/8")
 _NOISE = (Match(dest=_NO_SENDERS), service("udp", "135,137:139,445,1900"), service("tcp", "135,139,445"))
 _ERRORS = (service("icmp", "3/4"), service("icmp", "11"), service("icmpv6", "2:3"))
@@ -94,11 +98,19 @@ class Filters:
             return []
         ports = [each if way == "in" else each[::-1] for each in (("68", "67"), ("546", "547"))]
         steps = [*self._connections(), *self._strangers()] if way == "in" else []
-        steps += [Step(service("udp", *each), "ACCEPT", "DHCP is allowed.") for each in ports if options["dhcp"] == "1"]
+        steps += [
+            Step(service("udp", *each), "ACCEPT", Message("DHCP is allowed."))
+            for each in ports
+            if options["dhcp"] == "1"
+        ]
         if way == "out":
             if options["radv"] != "1":
                 steps.append(
-                    Step(service("icmpv6", "134,137"), "DROP", "Router advertisements are disabled for the guest.")
+                    Step(
+                        service("icmpv6", "134,137"),
+                        "DROP",
+                        Message("Router advertisements are disabled for the guest."),
+                    )
                 )
             for card in cards:
                 if card.filtered and (own := self.own_addresses(file, card)) is not None:
@@ -106,7 +118,7 @@ class Filters:
                         Step(
                             Match(iface=card.key, not_from=own),
                             "DROP",
-                            "The source address does not belong to the NIC.",
+                            Message("The source address does not belong to the NIC."),
                         )
                     )
             steps += self._connections()
@@ -126,7 +138,7 @@ class Filters:
         corosync and the join check both send from the port that they listen on. So a peer that is not listed here yet
         (a joining node, a new link, a link given by name) passes as a tracked connection once this node contacts it."""
         network, nodes = self._network, written(",".join(self._network.nodes))
-        yield Step(Match(iface="lo"), "ACCEPT", "Loopback traffic is always allowed.")
+        yield Step(Match(iface="lo"), "ACCEPT", Message("Loopback traffic is always allowed."))
         links = written(",".join(network.links)) if way == "in" else None
         yield Step(service("udp", network.corosync)._replace(source=links), "ACCEPT", CLUSTERS_OWN)
         yield Step(_of_others(service("tcp", str(network.port)), nodes, way), "ACCEPT", CLUSTERS_OWN)
@@ -139,21 +151,25 @@ class Filters:
             yield Step(Match(state="invalid"), "DROP", "")
 
     def _strangers(self) -> Iterator[Step]:
-        yield Step(Match(source=self._names.own_set("blacklist")), "DROP", "The source is in the IP set blacklist.")
+        yield Step(
+            Match(source=self._names.own_set("blacklist")), "DROP", Message("The source is in the IP set blacklist.")
+        )
         if self.options["nosmurfs"] == "1":
-            yield Step(Match(source=_NO_SENDERS), "DROP", "The source address is invalid.")
+            yield Step(Match(source=_NO_SENDERS), "DROP", Message("The source address is invalid."))
 
     def _administration(self, way: str) -> Iterator[Step]:
         if way != "forward":
             ports = f"{self._network.port},{ADMIN_PORTS}" + f",{TRANSFER_PORTS}" * (way == "in")
             match = _of_others(service("tcp", ports), self._names.own_set("management"), way)
-            yield Step(match, "ACCEPT", "This port is open to the local network and the IP set management.")
+            yield Step(match, "ACCEPT", Message("This port is open to the local network and the IP set management."))
 
     def _nat_services(self, way: str) -> Iterator[Step]:
         """DHCP replies need a rule of their own: they are not tracked as answers to a broadcast."""
         for bridge in self._network.nat_bridges:
             for match in _NAT_SERVICES.get(way, ()):
-                yield Step(match._replace(iface=bridge), "ACCEPT", "The node serves DHCP and DNS on its NAT bridges.")
+                yield Step(
+                    match._replace(iface=bridge), "ACCEPT", Message("The node serves DHCP and DNS on its NAT bridges.")
+                )
 
     def _rules(self, rules: list[Row], way: str, whose: str, context: Context) -> Iterator[Step]:
         entered = set()
@@ -183,7 +199,11 @@ def _of_others(match: Match, others: Addresses, way: str) -> Match:
 
 
 def _policy(options: Row, way: str) -> Iterator[Step]:
-    policy, log, why = options[f"policy_{way}"], options[f"log_level_{way}"], "No rule matches, so the policy applies."
+    policy, log, why = (
+        options[f"policy_{way}"],
+        options[f"log_level_{way}"],
+        Message("No rule matches, so the policy applies."),
+    )
     if policy != "ACCEPT":
         yield from (Step(each, "ACCEPT", ALWAYS) for each in _ERRORS)
         if policy == "REJECT" or log != "nolog":

@@ -11,6 +11,7 @@ from cluster.firewall.addresses import Addresses, Names, Ranges, merged
 from cluster.firewall.file import OPTIONS, Row, Section
 from cluster.firewall.options import ACTIONS, LOG_LEVELS
 from cluster.firewall.protocols import ICMP, ICMP6, MACROS, MESSAGES, PROTOCOLS, WITH_PORTS
+from cluster.message import Message
 
 T = TypeVar("T")
 _MACROS = {name.lower(): text for name, text in MACROS.items()}
@@ -99,12 +100,12 @@ def _expanded(rule: Row) -> Iterator[Row]:
         yield rule
         return
     if rule["macro"].lower() not in _MACROS:
-        raise wrong_field("macro", f"there is no macro {rule['macro']}")
+        raise wrong_field("macro", Message("there is no macro {macro}", macro=rule["macro"]))
     for protocols, *ports in map(str.split, _MACROS[rule["macro"].lower()].split(";")):
         for proto in protocols.split("+"):
             own = dict(zip(("proto", "dport", "sport"), (proto, *ports), strict=False))
             if clash := [key for key in own if rule.get(key, own[key]).lower() != own[key]]:
-                raise wrong_field(clash[0], "is set by the macro")
+                raise wrong_field(clash[0], Message("is set by the macro"))
             yield rule | own
 
 
@@ -118,7 +119,7 @@ def _service(rule: Row, services: Mapping[str, int]) -> tuple[int | None, Ranges
     if "icmp-type" in given:
         raise wrong_field("icmp-type", "needs the protocol icmp, and no port")
     if given and proto not in WITH_PORTS:
-        raise wrong_field("proto", "must be tcp or udp where there is a port")
+        raise wrong_field("proto", Message("must be tcp or udp where there is a port"))
     return proto, _ranges("dport", rule.get("dport", ""), services), _ranges("sport", rule.get("sport", ""), services)
 
 

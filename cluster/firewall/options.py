@@ -6,6 +6,7 @@ import re
 from typing import Literal
 
 from cluster.firewall.file import FirewallFile, Row
+from cluster.message import Message
 
 Level = Literal["cluster", "node", "guest"]
 LOG_LEVELS = ("emerg", "alert", "crit", "err", "warning", "notice", "info", "debug", "nolog")
@@ -44,7 +45,7 @@ def normal(level: Level, key: str, text: str) -> str:
 def unused(file: FirewallFile, level: Level) -> list[str]:
     """A sentence for each that does nothing."""
     return [
-        f"Option {key} is not supported and is ignored."
+        Message("Option {key} is not supported and is ignored.", key=key)
         for key, text in file.options.items()
         if (key not in USED[level] and text not in ("0", "nolog") and key not in ("nftables", "ebtables"))
         or not normal(level, key, text)

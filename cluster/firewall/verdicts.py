@@ -9,8 +9,9 @@ from dataclasses import dataclass
 from cluster.firewall.addresses import Addresses, Ranges
 from cluster.firewall.filters import Step
 from cluster.firewall.matches import Match
+from cluster.message import Message
 
-UNFILTERED = Step(Match(), "ACCEPT", "The firewall is disabled.")
+UNFILTERED = Step(Match(), "ACCEPT", Message("The firewall is disabled."))
 
 
 @dataclass(frozen=True, slots=True)

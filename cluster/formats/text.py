@@ -9,6 +9,8 @@ import codecs
 import re
 from dataclasses import dataclass
 
+from cluster.message import Message
+
 _MARKS = ((codecs.BOM_UTF8, "utf-8"), (codecs.BOM_UTF16_LE, "utf-16-le"), (codecs.BOM_UTF16_BE, "utf-16-be"))
 _MARK_WITHIN = re.compile("^\N{ZERO WIDTH NO-BREAK SPACE}+", re.MULTILINE)  # of files that were joined
 _STRAY_BYTES = re.compile("[\udc80-\udcff]+")
@@ -48,10 +50,10 @@ def read_text(data: bytes, code_page: str = "") -> Text:
 
 def _oddity(encoding: str, decoded: str, *, marked: bool) -> str:
     if encoding != "utf-8":
-        return "characters in UTF-16"
+        return Message("characters in UTF-16")
     if marked:
-        return "a byte-order mark"
-    return "non-Unix line endings" if _LONE_RETURN.search(decoded) else ""
+        return Message("a byte-order mark")
+    return Message("non-Unix line endings") if _LONE_RETURN.search(decoded) else ""
 
 
 def _mended(body: bytes, code_page: str) -> str:

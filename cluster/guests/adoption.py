@@ -16,6 +16,7 @@ from cluster.guests import schema
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind, is_drive
 from cluster.guests.properties import parse_properties, render_properties
+from cluster.message import Message
 
 SECTION, UUID, XML = "adopted", "libvirt-uuid", "libvirt-xml"
 LXC_NAME = "lxc-name"
@@ -24,10 +25,10 @@ CHANGEABLE = frozenset(
     ["cmode", "description", "migrate_downtime", "migrate_speed", "name", "onboot", "protection", "startup", "tags"]
 )
 _BEYOND_US = {
-    "devices/hostdev": "It uses a host device.",
-    "devices/filesystem": "It uses a host directory.",
-    "devices/tpm": "Its TPM state would be lost.",
-    "devices/graphics[@passwd]": "Its display has a password that other users could read.",
+    "devices/hostdev": Message("It uses a host device."),
+    "devices/filesystem": Message("It uses a host directory."),
+    "devices/tpm": Message("Its TPM state would be lost."),
+    "devices/graphics[@passwd]": Message("Its display has a password that other users could read."),
 }
 
 
@@ -38,24 +39,28 @@ def is_adopted(config: GuestConfig) -> bool:
 def check_native(config: GuestConfig) -> None:
     if is_adopted(config) and config.kind is Kind.CONTAINER:
         raise Conflict(
-            "The configuration of an adopted container is managed in its LXC file. Release it to LXC to change it."
+            Message(
+                "The configuration of an adopted container is managed in its LXC file. Release it to LXC to change it."
+            )
         )
     if is_adopted(config):
         raise Conflict(
-            "An adopted VM keeps its libvirt configuration. Convert it to a native VM, or release it to libvirt."
+            Message(
+                "An adopted VM keeps its libvirt configuration. Convert it to a native VM, or release it to libvirt."
+            )
         )
 
 
 def obstacles(xml: str, live_xml: str) -> list[str]:
     """Why it cannot be adopted. `xml` is what it starts from, `live_xml` what it is now."""
     domain = ET.fromstring(xml)
-    found = [sentence for path, sentence in _BEYOND_US.items() if domain.find(path) is not None]
+    found: list[str] = [sentence for path, sentence in _BEYOND_US.items() if domain.find(path) is not None]
     if not all(_is_plain(key, disk) for key, disk in _disks(domain)):
-        found.append("It has a disk with an unsupported type or name.")
+        found.append(Message("It has a disk with an unsupported type or name."))
     if any(each.get("type") not in ("bridge", "network", "user") for each in domain.iterfind("devices/interface")):
-        found.append("It has a NIC that is not on a bridge.")
+        found.append(Message("It has a NIC that is not on a bridge."))
     if _drives(domain) != _drives(ET.fromstring(live_xml)):
-        found.append("Its disks change at its next start.")
+        found.append(Message("Its disks change at its next start."))
     return found
 
 

@@ -6,6 +6,7 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.guests.config import Values
 from cluster.guests.keys import series_of
 from cluster.guests.properties import parse_properties
+from cluster.message import Message
 
 SCREEN = "screen"
 
@@ -14,9 +15,9 @@ def screen_of(values: Values) -> str:
     """Raises Conflict when the machine has none."""
     vga = parse_properties(values.get("vga", ""), "type").get("type", "std")
     if vga.startswith("serial"):
-        raise Conflict(f"The VM uses serial port {vga} as its display. Open the serial console.")
+        raise Conflict(Message("The VM uses serial port {vga} as its display. Open the serial console.", vga=vga))
     if vga == "none":
-        raise Conflict("The VM has no display (vga: none).")
+        raise Conflict(Message("The VM has no display (vga: none)."))
     return SCREEN
 
 
@@ -28,5 +29,5 @@ def serial_of(values: Values, wanted: str = "") -> str:
     if wanted and wanted not in ports:
         raise InvalidInput(f"The machine has no {wanted}.", fields={"serial": f"one of {', '.join(ports) or 'none'}"})
     if not ports:
-        raise Conflict("The VM has no serial port. Add one under Hardware and restart the VM.")
+        raise Conflict(Message("The VM has no serial port. Add one under Hardware and restart the VM."))
     return wanted or (vga if vga in ports else ports[0])

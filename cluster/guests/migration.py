@@ -22,6 +22,7 @@ from cluster.guests.processors import OLDEST, Processor, common_model
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.snapshots import STATE_KEYS
 from cluster.guests.vlans import vlans_of
+from cluster.message import Message
 
 _STORAGE = r"[A-Za-z][A-Za-z0-9_.-]*"
 LOCAL = "local"  # where files of an adopted machine go
@@ -143,7 +144,7 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
     if problem := target.problem or target.lacks.get(migrant.config.kind):
         return Plan(target.name, hindrances=(Hindrance(problem),))
     if migrant.config.kind is Kind.CONTAINER and adoption.is_adopted(migrant.config):
-        return Plan(target.name, hindrances=(Hindrance("An adopted container cannot be migrated."),))
+        return Plan(target.name, hindrances=(Hindrance(Message("An adopted container cannot be migrated.")),))
     discs = {each: one.size for each, one in migrant.images.items() if is_iso(each) and each not in target.volumes}
     moved = Plan(target.name, tuple(_transfers(migrant, target, storages or {})), discs)
     needed = {*moved.room(), *(storage_of(each) for each in volumes_of(migrant.config) if source.shares(each))}
@@ -251,18 +252,29 @@ def _free_name(volume: str, guest_id: int, taken: set[str]) -> str:
 def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
     config = migrant.config
     if TPM_DISK in config.main and not target.loads_tpm and not is_true(config.main.get("template")):
-        yield Hindrance(f"{target.name} runs a release that cannot use the TPM state.", "Update that node first.")
+        yield Hindrance(
+            Message("{name} runs a release that cannot use the TPM state.", name=target.name),
+            Message("Update that node first."),
+        )
     if not target.tags_nics and not is_true(config.main.get("template")) and vlans_of(config.main):
-        yield Hindrance(f"{target.name} runs a release that cannot apply VLAN tags.", "Update that node first.")
+        yield Hindrance(
+            Message("{name} runs a release that cannot apply VLAN tags.", name=target.name),
+            Message("Update that node first."),
+        )
     if lock := config.main.get("lock"):
-        way_out = "Resume it first." if lock == "suspended" else "Wait for the running task to finish."
+        way_out = (
+            Message("Resume it first.") if lock == "suspended" else Message("Wait for the running task to finish.")
+        )
         yield Hindrance(f"{config.kind.title} is locked ({lock}).", way_out)
     for key in devices_of(config):
-        yield Hindrance(f"{key} is a local device.", "Remove it from the VM.")
+        yield Hindrance(Message("{key} is a local device.", key=key), Message("Remove it from the VM."))
     cards = (value for key, value in config.main.items() if (series_of(key) or ("",))[0] == "net")
     for bridge in sorted({parse_properties(card).get("bridge", "") for card in cards}):
         if bridge and target.bridges is not None and bridge not in target.bridges:
-            yield Hindrance(f"{target.name} has no bridge {bridge}.", "Create it under Datacenter → Networks.")
+            yield Hindrance(
+                Message("{name} has no bridge {bridge}.", name=target.name, bridge=bridge),
+                Message("Create it under Datacenter → Networks."),
+            )
 
 
 def _of_volumes(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindrance]:
@@ -271,19 +283,36 @@ def _of_volumes(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindra
         image = migrant.images.get(volume)
         if volume in adoption.own_files(migrant.config):
             if image is None:
-                yield Hindrance(f"{volume} is missing, or has a backing file.", "Convert it to a standalone image.")
+                yield Hindrance(
+                    Message("{volume} is missing, or has a backing file.", volume=volume),
+                    Message("Convert it to a standalone image."),
+                )
         elif is_of_host(volume) and migrant.config.kind is Kind.CONTAINER:
-            yield Hindrance(f"{volume} is a local directory.", "If all nodes have it, set shared=1.")
+            yield Hindrance(
+                Message("{volume} is a local directory.", volume=volume), Message("If all nodes have it, set shared=1.")
+            )
         elif is_of_host(volume):
-            yield Hindrance(f"{volume} is a local device.", "Remove it from the VM and its snapshots.")
+            yield Hindrance(
+                Message("{volume} is a local device.", volume=volume),
+                Message("Remove it from the VM and its snapshots."),
+            )
         elif source.shares(volume) or (not is_image(volume) and volume not in present):
             continue
         elif image is None:
-            yield Hindrance(f"{volume} cannot be read on {source.name}.", "Remove it from the VM.")
+            yield Hindrance(
+                Message("{volume} cannot be read on {name}.", volume=volume, name=source.name),
+                Message("Remove it from the VM."),
+            )
         elif is_iso(volume) and target.volumes.get(volume, image.size) != image.size:
-            yield Hindrance(f"{volume} is a different file on {target.name}.", "Remove it from the VM.")
+            yield Hindrance(
+                Message("{volume} is a different file on {name}.", volume=volume, name=target.name),
+                Message("Remove it from the VM."),
+            )
         elif not is_image(volume) and not is_iso(volume) and volume not in target.volumes:
-            yield Hindrance(f"{target.name} does not have {volume}.", "Copy it there, or to a shared storage.")
+            yield Hindrance(
+                Message("{name} does not have {volume}.", name=target.name, volume=volume),
+                Message("Copy it there, or to a shared storage."),
+            )
 
 
 def _of_transfers(migrant: Migrant, moved: Plan) -> Iterator[Hindrance]:
@@ -294,35 +323,52 @@ def _of_transfers(migrant: Migrant, moved: Plan) -> Iterator[Hindrance]:
     for each in moved.transfers:
         volume, other = each.volume, each.image.other_guest or owner_of(each.volume) or migrant.guest_id
         if other != migrant.guest_id:
-            yield Hindrance(f"VM {other} needs {volume} too.", "Move the disk so that each VM has its own copy.")
+            yield Hindrance(
+                Message("VM {other} needs {volume} too.", other=other, volume=volume),
+                Message("Move the disk so that each VM has its own copy."),
+            )
         elif is_image(volume) and volume.count("/") > 1:
-            yield Hindrance(f"{volume} is linked to a template.", "Move the disk so that each VM has its own copy.")
+            yield Hindrance(
+                Message("{volume} is linked to a template.", volume=volume),
+                Message("Move the disk so that each VM has its own copy."),
+            )
         elif volume.endswith(".subvol"):
-            yield Hindrance(f"{volume} is not a raw image and cannot be copied.")
+            yield Hindrance(Message("{volume} is not a raw image and cannot be copied.", volume=volume))
         elif paths[each.image.path] > 1:
-            yield Hindrance(f"{volume} is attached to the VM under two names.", "Remove it from the VM.")
+            yield Hindrance(
+                Message("{volume} is attached to the VM under two names.", volume=volume),
+                Message("Remove it from the VM."),
+            )
         elif each.mirrored and volume in in_snapshots:
-            cause = f"The snapshots in {volume} cannot be copied while the VM is running."
-            yield Hindrance(cause, "Migrate it offline, or delete the snapshots.")
+            cause = Message("The snapshots in {volume} cannot be copied while the VM is running.", volume=volume)
+            yield Hindrance(cause, Message("Migrate it offline, or delete the snapshots."))
         elif each.to != volume and volume in with_memory:
-            cause = f"{volume} would be renamed, but a snapshot with RAM refers to it."
-            yield Hindrance(cause, "Keep the storage, or delete that snapshot.")
+            cause = Message("{volume} would be renamed, but a snapshot with RAM refers to it.", volume=volume)
+            yield Hindrance(cause, Message("Keep the storage, or delete that snapshot."))
 
 
 def _of_storages(migrant: Migrant, moved: Plan, target: Host, missing: tuple[str, ...]) -> Iterator[Hindrance]:
-    way_out = "Choose another storage, or change this one at Datacenter → Storage."
+    way_out = Message("Choose another storage, or change this one at Datacenter → Storage.")
     for name in missing:
-        yield Hindrance(f"The storage '{name}' is not available on node '{target.name}'.", way_out)
+        yield Hindrance(
+            Message("The storage '{name}' is not available on node '{name2}'.", name=name, name2=target.name), way_out
+        )
     for name in sorted({storage_of(each.to) for each in moved.transfers} - set(missing)):
         if migrant.config.kind is Kind.CONTAINER:
             if "rootdir" not in target.storages[name].content:
-                yield Hindrance(f"Storage {name} does not allow container volumes.", way_out)
+                yield Hindrance(Message("Storage {name} does not allow container volumes.", name=name), way_out)
         elif "images" not in target.storages[name].content:
-            yield Hindrance(f"Storage {name} does not allow VM disks.", way_out)
+            yield Hindrance(Message("Storage {name} does not allow VM disks.", name=name), way_out)
     for name, size in moved.room().items():
         if name not in missing and (room := target.storages[name].room) is not None and size > room:
-            cause = f"The disks take {size >> 20} MiB, and {name} has {room >> 20} MiB left on {target.name}."
-            yield Hindrance(cause, "Free up space there, or choose another storage.")
+            cause = Message(
+                "The disks take {size} MiB, and {name} has {room} MiB left on {name2}.",
+                size=size >> 20,
+                name=name,
+                room=room >> 20,
+                name2=target.name,
+            )
+            yield Hindrance(cause, Message("Free up space there, or choose another storage."))
 
 
 def _of_processor(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindrance]:
@@ -332,31 +378,45 @@ def _of_processor(migrant: Migrant, source: Host, target: Host) -> Iterator[Hind
     live, here, there = migrant.running and source.kvm, source.processor, target.processor
     is_less = here.vendor != there.vendor or not here.flags <= there.flags
     if live and not target.kvm:
-        yield Hindrance(f"KVM is not available on {target.name}.", "Shut down the VM and migrate it offline.")
+        yield Hindrance(
+            Message("KVM is not available on {name}.", name=target.name),
+            Message("Shut down the VM and migrate it offline."),
+        )
     elif target.kvm and (live and is_less if model in ("host", "max") else not there.has(model)):
         yield Hindrance(
-            f"The CPU of {target.name} lacks features of the CPU type {model}.",
-            f"Set the CPU type to {common_model([here, there])} and reboot the VM.",
+            Message("The CPU of {name} lacks features of the CPU type {model}.", name=target.name, model=model),
+            Message("Set the CPU type to {value} and reboot the VM.", value=common_model([here, there])),
         )
 
 
 def _of_memory(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
     if migrant.running and migrant.memory > target.memory_free:
         needs, left = migrant.memory >> 20, max(target.memory_free, 0) >> 20
-        cause = f"The guest needs {needs} MiB of memory, and {target.name} has {left} MiB left."
-        yield Hindrance(cause, "Migrate or shut down a guest on that node.")
+        cause = Message(
+            "The guest needs {needs} MiB of memory, and {name} has {left} MiB left.",
+            needs=needs,
+            name=target.name,
+            left=left,
+        )
+        yield Hindrance(cause, Message("Migrate or shut down a guest on that node."))
 
 
 def _of_iothreads(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindrance]:
     if migrant.live and brings_unsafe_iothreads(migrant.config.main, source.qemu, target.qemu):
-        yield Hindrance(f"The QEMU version on {target.name} is too old for IO threads.", "Update that node first.")
+        yield Hindrance(
+            Message("The QEMU version on {name} is too old for IO threads.", name=target.name),
+            Message("Update that node first."),
+        )
 
 
 def _warnings(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindrance]:
     if not migrant.live:
         return
     if target.qemu[:2] < source.qemu[:2]:
-        yield Hindrance(f"{target.name} has an older QEMU, which may reject the VM.", "Update that node first.")
+        yield Hindrance(
+            Message("{name} has an older QEMU, which may reject the VM.", name=target.name),
+            Message("Update that node first."),
+        )
     if source.kvm and source.processor.vendor != target.processor.vendor:
-        cause = f"{target.name} has a different CPU vendor, which can crash the guest."
-        yield Hindrance(cause, "Shut down the VM and migrate it offline.")
+        cause = Message("{name} has a different CPU vendor, which can crash the guest.", name=target.name)
+        yield Hindrance(cause, Message("Shut down the VM and migrate it offline."))

@@ -6,9 +6,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from cluster.guests.migration import Hindrance, Host, Migrant, Plan, plan
+from cluster.message import Message
 
 FULL, ROOMY = 0.8, 0.7  # shares of a node's memory; between them nothing moves, so nothing moves back
-ALONE = Hindrance("There is no other node.")
+ALONE = Hindrance(Message("There is no other node."))
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,8 @@ import binascii
 import re
 from urllib.parse import quote, unquote
 
+from cluster.message import Message
+
 _KEY = re.compile(r"(?:^|\s)((?:ssh|ecdsa|sk-ssh|sk-ecdsa)-[a-z0-9@.-]+)\s+([A-Za-z0-9+/]+)={0,3}(?:\s|$)")
 # How many length-prefixed fields a key has, counting its type (RFC 4253, 5656 and 8709, OpenSSH's PROTOCOL.u2f).
 _FIELDS = {"ssh-ed25519": 2, "ssh-rsa": 3, "ssh-dss": 5, "ecdsa-": 3, "sk-ssh-": 3, "sk-ecdsa-": 4}
@@ -30,15 +32,23 @@ def check(value: str) -> None:
     """Raises ValueError naming the first line that is not a complete public key."""
     lines = _lines(unquote(value))
     if any("PRIVATE KEY" in line or line.startswith("PuTTY-User-Key-File") for line in lines):
-        raise ValueError("has a private key; the public one is in the file that ends in .pub")
+        raise ValueError(Message("has a private key; the public one is in the file that ends in .pub"))
     for number, line in enumerate(lines, 1):
         if not line or line.startswith("#"):
             continue
         key = _KEY.search(line)
         if key is None:
-            raise ValueError(f"must be public SSH keys like ssh-ed25519 AAAA…, one per line; line {number} is not")
+            raise ValueError(
+                Message(
+                    "must be public SSH keys like ssh-ed25519 AAAA…, one per line; line {number} is not", number=number
+                )
+            )
         if not _is_complete(key[1], key[2]):
-            raise ValueError(f"has a truncated or damaged key in line {number}; copy the whole key as one line")
+            raise ValueError(
+                Message(
+                    "has a truncated or damaged key in line {number}; copy the whole key as one line", number=number
+                )
+            )
 
 
 def _lines(text: str) -> list[str]:

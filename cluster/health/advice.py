@@ -11,13 +11,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from cluster.health.releases import next_step
+from cluster.message import Message
 from cluster.model import ClusterState, Link, NodeState
 
 DAY_S = 86400.0
 CERTIFICATE_S = 28 * DAY_S  # a daemon renews its own at 30 days: one that is nearer was not renewed
 CLOCK_APART_S = 3
 NAMED_MAX = 4
-QDEVICE = "A QDevice keeps one half quorate, but configuration changes still need more than half of the nodes."
+QDEVICE = Message("A QDevice keeps one half quorate, but configuration changes still need more than half of the nodes.")
 SAME_NETWORK_BITS = {4: 24, 6: 64}  # how wide a network of these is taken to be; what is configured only its host knows
 
 
@@ -51,17 +52,20 @@ def _votes(cluster: ClusterState) -> Iterator[Advice]:
     if len(voters) == 2:
         yield Advice(
             "two-nodes",
-            "Two-node cluster",
-            "If either node fails, the other loses quorum and the configuration becomes read-only.",
-            f"Add a third node. {QDEVICE}",
+            Message("Two-node cluster"),
+            Message("If either node fails, the other loses quorum and the configuration becomes read-only."),
+            Message("Add a third node. {qdevice}", qdevice=QDEVICE),
         )
         return
     yield Advice(
         "even-votes",
-        {4: "Four-node cluster"}.get(len(voters), f"Even number of votes ({total})"),
-        f"If the cluster splits into halves of {total // 2} votes, neither half has quorum. Fault tolerance "
-        "is the same as with one node fewer.",
-        f"Add one more node. {QDEVICE}",
+        {4: Message("Four-node cluster")}.get(len(voters), Message("Even number of votes ({total})", total=total)),
+        Message(
+            "If the cluster splits into halves of {total} votes, neither half has quorum. Fault tolerance is the same "
+            "as with one node fewer.",
+            total=total // 2,
+        ),
+        Message("Add one more node. {qdevice}", qdevice=QDEVICE),
     )
 
 
@@ -74,9 +78,9 @@ def _links(cluster: ClusterState) -> Iterator[Advice]:
         who = "Every node has" if len(single) == len(peers) else f"{_names(single)} {_has(single)}"
         yield Advice(
             "one-link",
-            "No redundant link",
+            Message("No redundant link"),
             f"{who} only one link, so a single network failure can disconnect nodes.",
-            "Add a second link on a separate network.",
+            Message("Add a second link on a separate network."),
         )
     sharing = [node for node in peers if _shared(node.links)]
     if sharing:
@@ -84,10 +88,17 @@ def _links(cluster: ClusterState) -> Iterator[Advice]:
         where = "" if len(sharing) == len(peers) else f" of {_names(sharing)}"
         yield Advice(
             "shared-network",
-            "Links may share a network",
-            f"Links {one.number} and {other.number}{where} appear to be in the same subnet: {one.address} and "
-            f"{other.address}. An outage or congestion would affect both.",
-            "Put each link on a separate network and switch.",
+            Message("Links may share a network"),
+            Message(
+                "Links {number} and {number2}{where} appear to be in the same subnet: {address} and {address2}. An "
+                "outage or congestion would affect both.",
+                number=one.number,
+                number2=other.number,
+                where=where,
+                address=one.address,
+                address2=other.address,
+            ),
+            Message("Put each link on a separate network and switch."),
         )
 
 
@@ -96,7 +107,12 @@ def _upkeep(cluster: ClusterState, now_s: float) -> Iterator[Advice]:
     if len(versions) > 1:
         held = ", ".join(f"{each} on {_names([one for one in cluster.nodes if one.version == each])}"
                          for each in versions[:NAMED_MAX])  # fmt: skip
-        yield Advice("versions", "Mixed versions", f"The nodes run different versions: {held}.", next_step(cluster))
+        yield Advice(
+            "versions",
+            Message("Mixed versions"),
+            Message("The nodes run different versions: {held}.", held=held),
+            next_step(cluster),
+        )
     ending = [
         node for node in cluster.nodes
         if node.certificate_ends_s is not None and node.certificate_ends_s - now_s < CERTIFICATE_S
@@ -105,20 +121,20 @@ def _upkeep(cluster: ClusterState, now_s: float) -> Iterator[Advice]:
         days = max(0, int((min(node.certificate_ends_s or now_s for node in ending) - now_s) / DAY_S))
         yield Advice(
             "certificate",
-            "Certificates expire soon",
+            Message("Certificates expire soon"),
             f"The {'certificate' if len(ending) == 1 else 'certificates'} of {_names(ending)} "
             f"{'expires' if len(ending) == 1 else 'expire, the first'} in {days} {'day' if days == 1 else 'days'}.",
-            "To renew a certificate, restart quire-node on that node while the cluster has quorum.",
+            Message("To renew a certificate, restart quire-node on that node while the cluster has quorum."),
         )
     apart = [node for node in cluster.nodes if node.online and abs(node.clock_apart_s) >= CLOCK_APART_S]
     if apart:
         most = max(abs(node.clock_apart_s) for node in apart)
         yield Advice(
             "clocks",
-            "Clock skew",
+            Message("Clock skew"),
             f"The {'clock' if len(apart) == 1 else 'clocks'} of {_names(apart)} {'is' if len(apart) == 1 else 'are'} "
             f"up to {most} s off from {cluster.local_node}, which affects tickets and event times.",
-            "Use the same NTP servers on all nodes.",
+            Message("Use the same NTP servers on all nodes."),
         )
 
 
@@ -144,7 +160,7 @@ def _network(address: str) -> str | None:
 
 def _names(nodes: list[NodeState]) -> str:
     shown = [node.name for node in nodes[:NAMED_MAX]]
-    more = f" and {len(nodes) - NAMED_MAX} more" if len(nodes) > NAMED_MAX else ""
+    more = Message(" and {count} more", count=len(nodes) - NAMED_MAX) if len(nodes) > NAMED_MAX else ""
     return ", ".join(shown) + more
 
 

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 from cluster.health.findings import Finding, finding
 from cluster.health.survey import NodeFacts
+from cluster.message import Message
 
 CODE = "engine-fixes"
 # Advisories, and the revision of Debian 12's 3.1.7-1 that is the first without each.
@@ -37,14 +38,29 @@ def about_engine_fixes(nodes: Sequence[NodeFacts]) -> list[Finding]:
 def _about(version: str, package: str, names: Sequence[str]) -> list[Finding]:
     upstream = tuple(int(part) for part in re.findall(r"\d+", version)[:3])
     shown, debian = package or version, DEBIAN_12.fullmatch(package)
-    who = ", ".join(names[:NAMED_MAX]) + (f" and {len(names) - NAMED_MAX} more" if len(names) > NAMED_MAX else "")
+    who = ", ".join(names[:NAMED_MAX]) + (
+        Message(" and {count} more", count=len(names) - NAMED_MAX) if len(names) > NAMED_MAX else ""
+    )
     mended = int(debian[1] or 0) if debian else 0
     lacking = [each for each, revision in MENDED.items() if mended < revision]
     if upstream < OLDEST or (debian and lacking):
-        sentence = f"corosync {shown} on {who} lacks security fixes ({', '.join(lacking)})."
-        advice = f"Upgrade corosync, one node at a time; Debian 12 has the fixes since {OLDEST_DEBIAN}."
+        sentence = Message(
+            "corosync {shown} on {who} lacks security fixes ({names}).", shown=shown, who=who, names=", ".join(lacking)
+        )
+        advice = Message(
+            "Upgrade corosync, one node at a time; Debian 12 has the fixes since {oldest_debian}.",
+            oldest_debian=OLDEST_DEBIAN,
+        )
         return [finding(CODE, "warning", sentence, names[0], advice)]
     if debian or upstream > LAST_UNMENDED:
         return []
-    sentence = f"corosync {shown} on {who} may lack security fixes."
-    return [finding(CODE, "info", sentence, names[0], f"Check that the package changelog lists {', '.join(MENDED)}.")]
+    sentence = Message("corosync {shown} on {who} may lack security fixes.", shown=shown, who=who)
+    return [
+        finding(
+            CODE,
+            "info",
+            sentence,
+            names[0],
+            Message("Check that the package changelog lists {names}.", names=", ".join(MENDED)),
+        )
+    ]

@@ -9,30 +9,34 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
+from cluster.message import Message
+
 Severity = Literal["ok", "info", "warning", "error"]
 Fix = Literal["", "remove-leftovers", "choose-address"]
 WHY = {
-    "udp": "corosync uses UDP for cluster communication.",
-    "tcp": "Nodes use HTTPS to join, synchronize and forward requests.",
-    "round-trip": "Every configuration change needs a round trip; above 5 ms the cluster becomes slow and unstable.",
-    "loss": "Retransmissions slow the cluster down, and heavy packet loss disconnects nodes.",
-    "mtu": "With an MTU mismatch, nodes connect but stall on the first large change.",
-    "clock": "Tickets, tokens and logs depend on synchronized clocks.",
-    "time-source": "Without time synchronization, the clocks drift apart.",
-    "names": "Inconsistent name resolution sends connections to the wrong host.",
-    "networks": "A link across subnets also depends on the router.",
-    "unique-name": "Node names must be unique.",
-    "unique-address": "Link addresses must be unique.",
-    "unique-id": "Node IDs must be unique.",
-    "version": "Mixed versions are compatible, but new features need all nodes upgraded.",
-    "engine-version": "Different corosync versions may be incompatible.",
-    "engine-fixes": "An attacker with the cluster key could crash corosync on the other nodes.",
-    "space": "A full disk makes the node read-only.",
-    "cpu": "Live migration needs compatible CPUs.",
-    "ssh": "Quire does not need SSH, but some Proxmox VE tools do.",
-    "shared-network": "Bursts of other traffic delay corosync messages.",
-    "bond": "corosync needs in-order delivery and a bond failover within its token timeout.",
-    "leftovers": "Leftover files could reconnect this node to its previous cluster.",
+    "udp": Message("corosync uses UDP for cluster communication."),
+    "tcp": Message("Nodes use HTTPS to join, synchronize and forward requests."),
+    "round-trip": Message(
+        "Every configuration change needs a round trip; above 5 ms the cluster becomes slow and unstable."
+    ),
+    "loss": Message("Retransmissions slow the cluster down, and heavy packet loss disconnects nodes."),
+    "mtu": Message("With an MTU mismatch, nodes connect but stall on the first large change."),
+    "clock": Message("Tickets, tokens and logs depend on synchronized clocks."),
+    "time-source": Message("Without time synchronization, the clocks drift apart."),
+    "names": Message("Inconsistent name resolution sends connections to the wrong host."),
+    "networks": Message("A link across subnets also depends on the router."),
+    "unique-name": Message("Node names must be unique."),
+    "unique-address": Message("Link addresses must be unique."),
+    "unique-id": Message("Node IDs must be unique."),
+    "version": Message("Mixed versions are compatible, but new features need all nodes upgraded."),
+    "engine-version": Message("Different corosync versions may be incompatible."),
+    "engine-fixes": Message("An attacker with the cluster key could crash corosync on the other nodes."),
+    "space": Message("A full disk makes the node read-only."),
+    "cpu": Message("Live migration needs compatible CPUs."),
+    "ssh": Message("Quire does not need SSH, but some Proxmox VE tools do."),
+    "shared-network": Message("Bursts of other traffic delay corosync messages."),
+    "bond": Message("corosync needs in-order delivery and a bond failover within its token timeout."),
+    "leftovers": Message("Leftover files could reconnect this node to its previous cluster."),
 }
 
 

@@ -13,6 +13,7 @@ from cluster.formats.networks import is_in_network
 from cluster.health.advisories import about_engine_fixes
 from cluster.health.findings import WHY, Finding, Severity, finding
 from cluster.health.survey import UDP_PORT, UDP_PORTS, UNKNOWN, Listed, NodeFacts, Wanted, Way
+from cluster.message import Message
 
 ROUND_TRIP_WARNING_MS, ROUND_TRIP_ERROR_MS = 5.0, 20.0
 LOSS_ERROR = 0.2
@@ -43,7 +44,7 @@ def _passing(ways: Iterable[Way], protocol: str, what: str) -> list[Finding]:
     known = [way for way in looked_at if way.passed is not None]
     if looked_at and not known:
         return [finding(protocol, "info", f"{what} could not be tested.")]
-    advice = "Open the port in all firewalls on the path, and check the addresses of both nodes."
+    advice = Message("Open the port in all firewalls on the path, and check the addresses of both nodes.")
     blocked = [way for way in known if not way.passed]
     found = [
         finding(protocol, "error", f"{protocol.upper()} port {way.port} of {way.target} cannot be reached from "
@@ -52,7 +53,13 @@ def _passing(ways: Iterable[Way], protocol: str, what: str) -> list[Finding]:
     ]  # fmt: skip
     if len(blocked) > NAMED_MAX:
         found.append(
-            finding(protocol, "error", f"{len(blocked) - NAMED_MAX} more connections are blocked.", "", advice)
+            finding(
+                protocol,
+                "error",
+                Message("{count} more connections are blocked.", count=len(blocked) - NAMED_MAX),
+                "",
+                advice,
+            )
         )
     if known and not blocked:
         where = "on every link" if protocol == "udp" else "between all nodes"
@@ -80,7 +87,7 @@ def _round_trips(ways: Iterable[Way]) -> list[Finding]:
             severity,
             f"Latency is {between}; corosync needs less than {ROUND_TRIP_WARNING_MS:g} ms.",
             way.target,
-            "Use a faster or less busy network for this link.",
+            Message("Use a faster or less busy network for this link."),
         )
     ]
 
@@ -91,10 +98,10 @@ def _losses(ways: Iterable[Way]) -> list[Finding]:
         return []
     most, way = max(measured, key=lambda one: one[0])
     if most <= 0:
-        return [finding("loss", "ok", "No packet loss.")]
+        return [finding("loss", "ok", Message("No packet loss."))]
     sentence = f"{most:.0%} of the packets between {way.source} and {way.target} were lost on link {way.link}."
     severity: Severity = "error" if most >= LOSS_ERROR else "warning"
-    return [finding("loss", severity, sentence, way.target, "Check the cables, switches and network load.")]
+    return [finding("loss", severity, sentence, way.target, Message("Check the cables, switches and network load."))]
 
 
 def _sizes(ways: Iterable[Way]) -> list[Finding]:
@@ -102,15 +109,21 @@ def _sizes(ways: Iterable[Way]) -> list[Finding]:
     stuck = [way for way in measured if not way.size_passed]
     if measured and not stuck:
         least = min(way.size for way in measured)
-        return [finding("mtu", "ok", f"Packets of {least} bytes pass unfragmented on every link.")]
+        return [finding("mtu", "ok", Message("Packets of {least} bytes pass unfragmented on every link.", least=least))]
     return [
         finding(
             "mtu",
             "error",
-            f"Packets of {way.size} bytes are dropped between {way.source} and {way.target} on link {way.link}, "
-            "but smaller ones pass.",
+            Message(
+                "Packets of {size} bytes are dropped between {source} and {target} on link {link}, but smaller ones "
+                "pass.",
+                size=way.size,
+                source=way.source,
+                target=way.target,
+                link=way.link,
+            ),
             way.target,
-            "Set the same MTU on both nodes and all switches between them.",
+            Message("Set the same MTU on both nodes and all switches between them."),
         )
         for way in stuck[:NAMED_MAX]
     ]
@@ -126,12 +139,26 @@ def about_mtus(nodes: Sequence[NodeFacts]) -> list[Finding]:
         said = {node.name: link.mtu for node in nodes for link in node.links if link.number == number and link.mtu}
         small = [name for name, mtu in said.items() if mtu < MTU_LEAST]
         if small:
-            sentence = f"The MTU of {small[0]} on link {number} is {said[small[0]]}; corosync needs {MTU_LEAST}."
-            found.append(finding("mtu", "error", sentence, small[0], "Increase the MTU."))
+            sentence = Message(
+                "The MTU of {small} on link {number} is {said}; corosync needs {mtu_least}.",
+                small=small[0],
+                number=number,
+                said=said[small[0]],
+                mtu_least=MTU_LEAST,
+            )
+            found.append(finding("mtu", "error", sentence, small[0], Message("Increase the MTU.")))
         elif len(set(said.values())) > 1:
             listed = ", ".join(f"{name} {mtu}" for name, mtu in sorted(said.items()))
-            advice = "Set the same MTU on all nodes; the smallest value applies."
-            found.append(finding("mtu", "warning", f"The MTU on link {number} differs: {listed}.", "", advice))
+            advice = Message("Set the same MTU on all nodes; the smallest value applies.")
+            found.append(
+                finding(
+                    "mtu",
+                    "warning",
+                    Message("The MTU on link {number} differs: {listed}.", number=number, listed=listed),
+                    "",
+                    advice,
+                )
+            )
     return found
 
 
@@ -145,13 +172,13 @@ def about_clocks(apart_s: Sequence[tuple[str, float]]) -> list[Finding]:
             "error" if abs(seconds) > CLOCK_ERROR_S else "warning",
             f"The clock of {name} is {abs(seconds):.1f} s {'ahead of' if seconds > 0 else 'behind'} this node's.",
             name,
-            "Use the same NTP servers on both nodes.",
+            Message("Use the same NTP servers on both nodes."),
         )
         for name, seconds in apart_s
         if abs(seconds) > CLOCK_WARNING_S
     ]
     most = max(abs(seconds) for _, seconds in apart_s)
-    return found or [finding("clock", "ok", f"The clocks agree within {max(most, 0.1):.1f} s.")]
+    return found or [finding("clock", "ok", Message("The clocks agree within {most} s.", most=f"{max(most, 0.1):.1f}"))]
 
 
 def about_time_source(node: NodeFacts) -> list[Finding]:
@@ -159,10 +186,18 @@ def about_time_source(node: NodeFacts) -> list[Finding]:
         by = f" by {node.time_source}" if node.time_source else ""
         return [finding("time-source", "ok", f"The clock of {node.name} is synchronized{by}.", node.name)]
     if node.time_source:
-        sentence = f"{node.time_source} is running on {node.name}, but the clock is not synchronized yet."
-        return [finding("time-source", "warning", sentence, node.name, "Check that the NTP servers are reachable.")]
-    sentence = f"No time service is running on {node.name}."
-    return [finding("time-source", "warning", sentence, node.name, "Install chrony or enable systemd-timesyncd.")]
+        sentence = Message(
+            "{time_source} is running on {name}, but the clock is not synchronized yet.",
+            time_source=node.time_source,
+            name=node.name,
+        )
+        return [
+            finding("time-source", "warning", sentence, node.name, Message("Check that the NTP servers are reachable."))
+        ]
+    sentence = Message("No time service is running on {name}.", name=node.name)
+    return [
+        finding("time-source", "warning", sentence, node.name, Message("Install chrony or enable systemd-timesyncd."))
+    ]
 
 
 def about_names(nodes: Sequence[NodeFacts]) -> list[Finding]:
@@ -178,9 +213,9 @@ def about_names(nodes: Sequence[NodeFacts]) -> list[Finding]:
                 finding(
                     "names",
                     "warning",
-                    f"{name} resolves to {listed}.",
+                    Message("{name} resolves to {listed}.", name=name, listed=listed),
                     name,
-                    "Use the same address in /etc/hosts on all nodes, or in DNS.",
+                    Message("Use the same address in /etc/hosts on all nodes, or in DNS."),
                 )
             )
         elif loops and len(known) > len(loops):
@@ -188,12 +223,14 @@ def about_names(nodes: Sequence[NodeFacts]) -> list[Finding]:
                 finding(
                     "names",
                     "warning",
-                    f"{name} resolves to a loopback address on {loops[0]}.",
+                    Message("{name} resolves to a loopback address on {loops}.", name=name, loops=loops[0]),
                     loops[0],
-                    "Remove that line from /etc/hosts.",
+                    Message("Remove that line from /etc/hosts."),
                 )
             )
-    return found or ([finding("names", "ok", "Host names resolve consistently on all nodes.")] if names else [])
+    return found or (
+        [finding("names", "ok", Message("Host names resolve consistently on all nodes."))] if names else []
+    )
 
 
 def _is_loopback(address: str) -> bool:
@@ -208,13 +245,17 @@ def about_networks(own: Mapping[int, str], networks: Mapping[str, str], members:
         network = networks.get(address, "")
         away = [one for one in members if is_in_network(one.addresses.get(number, ""), network) is False]
         if away:
-            sentence = (
-                f"Link {number}: {network} is not in the same subnet as {away[0].addresses[number]} of {away[0].name}."
+            sentence = Message(
+                "Link {number}: {network} is not in the same subnet as {addresses} of {name}.",
+                number=number,
+                network=network,
+                addresses=away[0].addresses[number],
+                name=away[0].name,
             )
-            advice = "Choose an address in the same subnet."
+            advice = Message("Choose an address in the same subnet.")
             found.append(Finding("networks", "warning", sentence, why=WHY["networks"], advice=advice,
                                  fix="choose-address"))  # fmt: skip
-    return found or [finding("networks", "ok", "All links are in the same subnets as the cluster's.")]
+    return found or [finding("networks", "ok", Message("All links are in the same subnets as the cluster's."))]
 
 
 def about_uniqueness(wanted: Wanted, members: Sequence[Listed]) -> list[Finding]:
@@ -229,38 +270,42 @@ def about_uniqueness(wanted: Wanted, members: Sequence[Listed]) -> list[Finding]
         finding(
             "unique-name",
             "error",
-            f"The cluster already has a node named {same_name}.",
+            Message("The cluster already has a node named {same_name}.", same_name=same_name),
             wanted.name,
-            "If this host was reinstalled, remove the old node first; otherwise rename this node.",
+            Message("If this host was reinstalled, remove the old node first; otherwise rename this node."),
         )
         if same_name
-        else finding("unique-name", "ok", f"No other node is named {wanted.name}.")
+        else finding("unique-name", "ok", Message("No other node is named {name}.", name=wanted.name))
     ]
     found += [
         Finding(
             "unique-address",
             "error",
-            f"{address} is already used by {name}.",
+            Message("{address} is already used by {name}.", address=address, name=name),
             True,
             name,
             WHY["unique-address"],
-            "Choose another address.",
+            Message("Choose another address."),
             "choose-address",
         )
         for address, name in taken
-    ] or [finding("unique-address", "ok", "No other node has these addresses.")]
+    ] or [finding("unique-address", "ok", Message("No other node has these addresses."))]
     if same_id:
         return [
             *found,
             finding(
                 "unique-id",
                 "error",
-                f"Node ID {wanted.node_id} is already used by {same_id[0]}.",
+                Message("Node ID {node_id} is already used by {same_id}.", node_id=wanted.node_id, same_id=same_id[0]),
                 same_id[0],
-                "Omit the ID to use the next free one.",
+                Message("Omit the ID to use the next free one."),
             ),
         ]
-    sentence = f"Node ID {wanted.node_id} is free." if wanted.node_id else "The node ID is assigned automatically."
+    sentence = (
+        Message("Node ID {node_id} is free.", node_id=wanted.node_id)
+        if wanted.node_id
+        else Message("The node ID is assigned automatically.")
+    )
     return [*found, finding("unique-id", "ok", sentence)]
 
 
@@ -279,7 +324,15 @@ def _one_value(code: str, what: str, said: dict[str, str], severity: Severity) -
     if len(values) == 1:
         return [finding(code, "ok", f"{what} {values[0]} {'on all nodes' if len(said) > 1 else 'on this node'}.")]
     listed = ", ".join(f"{value or 'none'} on {name}" for name, value in sorted(said.items()))
-    return [finding(code, severity, f"Mixed {what} versions: {listed}.", "", "Upgrade the older nodes.")]
+    return [
+        finding(
+            code,
+            severity,
+            Message("Mixed {what} versions: {listed}.", what=what, listed=listed),
+            "",
+            Message("Upgrade the older nodes."),
+        )
+    ]
 
 
 def about_processors(nodes: Sequence[NodeFacts]) -> list[Finding]:
@@ -289,7 +342,11 @@ def about_processors(nodes: Sequence[NodeFacts]) -> list[Finding]:
         listed = ", ".join(f"{vendor} on {name}" for name, vendor in sorted(vendors.items()))
         return [
             finding(
-                "cpu", "warning", f"Mixed CPU vendors: {listed}.", "", "Do not live-migrate VMs between these nodes."
+                "cpu",
+                "warning",
+                Message("Mixed CPU vendors: {listed}.", listed=listed),
+                "",
+                Message("Do not live-migrate VMs between these nodes."),
             )
         ]
     if len(set(models.values())) > 1:
@@ -298,13 +355,17 @@ def about_processors(nodes: Sequence[NodeFacts]) -> list[Finding]:
             finding(
                 "cpu",
                 "info",
-                f"Mixed CPU models: {listed}.",
+                Message("Mixed CPU models: {listed}.", listed=listed),
                 "",
-                "For live migration, use a CPU type that all nodes support.",
+                Message("For live migration, use a CPU type that all nodes support."),
             )
         ]
     model = next(iter(models.values()), "unknown")
-    said = f"All nodes have the CPU model {model}." if len(models) > 1 else f"The CPU model is {model}."
+    said = (
+        Message("All nodes have the CPU model {model}.", model=model)
+        if len(models) > 1
+        else Message("The CPU model is {model}.", model=model)
+    )
     return [finding("cpu", "ok", said)]
 
 
@@ -312,11 +373,13 @@ def about_processors(nodes: Sequence[NodeFacts]) -> list[Finding]:
 
 
 def about_space(node: NodeFacts) -> list[Finding]:
-    free = f"{node.name} has {node.free_bytes >> 20} MiB free for the configuration store"
+    free = Message(
+        "{name} has {free_bytes} MiB free for the configuration store", name=node.name, free_bytes=node.free_bytes >> 20
+    )
     if node.free_bytes < SPACE_ERROR_BYTES:
-        return [finding("space", "error", f"{free}.", node.name, "Free up disk space first.")]
+        return [finding("space", "error", f"{free}.", node.name, Message("Free up disk space first."))]
     if node.free_bytes < SPACE_WARNING_BYTES:
-        return [finding("space", "warning", f"{free}, which is low.", node.name, "Free up disk space soon.")]
+        return [finding("space", "warning", f"{free}, which is low.", node.name, Message("Free up disk space soon."))]
     return [finding("space", "ok", f"{free}.", node.name)]
 
 
@@ -326,12 +389,14 @@ def about_ssh(node: NodeFacts) -> list[Finding]:
 
 
 def about_shared_networks(node: NodeFacts) -> list[Finding]:
-    advice = "Use a dedicated cluster network, or add a second link on another network."
+    advice = Message("Use a dedicated cluster network, or add a second link on another network.")
     found = [
-        finding("shared-network", "warning", f"Link {link.number} of {node.name}: {link.shared}", node.name, advice)
+        finding("shared-network", "warning", Message("Link {number} of {name}: {shared}", number=link.number, name=node.name, shared=link.shared), node.name, advice)
         for link in node.links if link.shared
     ]  # fmt: skip
-    return found or [finding("shared-network", "ok", "No heavy traffic was found on the cluster networks.", node.name)]
+    return found or [
+        finding("shared-network", "ok", Message("No heavy traffic was found on the cluster networks."), node.name)
+    ]
 
 
 def about_bonds(node: NodeFacts) -> list[Finding]:
@@ -342,10 +407,14 @@ def about_bonds(node: NodeFacts) -> list[Finding]:
                 finding(
                     "bond",
                     "error",
-                    f"Link {link.number} of {node.name} uses a bond in mode {link.bond}, which corosync does not "
-                    "support.",
+                    Message(
+                        "Link {number} of {name} uses a bond in mode {bond}, which corosync does not support.",
+                        number=link.number,
+                        name=node.name,
+                        bond=link.bond,
+                    ),
                     node.name,
-                    "Use active-backup, or 802.3ad with a fast LACP rate.",
+                    Message("Use active-backup, or 802.3ad with a fast LACP rate."),
                 )
             )
         elif link.bond == "802.3ad" and link.lacp == "slow":
@@ -353,27 +422,35 @@ def about_bonds(node: NodeFacts) -> list[Finding]:
                 finding(
                     "bond",
                     "warning",
-                    f"Link {link.number} of {node.name} uses an 802.3ad bond with a slow LACP rate, so a port "
-                    "failure takes 90 s to detect.",
+                    Message(
+                        "Link {number} of {name} uses an 802.3ad bond with a slow LACP rate, so a port failure takes "
+                        "90 s to detect.",
+                        number=link.number,
+                        name=node.name,
+                    ),
                     node.name,
-                    "Set bond-lacp-rate to fast on the node and the switch.",
+                    Message("Set bond-lacp-rate to fast on the node and the switch."),
                 )
             )
     bonded = sorted({link.bond for link in node.links if link.bond})
-    fit = f"The bond mode is supported ({', '.join(bonded)})." if bonded else "No link uses a bond."
+    fit = (
+        Message("The bond mode is supported ({names}).", names=", ".join(bonded))
+        if bonded
+        else Message("No link uses a bond.")
+    )
     return found or [finding("bond", "ok", fit, node.name)]
 
 
 def about_leftovers(paths: Sequence[str]) -> list[Finding]:
     if not paths:
-        return [finding("leftovers", "ok", "No files from a previous cluster were found.")]
+        return [finding("leftovers", "ok", Message("No files from a previous cluster were found."))]
     return [
         Finding(
             "leftovers",
             "warning",
-            f"Files from a previous cluster were found: {', '.join(paths)}.",
+            Message("Files from a previous cluster were found: {names}.", names=", ".join(paths)),
             why=WHY["leftovers"],
-            advice="The cleanup moves them to a backup directory.",
+            advice=Message("The cleanup moves them to a backup directory."),
             fix="remove-leftovers",
         )
     ]

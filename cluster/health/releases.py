@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 
+from cluster.message import Message
 from cluster.model import ClusterState, NodeState
 from cluster.replica.electorate import needed
 
@@ -31,18 +32,20 @@ def next_step(cluster: ClusterState) -> str:
     older = [node for node in cluster.nodes if is_before(node.version, newest)]
     there = [node for node in older if node.online]
     if not there:
-        return f"Upgrade {_names(older)} before rejoining the cluster." if older else ""
+        return Message("Upgrade {names} before rejoining the cluster.", names=_names(older)) if older else ""
     node = min(there, key=_running)
     votes = {one.node_id: one.votes for one in cluster.nodes if one.votes}
     lagging = cluster.store.lagging if cluster.store is not None else ()
     away = [one for one in cluster.nodes if one.votes and one is not node and (not one.online or one.name in lagging)]
     if sum(votes.values()) - node.votes - sum(one.votes for one in away) >= needed(votes):
-        return f"Upgrade {node.name} next."
+        return Message("Upgrade {name} next.", name=node.name)
     if away:
-        return (
-            f"Upgrade {node.name} next, but wait until {_names(away)} can write again: the cluster has no spare vote."
+        return Message(
+            "Upgrade {name} next, but wait until {names} can write again: the cluster has no spare vote.",
+            name=node.name,
+            names=_names(away),
         )
-    return f"Upgrade {node.name} next. The configuration is read-only while the node restarts."
+    return Message("Upgrade {name} next. The configuration is read-only while the node restarts.", name=node.name)
 
 
 def _running(node: NodeState) -> int:

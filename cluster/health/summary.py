@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from cluster.health.advice import CLOCK_APART_S, DAY_S
+from cluster.message import Message
 from cluster.model import ClusterState, NodeState, Quorum
 
 NAMES_MAX = 3
@@ -49,7 +50,7 @@ def health(cluster: ClusterState, now_s: float) -> Health:
     if not reasons:
         if not cluster.in_cluster:
             return votes
-        return Health("good", "Healthy", _well(cluster))
+        return Health("good", Message("Healthy"), _well(cluster))
     first, others = reasons[0], len(reasons) - 1
     more = f" There {'is 1 more issue' if others == 1 else f'are {others} more issues'}." if others else ""
     on = f" {_goes_on(cluster)}" if first.level == "warning" and first.kind != "store" else ""
@@ -59,24 +60,35 @@ def health(cluster: ClusterState, now_s: float) -> Health:
 def quorum_standing(cluster: ClusterState) -> Health:
     """The votes alone: enough or not, and how many more may be lost."""
     if not cluster.in_cluster:
-        return Health("plain", "Standalone node", "This node is not part of a cluster. Create a cluster, or join one.")
+        return Health(
+            "plain",
+            Message("Standalone node"),
+            Message("This node is not part of a cluster. Create a cluster, or join one."),
+        )
     if cluster.quorum is None:
-        return Health("unknown", "Quorum unknown", cluster.problem or "The cluster engine is not responding.")
+        return Health(
+            "unknown", Message("Quorum unknown"), cluster.problem or Message("The cluster engine is not responding.")
+        )
     offline = [node for node in cluster.nodes if node.online is False]
     if not cluster.quorum.quorate:
-        return Health("bad", "Not quorate", _not_quorate(cluster.quorum, offline))
+        return Health("bad", Message("Not quorate"), _not_quorate(cluster.quorum, offline))
     if offline:
         word = f"{names(offline)} {_are(offline)} offline"
         return Health("warning", word, _goes_on(cluster))
     witness = cluster.witness
     if witness is not None and witness.host and not (witness.resting or witness.connected):
         sentence = f"{votes(cluster.quorum)} {spare(cluster.quorum)} {witness.host} is not responding."
-        return Health("warning", "QDevice offline", sentence)
-    return Health("good", "Quorate", _goes_on(cluster))
+        return Health("warning", Message("QDevice offline"), sentence)
+    return Health("good", Message("Quorate"), _goes_on(cluster))
 
 
 def votes(quorum: Quorum) -> str:
-    return f"{quorum.total_votes} of {quorum.expected_votes} votes are present, {quorum.quorum} are needed."
+    return Message(
+        "{total_votes} of {expected_votes} votes are present, {quorum} are needed.",
+        total_votes=quorum.total_votes,
+        expected_votes=quorum.expected_votes,
+        quorum=quorum.quorum,
+    )
 
 
 def witness_votes(cluster: ClusterState) -> str:
@@ -91,7 +103,7 @@ def spare(quorum: Quorum) -> str:
     """How much more may be lost."""
     margin = quorum.total_votes - quorum.quorum
     if margin <= 0:
-        return "Losing one vote would break quorum."
+        return Message("Losing one vote would break quorum.")
     return f"Quorum survives the loss of {margin} {'vote' if margin == 1 else 'votes'}."
 
 
@@ -106,13 +118,14 @@ def names(nodes: Iterable[NodeState]) -> str:
 def _reasons(cluster: ClusterState, now_s: float) -> Iterator[Reason]:
     yield from _of_votes(cluster)
     if cluster.configuration_fault:
-        yield Reason("bad", "configuration", "Invalid corosync.conf", cluster.configuration_fault)
+        yield Reason("bad", "configuration", Message("Invalid corosync.conf"), cluster.configuration_fault)
     if cluster.encrypted is False:
-        sentence = (
-            f"corosync traffic on {cluster.local_node} is unencrypted and can be read or forged on the "
-            "network. Set secauth to on in corosync.conf."
+        sentence = Message(
+            "corosync traffic on {local_node} is unencrypted and can be read or forged on the network. Set secauth"
+            " to on in corosync.conf.",
+            local_node=cluster.local_node,
         )
-        yield Reason("bad", "encryption", "Cluster traffic is not encrypted", sentence)
+        yield Reason("bad", "encryption", Message("Cluster traffic is not encrypted"), sentence)
     yield from _of_store(cluster)
     yield from _of_nodes(cluster)
     yield from _of_links(cluster)
@@ -133,8 +146,12 @@ def _of_votes(cluster: ClusterState) -> Iterator[Reason]:
     elif standing.word == "QDevice offline":
         yield Reason("warning", "witness", standing.word, standing.sentence)
     if cluster.lowered is not None:
-        sentence = f"Expected votes were manually lowered from {cluster.lowered.configured} to {cluster.lowered.votes}."
-        yield Reason("warning", "lowered", "Expected votes are lowered", sentence)
+        sentence = Message(
+            "Expected votes were manually lowered from {configured} to {votes}.",
+            configured=cluster.lowered.configured,
+            votes=cluster.lowered.votes,
+        )
+        yield Reason("warning", "lowered", Message("Expected votes are lowered"), sentence)
 
 
 def _of_store(cluster: ClusterState) -> Iterator[Reason]:
@@ -142,10 +159,15 @@ def _of_store(cluster: ClusterState) -> Iterator[Reason]:
     if store is None:
         return
     if store.trouble:
-        yield Reason("bad", "store", f"Configuration store error on {cluster.local_node}", store.trouble)
+        yield Reason(
+            "bad",
+            "store",
+            Message("Configuration store error on {local_node}", local_node=cluster.local_node),
+            store.trouble,
+        )
     elif not store.writable and (cluster.quorum is None or cluster.quorum.quorate):
         sentence = f"The configuration is read-only on {cluster.local_node}. {store.reason}".strip()
-        yield Reason("warning", "store", f"Read-only on {cluster.local_node}", sentence)
+        yield Reason("warning", "store", Message("Read-only on {local_node}", local_node=cluster.local_node), sentence)
     if store.lagging:
         who = _listed(list(store.lagging), NAMES_MAX)
         verb = "has" if len(store.lagging) == 1 else "have"
@@ -156,11 +178,17 @@ def _of_store(cluster: ClusterState) -> Iterator[Reason]:
 def _of_nodes(cluster: ClusterState) -> Iterator[Reason]:
     for node in cluster.nodes:
         if node.online is False:
-            yield Reason("warning", "node", f"{node.name} is offline", f"{node.name} is offline.", node.since_s)
+            yield Reason(
+                "warning",
+                "node",
+                Message("{name} is offline", name=node.name),
+                Message("{name} is offline.", name=node.name),
+                node.since_s,
+            )
     unknown = [node for node in cluster.nodes if node.online is None]
     if unknown and cluster.quorum is not None:
-        sentence = f"The status of {names(unknown)} is not known yet."
-        yield Reason("unknown", "node", f"Status of {names(unknown)} unknown", sentence)
+        sentence = Message("The status of {names} is not known yet.", names=names(unknown))
+        yield Reason("unknown", "node", Message("Status of {names} unknown", names=names(unknown)), sentence)
 
 
 def _of_links(cluster: ClusterState) -> Iterator[Reason]:
@@ -172,7 +200,7 @@ def _of_links(cluster: ClusterState) -> Iterator[Reason]:
     if down:
         said = [f"link {link} between {one} and {other}" for link, one, other in down]
         count = "1 link is" if len(down) == 1 else f"{len(down)} links are"
-        yield Reason("warning", "link", f"{count} down", f"Down: {_listed(said, LINKS_NAMED_MAX)}.")
+        yield Reason("warning", "link", f"{count} down", Message("Down: {said}.", said=_listed(said, LINKS_NAMED_MAX)))
 
 
 def _of_upkeep(cluster: ClusterState, now_s: float) -> Iterator[Reason]:
@@ -184,7 +212,7 @@ def _of_upkeep(cluster: ClusterState, now_s: float) -> Iterator[Reason]:
         if node.online and abs(node.clock_apart_s) >= CLOCK_APART_S:
             way = "ahead of" if node.clock_apart_s > 0 else "behind"
             sentence = f"The clock of {node.name} is {abs(node.clock_apart_s)} s {way} that of {cluster.local_node}."
-            yield Reason("warning", "clock", f"Clock skew on {node.name}", sentence)
+            yield Reason("warning", "clock", Message("Clock skew on {name}", name=node.name), sentence)
 
 
 def certificate_ends(name: str, left_days: float) -> str:
@@ -199,7 +227,7 @@ def certificate_ends(name: str, left_days: float) -> str:
 
 def _well(cluster: ClusterState) -> str:
     count = len(cluster.nodes)
-    there = "The only node is online" if count == 1 else f"All {count} nodes are online"
+    there = Message("The only node is online") if count == 1 else Message("All {count} nodes are online", count=count)
     measured = any(node.link_states for node in cluster.nodes)
     links = " and all links are up" if measured else ""
     return f"{there}{links}. {_goes_on(cluster)}"

@@ -9,8 +9,9 @@ from cluster.errors import Unavailable
 from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.base import Abilities, Adopted, Foreign, Happening, Run, Usage
 from cluster.hypervisor.migrator import Migrator
+from cluster.message import Message
 
-REASON = "This node shares its host with other nodes and cannot run guests."
+REASON = Message("This node shares its host with other nodes and cannot run guests.")
 
 
 class _Refusing:

@@ -11,10 +11,11 @@ from typing import Any
 
 from cluster.errors import QuireError
 from cluster.hypervisor.thaw_timer import FREEZE_S, FROZEN, THAW_S, THAWED
+from cluster.message import Message
 from cluster.storage.worker_calls import ROOT
 
 PING_S = 3
-UNFROZEN = "The backup is only crash-consistent."
+UNFROZEN = Message("The backup is only crash-consistent.")
 SYSTEMD = Path("/run/systemd/system")
 APART = ("systemd-run", "--quiet", "--collect", "--scope")  # systemd kills what a dead daemon leaves in its service
 
@@ -27,7 +28,7 @@ async def frozen(
     try:
         await ask("guest-ping", PING_S)
     except QuireError:
-        warn(f"The guest agent is not responding. {UNFROZEN}")
+        warn(Message("The guest agent is not responding. {unfrozen}", unfrozen=UNFROZEN))
         yield
         return
     environment = os.environ | {"PYTHONPATH": str(ROOT)}
@@ -47,7 +48,7 @@ async def frozen(
     finally:
         try:
             if not await ask("guest-fsfreeze-thaw", THAW_S) and count:
-                warn(f"The guest's file systems were thawed after a timeout. {UNFROZEN}")
+                warn(Message("The guest's file systems were thawed after a timeout. {unfrozen}", unfrozen=UNFROZEN))
             process.stdin.write(THAWED)
         except QuireError as error:
             warn(f"The guest's agent does not thaw: {error.message.rstrip('.')}. It is asked again for ten minutes.")

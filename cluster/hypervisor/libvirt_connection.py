@@ -17,6 +17,7 @@ from cluster.deadline import within
 from cluster.errors import Busy, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.hypervisor import library as c
 from cluster.hypervisor.base import Adopted
+from cluster.message import Message
 
 T = TypeVar("T")
 CALLS_MAX, WAITING_MAX = 32, 128  # a migration has a thread for as long as it lasts
@@ -72,7 +73,9 @@ class Connection:
         try:
             return await within(asyncio.shield(future), timeout_s)
         except TimeoutError:
-            raise Unavailable(f"libvirt did not answer within {timeout_s:g} s.") from None
+            raise Unavailable(
+                Message("libvirt did not answer within {timeout_s} s.", timeout_s=f"{timeout_s:g}")
+            ) from None
 
     def _one_less(self, future: asyncio.Future[Any]) -> None:
         self._waiting -= 1
@@ -106,7 +109,7 @@ class Connection:
         _run_events(lib)
         connection = lib.main.virConnectOpen(self._uri.encode())
         if connection == lib.ffi.NULL:
-            raise Unavailable(f"libvirt is not responding on this node: {_reason(lib)}")
+            raise Unavailable(Message("libvirt is not responding on this node: {lib}", lib=_reason(lib)))
         lib.main.virConnectSetKeepAlive(connection, KEEPALIVE_S, KEEPALIVES)
         self._heard = self._heard or lib.ffi.callback("virConnectDomainEventCallback", self._hear, error=0)
         _callbacks.add(self._heard)

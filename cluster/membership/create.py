@@ -20,6 +20,7 @@ from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.dry_run import Foretold, foretell
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
+from cluster.message import Message
 from cluster.model import Link, Node
 
 QUORATE_S = 120.0
@@ -98,9 +99,9 @@ def local_undo_steps(host: Host) -> dict[str, UndoStep]:
         await host.stop_engine()
 
     return {
-        "backup": UndoStep("Restore this node's configuration", restore_store),
-        "configuration": UndoStep("Restore the previous key and corosync.conf", restore_configuration),
-        "engine": UndoStep(f"Stop {engine_word(host)}", stop_engine),
+        "backup": UndoStep(Message("Restore this node's configuration"), restore_store),
+        "configuration": UndoStep(Message("Restore the previous key and corosync.conf"), restore_configuration),
+        "engine": UndoStep(Message("Stop {host}", host=engine_word(host)), stop_engine),
     }
 
 
@@ -121,15 +122,15 @@ class _Creation:
         return Workflow(
             "create",
             [
-                Step("check", "Check this node", self._check, 30.0, looks=True),
-                Step("prepare", "Generate the cluster key and corosync.conf", self._prepare, 30.0, looks=True),
-                Step("backup", "Back up the configuration", self._backup, 60.0),
-                Step("configuration", "Write the cluster key and corosync.conf", self._install, 15.0),
-                Step("store", "Initialize the cluster configuration", self._found, 30.0),
-                Step("engine", f"Start {engine_word(self._host)}", self._start, 45.0),
-                Step("quorum", "Wait for quorum", self._quorate, QUORATE_S + 5),
+                Step("check", Message("Check this node"), self._check, 30.0, looks=True),
+                Step("prepare", Message("Generate the cluster key and corosync.conf"), self._prepare, 30.0, looks=True),
+                Step("backup", Message("Back up the configuration"), self._backup, 60.0),
+                Step("configuration", Message("Write the cluster key and corosync.conf"), self._install, 15.0),
+                Step("store", Message("Initialize the cluster configuration"), self._found, 30.0),
+                Step("engine", Message("Start {host}", host=engine_word(self._host)), self._start, 45.0),
+                Step("quorum", Message("Wait for quorum"), self._quorate, QUORATE_S + 5),
             ],
-            [Step("settle", "Clean up", self._settle, 15.0)],
+            [Step("settle", Message("Clean up"), self._settle, 15.0)],
             undo_steps(self._host),
             f"Created the cluster {self._plan.cluster_name} with {self._host.name} as its first node.",
         )

@@ -11,6 +11,8 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 
+from cluster.message import Message
+
 GUEST = re.compile(r"nodes/([^/]+)/(?:qemu-server|lxc)/([0-9]+)\.conf")
 _HEAD = re.compile(rb"[a-zA-Z][a-zA-Z0-9_-]*:\s*\S+\s*")
 # `acl:<propagate>:<path>:<who>:<roles>:`, with blanks and slashes as people write them
@@ -64,11 +66,11 @@ def own_paths(paths: Iterable[str], node: str) -> list[str]:
 
 def _of_its_folder(path: str, node: str) -> Reference:
     if guest := GUEST.fullmatch(path):
-        becomes = "Archived; migrate or clone the guest first to keep using it."
+        becomes = Message("Archived; migrate or clone the guest first to keep using it.")
         return Reference(path, "guest", f"guest {guest[2]}", becomes)
     if path.endswith((".pem", ".key", ".crt")):
-        return Reference(path, "certificate", path.rsplit("/", 1)[1], "Archived and no longer trusted.")
-    return Reference(path, "file", path.removeprefix(f"nodes/{node}/"), "Archived.")
+        return Reference(path, "certificate", path.rsplit("/", 1)[1], Message("Archived and no longer trusted."))
+    return Reference(path, "file", path.removeprefix(f"nodes/{node}/"), Message("Archived."))
 
 
 Cleaned = tuple[bytes, list[Reference]]
@@ -88,7 +90,7 @@ def _permissions(path: str, data: bytes, node: bytes) -> Cleaned:
         fields = [field.strip() for field in line.decode("utf-8", "replace").split(":")]
         return f"{fields[3]} on {fields[2]}"
 
-    return _without_lines(path, data, names, told, "The permission is removed.")
+    return _without_lines(path, data, names, told, Message("The permission is removed."))
 
 
 def _keys(path: str, data: bytes, node: bytes) -> Cleaned:
@@ -100,7 +102,7 @@ def _keys(path: str, data: bytes, node: bytes) -> Cleaned:
             return False
         return node in words[0].split(b",") if path.endswith("known_hosts") else words[-1].endswith(b"@" + node)
 
-    return _without_lines(path, data, names, lambda _: "the key of this host", "The line is removed.")
+    return _without_lines(path, data, names, lambda _: "the key of this host", Message("The line is removed."))
 
 
 def _without_lines(
@@ -143,8 +145,8 @@ def _section(lines: list[bytes], node: bytes) -> tuple[bytes, str]:
         if found is None or len(left) == len(listed):
             fresh.append(line)
         elif not left:
-            return b"", "Archived, because it applies only to this node."
+            return b"", Message("Archived, because it applies only to this node.")
         else:
             fresh.append(found[1] + found[2] + found[3] + b",".join(left) + found[5])
-            becomes = "The node is removed from the list."
+            becomes = Message("The node is removed from the list.")
     return b"".join(fresh), becomes

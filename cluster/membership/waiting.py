@@ -13,6 +13,7 @@ from cluster.membership.host import Host
 from cluster.membership.removal.tombstone import KEY, KEY_ACTIVE, KEY_DUE
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.steps import Run
+from cluster.message import Message
 from cluster.model import Node, StoreState
 from cluster.replica.operations import digest_of
 
@@ -75,7 +76,7 @@ def why_not_quorate(status: EngineStatus, nodes: Sequence[Node], own_name: str) 
     if silent:
         named = [f"no answer from {address} on link {link} yet" for address, link in silent[:LINKS_NAMED_MAX]]
         more = len(silent) - LINKS_NAMED_MAX
-        return "; ".join([*named, *([f"and {more} more"] if more > 0 else [])])
+        return "; ".join([*named, *([Message("and {more} more", more=more)] if more > 0 else [])])
     if status.quorum is None:
         return "the engine has not agreed on a membership yet"
     absent = ", ".join(node.name for node in nodes if node.node_id not in status.nodes)

@@ -18,6 +18,7 @@ from cluster.engine.base import Delivered, Engine, EngineEvent, EngineLost, Grou
 from cluster.errors import QuireError
 from cluster.membership.links.own_addresses import lost_addresses
 from cluster.membership.rename.changes import note_path
+from cluster.message import Message
 from cluster.model import Change, ClusterState, Sample, TaskState
 from cluster.node import interpreter, state_folder
 from cluster.node.access.assembly import Access
@@ -385,7 +386,7 @@ class Parts:
         self.cluster_log.share(self.local_store.replica.node_id, self.board.members_before, self.board.members)
 
     def _in_trouble(self, trouble: str) -> None:
-        self.cluster_log.write(trouble or "this node's configuration store has recovered")
+        self.cluster_log.write(trouble or Message("this node's configuration store has recovered"))
         self._announce()
         self.refresh.soon()
 

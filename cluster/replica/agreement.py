@@ -7,6 +7,7 @@ is heard when. What is chosen from the States is `sync.py`, the same on every me
 from __future__ import annotations
 
 from cluster.errors import StoreRefusal
+from cluster.message import Message
 from cluster.replica import electorate as votes
 from cluster.replica.effects import (
     Alarm,
@@ -32,7 +33,7 @@ from cluster.replica.phases import Phase, Work
 from cluster.replica.snapshot import Snapshot
 from cluster.replica.sync import Choice, Impasse, choose, fits
 
-AGREEING = "The nodes are agreeing on the latest state."
+AGREEING = Message("The nodes are agreeing on the latest state.")
 FETCH_RETRY_MS = 500
 
 Entries = tuple[Entry, ...]
@@ -51,7 +52,7 @@ class Agreement:
         self.contact = contact
         self.machine = Machine(durable, nodelist)
         self.phase = Phase.OFFLINE
-        self.reason = "The configuration store is starting."
+        self.reason: str = Message("The configuration store is starting.")
         self.present_votes, self.needed_votes = 0, 0
         self.work = Work()
         self.failed_errno = 0
@@ -122,7 +123,7 @@ class Agreement:
             self._become(Phase.READ_ONLY, outcome.reason)
             self._fail_unsent(now)
         elif self.promised >= outcome.epoch:
-            self._resign("This node stopped responding and is resynchronizing.", now)
+            self._resign(Message("This node stopped responding and is resynchronizing."), now)
         else:
             self.work.choice, self.promised = outcome, outcome.epoch
             self.work.position = outcome.want.index + (2 if outcome.gone else 1)
@@ -143,7 +144,7 @@ class Agreement:
             dropped = self.machine.log.replace_after(choice.want.index, ())
             self._install(choice.want.index, None, (), dropped, now)
         else:
-            self._become(Phase.FETCHING, "This node is synchronizing.")
+            self._become(Phase.FETCHING, Message("This node is synchronizing."))
             self._fetch(now)
 
     def _fetch(self, now: list[Effect]) -> None:
@@ -177,7 +178,7 @@ class Agreement:
 
     def _on_fetch_failed(self, event: FetchFailed, now: list[Effect]) -> None:
         if self.phase is Phase.FETCHING and event.epoch == self.work.epoch:
-            self._become(Phase.FETCHING, f"Synchronization failed ({event.reason}); retrying.")
+            self._become(Phase.FETCHING, Message("Synchronization failed ({reason}); retrying.", reason=event.reason))
             now.append(SetTimer(f"fetch {event.epoch}", FETCH_RETRY_MS))
 
     def _install(
@@ -243,4 +244,6 @@ class Agreement:
         proposals = self.machine.proposals
         for request_id in [name for name, pending in proposals.pending.items() if not pending.ever_sent]:
             proposals.remove(request_id)
-            now.append(Reply(request_id, NotDone("no-quorum", f"The store is read-only: {self.reason}")))
+            now.append(
+                Reply(request_id, NotDone("no-quorum", Message("The store is read-only: {reason}", reason=self.reason)))
+            )

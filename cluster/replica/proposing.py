@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import errno
 
+from cluster.message import Message
 from cluster.replica.effects import Effect, Multicast, NotDone, Outcome, Refused, Reply, SetTimer, Unknown
 from cluster.replica.events import Expired, Proposed
 from cluster.replica.machine import outcome_of
@@ -49,7 +50,11 @@ class Proposing(Reading):
         elif self.phase is Phase.FAILED:
             now.append(proposals.not_done(event.request_id, "unavailable", self.reason, self.failed_errno))
         elif self.phase in CANNOT_TELL:
-            now.append(proposals.not_done(event.request_id, "no-quorum", f"The store is read-only: {self.reason}"))
+            now.append(
+                proposals.not_done(
+                    event.request_id, "no-quorum", Message("The store is read-only: {reason}", reason=self.reason)
+                )
+            )
         elif not proposals.accepts(event.body):
             now.append(proposals.not_done(event.request_id, "busy", "Too many changes are waiting on this node."))
         else:

@@ -20,6 +20,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from cluster.errors import InvalidInput
+from cluster.message import Message
 from cluster.replica.agreement import AGREEING
 from cluster.replica.effects import (
     Alarm,
@@ -167,7 +168,7 @@ class Replica(Lagging):
 
     def _finish_install(self, now: list[Effect]) -> None:
         work = self.work
-        self._become(Phase.INSTALLED, "Waiting until a majority of the votes holds the latest state.")
+        self._become(Phase.INSTALLED, Message("Waiting until a majority of the votes holds the latest state."))
         work.unacked = [(work.install_ticket, self.machine.log.last)]
         self._count_own(now)
         queued, work.queue, work.queue_bytes = work.queue, [], 0

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
+from cluster.message import Message
 from cluster.replica import electorate as votes
 from cluster.replica.events import HistoryFetched
 from cluster.replica.log import is_chain
@@ -56,7 +57,7 @@ def choose(states: Mapping[int, State], uuid: str, ring_sequence: int, gone: int
     ours = {node_id: state for node_id, state in states.items() if state.uuid == uuid}
     holders = {node_id: state for node_id, state in ours.items() if not state.blank}
     if not holders:
-        return Impasse("No node that is present has the cluster's store yet.")
+        return Impasse(Message("No node that is present has the cluster's store yet."))
     source = max(holders, key=lambda node_id: (holders[node_id].last.epoch, holders[node_id].last.index, -node_id))
     reach = holders[source].last.index
     committed = max(
@@ -71,7 +72,11 @@ def choose(states: Mapping[int, State], uuid: str, ring_sequence: int, gone: int
     last = electorates[-1].votes
     if not enough:
         present, needed = votes.present(last, holders), votes.needed(last)
-        return Impasse(f"{present} of the {needed} votes needed to write are present.", present, needed)
+        return Impasse(
+            Message("{present} of the {needed} votes needed to write are present.", present=present, needed=needed),
+            present,
+            needed,
+        )
     highest = max(state.promised for state in ours.values())
     epoch = max(ring_sequence * EPOCHS_PER_RING, highest + 1)
     chosen, present, needed = holders[source], votes.present(last, ours), votes.needed(last)

@@ -13,6 +13,7 @@ from cluster.backup.calendar import read_event
 from cluster.errors import InvalidInput, NotFound
 from cluster.formats import sections
 from cluster.formats.sections import Section
+from cluster.message import Message
 
 PATH, TYPE = "replication.cfg", "local"
 USUAL_SCHEDULE = "*/15"
@@ -124,7 +125,7 @@ def _checked(key: str, value: str) -> str:
             raise InvalidInput(_REFUSED, fields={key: "must be at least 1 MB/s"})
         return value.removesuffix(".0")
     elif key == "remove_job" and value not in ("local", "full"):
-        raise InvalidInput(_REFUSED, fields={key: "must be local or full"})
+        raise InvalidInput(_REFUSED, fields={key: Message("must be local or full")})
     return " ".join(value.split())
 
 

@@ -12,6 +12,7 @@ from cluster.guests.drives import owner_of
 from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.migration import is_image, rename_volumes, storage_of, volumes_of
 from cluster.guests.properties import is_true, parse_properties
+from cluster.message import Message
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +47,9 @@ def copied_disks(config: GuestConfig, guest_id: int, shared: Collection[str]) ->
         raise Conflict(f"{title} has no disk to replicate. Disks on shared storage or with replicate=0 are skipped.")
     for disk in wanted:
         if disk.volume.endswith(".subvol") or owner_of(disk.volume) != guest_id:
-            raise Conflict(f"{disk.volume} is not owned by this guest. Move the disk or set replicate=0.")
+            raise Conflict(
+                Message("{volume} is not owned by this guest. Move the disk or set replicate=0.", volume=disk.volume)
+            )
     return wanted
 
 

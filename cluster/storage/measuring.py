@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster.errors import Unavailable
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.storage import fstab
 from cluster.storage.definition import Storage
 from cluster.storage.names import folder_of
@@ -65,11 +66,11 @@ def why_not_mounted(storage: Storage, there: Sequence[Mount]) -> str:
         return ""
     found = next((each for each in reversed(there) if each.place == place), None)
     if found is None:
-        return f"Nothing is mounted at {place}."
+        return Message("Nothing is mounted at {place}.", place=place)
     export = storage.properties.get("export", "")
     server, colon, exported = found.source.rpartition(":")
     if storage.kind == "nfs" and colon and server and exported.rstrip("/") != export.rstrip("/"):
-        return f"A different share is mounted at {place}: {found.source}."
+        return Message("A different share is mounted at {place}: {source}.", place=place, source=found.source)
     return ""
 
 
@@ -86,7 +87,7 @@ class Measured:
         path = self.storage.path
         if place := await self._missing_mount():
             self._is_ready = False
-            raise Unavailable(f"{place} is listed in /etc/fstab but is not mounted.")
+            raise Unavailable(Message("{place} is listed in /etc/fstab but is not mounted.", place=place))
         if not self._is_ready and self._may_make("create-base-path"):
             await self._make(path)
         ran = await self._run("stat", "-f", "-c", "%S %b %f %a", "--", f"{path}/.")

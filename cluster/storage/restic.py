@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.errors import Conflict, InvalidInput, NotFound, Unavailable
+from cluster.message import Message
 from cluster.storage import names
 from cluster.storage.definition import REPOSITORY, Storage
 from cluster.storage.directory import DirectoryVolumes
@@ -51,7 +52,9 @@ class Restic:
         reason = next((each for each in trouble.splitlines() if each.startswith("Fatal: ")), trouble.partition("\n")[0])
         if "unable to open config file" in reason and ("no such file" in reason or "does not exist" in reason):
             raise NotFound(f"{self._storage.name} has no repository yet.")
-        raise Unavailable(f"restic failed on {self._storage.name}: {reason.removeprefix('Fatal: ')}")
+        raise Unavailable(
+            Message("restic failed on {name}: {value}", name=self._storage.name, value=reason.removeprefix("Fatal: "))
+        )
 
     def snapshots(self) -> dict[str, dict[str, Any]]:
         """By the name of its volume: `id`, `size`, `notes`, and `protected` where it is."""

@@ -15,8 +15,9 @@ from dataclasses import dataclass
 
 from cluster.deadline import time_limit, within
 from cluster.errors import Unavailable
+from cluster.message import Message
 
-SILENT = "The storage is not responding."
+SILENT = Message("The storage is not responding.")
 IDLE_S, END_S = 2.0, 5.0  # a new machine is ten acts in a row, each shorter than the start of a process
 LINE_BYTES_MAX = 256 << 20
 

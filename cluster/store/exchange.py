@@ -18,6 +18,7 @@ import msgspec
 
 from cluster.errors import InvalidInput, StoreRefusal, Unavailable
 from cluster.formats.text import read_text
+from cluster.message import Message
 from cluster.replica.guests import KIND_OF_FOLDER
 from cluster.replica.snapshot import Snapshot
 from cluster.replica.tree import ENTRIES_MAX, FILE_SIZE_MAX, NAME_BYTES_MAX, TREE_SIZE_MAX, Entry, Tree
@@ -170,7 +171,7 @@ def damaged_lines(foreign: Foreign) -> Iterator[str]:
     for one in foreign.entries:
         if one.parent == 0 and one.name.endswith((".cfg", ".conf")) and (lines := read_text(one.data or b"").damaged):
             named = [str(line) for line in lines[:LINES_NAMED_MAX]]
-            more = f" and {len(lines) - len(named)} more" if len(lines) > len(named) else ""
+            more = Message(" and {count} more", count=len(lines) - len(named)) if len(lines) > len(named) else ""
             yield f"{one.name} has bytes that are not UTF-8 text in line {', '.join(named)}{more}."
 
 

@@ -13,7 +13,7 @@ from urllib.parse import quote, unquote
 
 from django.http import HttpResponse
 
-from cluster.control.requests import ClusterMark
+from cluster.control.session_requests import ClusterMark
 from cluster.secret import Secret
 from datacenter import gateway
 

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from urllib.parse import unquote
 
 from cluster.control.access_requests import CheckToken
-from cluster.control.requests import CheckCsrf, CheckTicket
+from cluster.control.session_requests import CheckCsrf, CheckTicket
 from cluster.errors import Unauthenticated
 from cluster.secret import Secret
 from datacenter import gateway

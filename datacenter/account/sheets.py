@@ -10,7 +10,7 @@ from urllib.parse import quote, urlencode
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
-from cluster.control.access_requests import SessionList
+from cluster.control.session_requests import SessionList
 from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.account.qr import code_of

@@ -8,7 +8,7 @@ from typing import Any, Literal
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from cluster.control.requests import Login
+from cluster.control.session_requests import Login
 from cluster.errors import InvalidInput, SecondFactorMissing, Unauthenticated
 from cluster.secret import Secret
 from datacenter import gateway

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, UnsetType
 
-from cluster.control.node_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove
+from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Row

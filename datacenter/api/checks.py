@@ -13,12 +13,14 @@ from cluster.control.check_requests import (
     CheckCreate,
     CheckHost,
     CheckJoin,
+    CheckNode,
     CheckState,
     MembersPreflight,
     RemoveLeftovers,
     TokenPreflight,
+    VerifyCluster,
 )
-from cluster.control.requests import CheckNode, DecodeInvitation, VerifyCluster
+from cluster.control.membership_requests import DecodeInvitation
 from cluster.errors import InvalidInput
 from cluster.secret import Secret
 from datacenter import gateway

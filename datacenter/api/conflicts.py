@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from cluster.control.requests import StoreConflict, StoreConflictRestore, StoreConflicts
+from cluster.control.store_requests import StoreConflict, StoreConflictRestore, StoreConflicts
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters, Row

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.http import HttpResponse
 
-from cluster.control.requests import Version
+from cluster.control.status_requests import Version
 from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.access import tickets

@@ -7,7 +7,7 @@ from typing import Any, Literal
 
 from msgspec import UNSET, UnsetType, field
 
-from cluster.control.node_requests import (
+from cluster.control.host_requests import (
     CustomCertificateRemove,
     CustomCertificateSet,
     HostDns,
@@ -19,7 +19,8 @@ from cluster.control.node_requests import (
     HostVersions,
     NodeCertificates,
 )
-from cluster.control.requests import Interfaces, StoreRead
+from cluster.control.status_requests import Interfaces
+from cluster.control.store_requests import StoreRead
 from cluster.errors import InvalidInput, NotFound
 from cluster.formats.key_values import read_key_values
 from cluster.secret import Secret

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.control.import_requests import ContentTaken, PlanImport
+from cluster.control.membership_requests import ContentTaken, PlanImport
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Row

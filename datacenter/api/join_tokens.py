@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.control.requests import DecodeInvitation, JoinCluster
+from cluster.control.membership_requests import DecodeInvitation, JoinCluster
 from cluster.control.token_requests import TokenAdd, TokenCreate, TokenOpen, TokenRevoke, TokenRows
 from cluster.errors import InvalidInput
 from cluster.secret import Secret

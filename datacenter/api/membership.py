@@ -9,8 +9,8 @@ from typing import Any
 
 import msgspec
 
-from cluster.control.node_requests import QdeviceStatus
-from cluster.control.requests import (
+from cluster.control.host_requests import QdeviceStatus
+from cluster.control.membership_requests import (
     AddNode,
     ClusterConfig,
     CreateCluster,

@@ -9,7 +9,8 @@ from typing import Any, Literal
 
 from msgspec import UNSET, UnsetType, field
 
-from cluster.control.requests import Interfaces, NodeFacts, StoreHealth, Version
+from cluster.control.status_requests import Interfaces, NodeFacts, Version
+from cluster.control.store_requests import StoreHealth
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row

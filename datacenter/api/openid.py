@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from cluster.control.access_requests import OpenIdAddress, OpenIdLogin
+from cluster.control.realm_requests import OpenIdAddress, OpenIdLogin
 from datacenter import gateway
 from datacenter.api.access import TicketRow
 from datacenter.api.call import Call

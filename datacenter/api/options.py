@@ -14,7 +14,7 @@ from msgspec import Meta
 
 from cluster import codec
 from cluster.control.guest_requests import NextGuestId
-from cluster.control.requests import StoreRead, StoreWrite
+from cluster.control.store_requests import StoreRead, StoreWrite
 from cluster.errors import InvalidInput, NotFound
 from cluster.formats.key_values import KeyValues, read_key_values, write_key_values
 from datacenter import gateway

@@ -10,7 +10,7 @@ from typing import Any
 
 import msgspec
 
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Handler, Parameters

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
-from cluster.control import access_requests as ask
+from cluster.control import realm_requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, OpenRow, Parameters, Row
@@ -68,7 +68,7 @@ class RealmShown(OpenRow, kw_only=True):
 
 
 async def realms(_call: Call, _asked: NoParameters) -> Any:
-    return await gateway.call(ask.RealmList())
+    return await gateway.call(realm_requests.RealmList())
 
 
 def _settings(asked: Any) -> dict[str, str]:
@@ -81,11 +81,11 @@ def _written(value: Any) -> str:
 
 
 async def add(call: Call, asked: Any) -> None:
-    await gateway.call(ask.RealmAdd(call.user, asked.realm, asked.type, _settings(asked), asked.password))
+    await gateway.call(realm_requests.RealmAdd(call.user, asked.realm, asked.type, _settings(asked), asked.password))
 
 
 async def change(call: Call, asked: Any) -> None:
-    wanted = ask.RealmChange(
+    wanted = realm_requests.RealmChange(
         call.user, asked.realm, _settings(asked), listed(asked.delete), asked.digest, asked.password
     )
     await gateway.call(wanted)
@@ -105,7 +105,7 @@ class SyncParameters(OneRealm, kw_only=True, rename="kebab"):
 async def sync(call: Call, asked: SyncParameters) -> str:
     given = {name.replace("_", "-"): getattr(asked, name) for name in SYNC_OPTIONS}
     options = {name: _written(value) for name, value in given.items() if value is not None}
-    upid: str = (await gateway.call(ask.RealmSync(call.user, asked.realm, options, asked.dry_run)))["upid"]
+    upid: str = (await gateway.call(realm_requests.RealmSync(call.user, asked.realm, options, asked.dry_run)))["upid"]
     return upid
 
 
@@ -118,13 +118,13 @@ ENDPOINTS: tuple[Endpoint, ...] = (
         "GET",
         "/access/domains/{realm}",
         "Get the configuration of a realm.",
-        asks(ask.RealmShow),
+        asks(realm_requests.RealmShow),
         _MAY,
         OneRealm,
         RealmShown,
     ),
     Endpoint("PUT", "/access/domains/{realm}", "Update a realm.", change, _MAY, ChangedRealm),
-    Endpoint("DELETE", "/access/domains/{realm}", "Delete a realm.", asks(ask.RealmRemove), _MAY, OneRealm),
+    Endpoint("DELETE", "/access/domains/{realm}", "Delete a realm.", asks(realm_requests.RealmRemove), _MAY, OneRealm),
     Endpoint(
         "POST",
         "/access/domains/{realm}/sync",

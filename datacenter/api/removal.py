@@ -7,9 +7,16 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.control.before_join_requests import FormerStores, UndoJoin
-from cluster.control.plan_requests import Plan
-from cluster.control.requests import LeaveCluster, RemovalPlan, RemovedNodes, RemoveNode, UndoRemoval
+from cluster.control.membership_requests import (
+    FormerStores,
+    LeaveCluster,
+    Plan,
+    RemovalPlan,
+    RemovedNodes,
+    RemoveNode,
+    UndoJoin,
+    UndoRemoval,
+)
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row

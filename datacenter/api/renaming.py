@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.control import plan_requests as planning
+from cluster.control import membership_requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters
@@ -25,23 +25,23 @@ class ClusterParameters(Parameters, kw_only=True):
 
 
 async def rename_node(call: Call, asked: NodeParameters) -> str:
-    return (await gateway.call(planning.Rename(asked.name, asked.node, call.user)))["upid"]
+    return (await gateway.call(membership_requests.Rename(asked.name, asked.node, call.user)))["upid"]
 
 
 async def rename_cluster(call: Call, asked: ClusterParameters) -> str:
-    return (await gateway.call(planning.Rename(asked.clustername, "", call.user)))["upid"]
+    return (await gateway.call(membership_requests.Rename(asked.clustername, "", call.user)))["upid"]
 
 
 async def node_plan(call: Call, asked: NodeParameters) -> dict[str, Any]:
-    return await _plan(call, planning.Rename(asked.name, asked.node, call.user))
+    return await _plan(call, membership_requests.Rename(asked.name, asked.node, call.user))
 
 
 async def cluster_plan(call: Call, asked: ClusterParameters) -> dict[str, Any]:
-    return await _plan(call, planning.Rename(asked.clustername, "", call.user))
+    return await _plan(call, membership_requests.Rename(asked.clustername, "", call.user))
 
 
-async def _plan(call: Call, asked: planning.Rename) -> dict[str, Any]:
-    return await gateway.call(planning.Plan(asked, call.user), timeout_s=PLAN_TIMEOUT_S)
+async def _plan(call: Call, asked: membership_requests.Rename) -> dict[str, Any]:
+    return await gateway.call(membership_requests.Plan(asked, call.user), timeout_s=PLAN_TIMEOUT_S)
 
 
 ENDPOINTS = (

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.control.node_requests import HostDns, HostNames, HostServices, HostTime
-from cluster.control.requests import ClusterConfig, EngineReport, Interfaces, NodeFacts, Request, Version
+from cluster.control.host_requests import HostDns, HostNames, HostServices, HostTime
+from cluster.control.membership_requests import ClusterConfig
+from cluster.control.request import Request
+from cluster.control.status_requests import EngineReport, Interfaces, NodeFacts, Version
 from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.api.call import Call

@@ -7,7 +7,7 @@ from typing import Any, Literal
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from cluster.control import access_requests as ask
+from cluster.control import realm_requests, session_requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Row
@@ -81,14 +81,14 @@ class FactorMade(Row, kw_only=True):
 
 
 async def one(call: Call, asked: OneFactor) -> Any:
-    entries = await asks(ask.FactorsOf)(call, OneUser(userid=asked.userid))
+    entries = await asks(session_requests.FactorsOf)(call, OneUser(userid=asked.userid))
     return next((entry for entry in entries if entry["id"] == asked.id), None)
 
 
 async def kinds(call: Call, asked: KindsParameters) -> dict[str, Any]:
-    entries = await gateway.call(ask.FactorsOf(call.user, asked.userid))
+    entries = await gateway.call(session_requests.FactorsOf(call.user, asked.userid))
     types = list(dict.fromkeys(entry["type"] for entry in entries))
-    realms = {row["realm"]: row.get("tfa") for row in await gateway.call(ask.RealmList())}
+    realms = {row["realm"]: row.get("tfa") for row in await gateway.call(realm_requests.RealmList())}
     asked_by_realm = realms.get(asked.userid.rpartition("@")[2])
     first = next((old for kind, old in OLD_NAMES.items() if kind in types), None)
     user = types if asked.multiple else first
@@ -101,17 +101,17 @@ _ALL, _ONE = "/access/tfa/{userid}", "/access/tfa/{userid}/{id}"
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/tfa", "List the second factors of all users visible to the caller.", asks(ask.FactorsList),
+        "GET", "/access/tfa", "List the second factors of all users visible to the caller.", asks(session_requests.FactorsList),
         SIGNED_IN, NoParameters, list[FactorsRow],
     ),
-    Endpoint("GET", _ALL, "List the second factors of a user.", asks(ask.FactorsOf), MAY_SEE, OneUser, list[FactorRow]),
+    Endpoint("GET", _ALL, "List the second factors of a user.", asks(session_requests.FactorsOf), MAY_SEE, OneUser, list[FactorRow]),
     Endpoint(
-        "POST", _ALL, "Add a second factor. `password` is the caller's password.", asks(ask.FactorAdd), MAY_CHANGE,
+        "POST", _ALL, "Add a second factor. `password` is the caller's password.", asks(session_requests.FactorAdd), MAY_CHANGE,
         NewFactor, FactorMade, secret=True,
     ),
     Endpoint("GET", _ONE, "Get a second factor.", one, MAY_SEE, OneFactor, FactorRow | None),
-    Endpoint("PUT", _ONE, "Update a second factor.", asks(ask.FactorChange), MAY_CHANGE, ChangedFactor),
-    Endpoint("DELETE", _ONE, "Delete a second factor.", asks(ask.FactorRemove), MAY_CHANGE, RemovedFactor),
+    Endpoint("PUT", _ONE, "Update a second factor.", asks(session_requests.FactorChange), MAY_CHANGE, ChangedFactor),
+    Endpoint("DELETE", _ONE, "Delete a second factor.", asks(session_requests.FactorRemove), MAY_CHANGE, RemovedFactor),
     Endpoint(
         "GET", "/access/users/{userid}/tfa",
         "Get the types of a user's second factors and the type that the realm requires.", kinds, MAY_SEE,
@@ -119,6 +119,6 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     ),
     Endpoint(
         "PUT", "/access/users/{userid}/unlock-tfa", "Unlock a user's second factors.",
-        asks(ask.FactorsUnlock), MAY_CHANGE, OneUser, Flag,
+        asks(session_requests.FactorsUnlock), MAY_CHANGE, OneUser, Flag,
     ),
 )  # fmt: skip

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.control import access_requests as ask
+from cluster.control import session_requests
 from datacenter.api.endpoint import Endpoint, Parameters, Row
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import Within
@@ -39,9 +39,9 @@ class SessionRow(Row, kw_only=True):
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/sessions", "List the sessions of a user, newest first.", asks(ask.SessionList), MAY, Whose,
+        "GET", "/access/sessions", "List the sessions of a user, newest first.", asks(session_requests.SessionList), MAY, Whose,
         list[SessionRow],
     ),
-    Endpoint("DELETE", "/access/sessions", "End all sessions of a user.", asks(ask.SessionEndAll), MAY, EndedAll),
-    Endpoint("DELETE", "/access/sessions/{id}", "End a session.", asks(ask.SessionEnd), MAY, OneSession),
+    Endpoint("DELETE", "/access/sessions", "End all sessions of a user.", asks(session_requests.SessionEndAll), MAY, EndedAll),
+    Endpoint("DELETE", "/access/sessions/{id}", "End a session.", asks(session_requests.SessionEnd), MAY, OneSession),
 )  # fmt: skip

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from cluster.errors import NotFound
 from cluster.model import ClusterState, NodeState
 from datacenter import gateway

@@ -9,7 +9,7 @@ import base64
 import errno
 from typing import Any, Literal
 
-from cluster.control.requests import (
+from cluster.control.store_requests import (
     StoreDiff,
     StoreHistory,
     StoreList,

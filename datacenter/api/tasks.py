@@ -11,8 +11,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from cluster.control.node_requests import ClusterTasks
-from cluster.control.requests import TaskList, TaskLog, TaskStatus, TaskStop
+from cluster.control.task_requests import ClusterTasks, TaskList, TaskLog, TaskStatus, TaskStop
 from cluster.errors import InvalidInput, NotFound
 from cluster.model import TaskState
 from datacenter import gateway

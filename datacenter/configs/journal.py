@@ -10,7 +10,7 @@ from typing import Any
 from django.http import HttpResponse
 from django.views.decorators.http import require_GET, require_POST
 
-from cluster.control.requests import StoreConflict, StoreConflictRestore, StoreConflicts
+from cluster.control.store_requests import StoreConflict, StoreConflictRestore, StoreConflicts
 from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.configs.content import as_text, named

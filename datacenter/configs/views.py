@@ -16,7 +16,7 @@ from django.http import HttpResponse
 from django.utils.translation import gettext
 from django.views.decorators.http import require_GET, require_POST
 
-from cluster.control.requests import (
+from cluster.control.store_requests import (
     StoreCheck,
     StoreDiff,
     StoreHistory,

@@ -21,7 +21,7 @@ from django.http import parse_cookie
 from django.utils import translation
 
 from cluster.control.check_requests import CheckState
-from cluster.control.requests import TaskLog
+from cluster.control.task_requests import TaskLog
 from cluster.deadline import time_limit
 from cluster.errors import Forbidden, NotFound, QuireError, Unauthenticated
 from cluster.secret import Secret

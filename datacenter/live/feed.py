@@ -21,7 +21,7 @@ from channels.layers import get_channel_layer
 from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy, override
 
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from cluster.deadline import time_limit
 from cluster.errors import QuireError
 from cluster.model import Change

@@ -11,7 +11,7 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from cluster.control.requests import StoreHistory, StoreShow
+from cluster.control.store_requests import StoreHistory, StoreShow
 from cluster.formats.key_values import read_key_values
 from datacenter import gateway
 from datacenter.api.guests import FOLDERS

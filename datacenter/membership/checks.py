@@ -12,7 +12,7 @@ from django.http import HttpResponse, QueryDict
 from django.views.decorators.http import require_GET, require_POST
 
 from cluster.control.check_requests import CheckCreate, CheckJoin, CheckMembers, CheckState, RemoveLeftovers
-from cluster.control.requests import DecodeInvitation
+from cluster.control.membership_requests import DecodeInvitation
 from cluster.errors import InvalidInput, QuireError
 from datacenter import gateway
 from datacenter.api.permission import AUDIT, ROOT

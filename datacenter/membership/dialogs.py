@@ -8,7 +8,7 @@ from typing import Any
 from django.http import HttpResponse
 from django.utils.translation import gettext
 
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import InvalidInput, QuireError
 from datacenter import gateway
 from datacenter.pages import fragment

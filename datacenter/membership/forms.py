@@ -13,7 +13,7 @@ from typing import Any
 from django.http import QueryDict
 from django.utils.translation import gettext
 
-from cluster.control.requests import CreateCluster, JoinCluster
+from cluster.control.membership_requests import CreateCluster, JoinCluster
 from cluster.errors import InvalidInput
 from cluster.model import LINKS_MAX
 from cluster.secret import Secret

@@ -9,9 +9,15 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods, require_POST
 
-from cluster.control.before_join_requests import FormerStores, UndoJoin
-from cluster.control.plan_requests import Plan
-from cluster.control.requests import LeaveCluster, RemovalPlan, RemoveNode, UndoRemoval
+from cluster.control.membership_requests import (
+    FormerStores,
+    LeaveCluster,
+    Plan,
+    RemovalPlan,
+    RemoveNode,
+    UndoJoin,
+    UndoRemoval,
+)
 from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.api.permission import ROOT

@@ -10,7 +10,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods
 
-from cluster.control.plan_requests import Plan, Rename
+from cluster.control.membership_requests import Plan, Rename
 from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.permission import ROOT

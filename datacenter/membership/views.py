@@ -9,9 +9,8 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods, require_POST
 
-from cluster.control.before_join_requests import FormerStores
-from cluster.control.import_requests import PlanImport
-from cluster.control.requests import DecodeInvitation, Interfaces, JoinInfo, RemovedNodes
+from cluster.control.membership_requests import DecodeInvitation, FormerStores, JoinInfo, PlanImport, RemovedNodes
+from cluster.control.status_requests import Interfaces
 from cluster.errors import InvalidInput, QuireError
 from cluster.model import LINKS_MAX
 from datacenter import gateway

@@ -14,7 +14,8 @@ from django.http import HttpRequest, HttpResponse, HttpResponseBase, StreamingHt
 from django.views.decorators.csrf import csrf_exempt
 
 from cluster.control.event_requests import PeerEvents
-from cluster.control.requests import PeerHistory, PeerStanding
+from cluster.control.membership_requests import PeerStanding
+from cluster.control.node_requests import PeerHistory
 from cluster.errors import InvalidInput, PeerError, QuireError
 from cluster.secret import Secret
 from datacenter import gateway

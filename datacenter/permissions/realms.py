@@ -9,7 +9,7 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from cluster.control.requests import StoreRead
+from cluster.control.store_requests import StoreRead
 from cluster.errors import NotFound
 from cluster.formats import sections
 from datacenter import gateway

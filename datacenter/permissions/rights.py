@@ -7,7 +7,7 @@ from typing import Any
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
-from cluster.control.requests import StoreCheck, StoreRead
+from cluster.control.store_requests import StoreCheck, StoreRead
 from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api import internal_call

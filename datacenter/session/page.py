@@ -14,7 +14,7 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.shortcuts import redirect, render
 from django.views.decorators.http import require_GET
 
-from cluster.control.access_requests import RealmList
+from cluster.control.realm_requests import RealmList
 from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.access import cookie, reverse_proxy

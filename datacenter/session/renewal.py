@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import unquote
 
-from cluster.control.requests import Login, RenewAfterJoin
+from cluster.control.session_requests import Login, RenewAfterJoin
 from cluster.errors import QuireError
 from cluster.secret import Secret
 from datacenter import gateway

@@ -15,7 +15,7 @@ from django.utils.translation import gettext_noop as _
 from django.views.decorators.csrf import csrf_exempt
 from django.views.decorators.http import require_GET, require_http_methods, require_POST
 
-from cluster.control.access_requests import SignOut
+from cluster.control.session_requests import SignOut
 from cluster.errors import InvalidInput, QuireError, Unauthenticated
 from datacenter import gateway
 from datacenter.access import cookie, reverse_proxy, tickets

@@ -13,7 +13,7 @@ from django.http import HttpResponse
 from django.utils.translation import gettext
 from django.views.decorators.http import require_GET, require_POST
 
-from cluster.control.requests import TaskLog, TaskStatus
+from cluster.control.task_requests import TaskLog, TaskStatus
 from cluster.errors import NotFound
 from cluster.model import TaskState
 from datacenter import gateway

@@ -12,7 +12,8 @@ from typing import Any
 
 from django.conf import settings
 
-from cluster.control.requests import Subscribe, WebFiles
+from cluster.control.session_requests import WebFiles
+from cluster.control.status_requests import Subscribe
 from cluster.errors import QuireError
 from datacenter import environment, gateway
 from datacenter.web import redis_rights

@@ -24,7 +24,7 @@ from typing import Any
 
 from cluster.control import access_requests as ask
 from cluster.control.blocking import BlockingClient
-from cluster.control.requests import Login
+from cluster.control.session_requests import Login
 from cluster.errors import Unauthenticated
 from cluster.secret import Secret
 from demo.bench.goals import Line

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from playwright.sync_api import Page
 
 from cluster.control.client import BlockingClient
-from cluster.control.requests import StoreWrite
+from cluster.control.store_requests import StoreWrite
 from demo import browser as chrome
 from demo import sample_guests
 from demo.bench.pair import Pair

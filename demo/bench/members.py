@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.control.blocking import BlockingClient
-from cluster.control.requests import Subscribe
+from cluster.control.status_requests import Subscribe
 from cluster.errors import QuireError
 from demo.bench.nodes import machine_ticks
 from demo.nodes import Demo

@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from cluster.control import requests
+from cluster.control import status_requests
 from cluster.control.blocking import BlockingClient
 from cluster.errors import QuireError
 from demo.bench.disks import Disk, disks
@@ -147,7 +147,7 @@ def lower_priority(lab: Lab) -> None:
 def state_of(node: Visited) -> tuple[Any, Any] | None:
     """Revision and digest of a node's store; None while the node is not up to date."""
     try:
-        cluster = BlockingClient(node.socket).call(requests.Status())["cluster"]
+        cluster = BlockingClient(node.socket).call(status_requests.Status())["cluster"]
     except QuireError:
         return None
     store = cluster["store"]
@@ -168,7 +168,7 @@ def up_at_s(node: Visited) -> float:
 
 def answers(node: Visited) -> bool:
     try:
-        BlockingClient(node.socket).call(requests.Status())
+        BlockingClient(node.socket).call(status_requests.Status())
     except QuireError:
         return False
     return True

@@ -9,7 +9,7 @@ from cluster.control import firewall_requests as firewall
 from cluster.control import guest_requests as ask
 from cluster.control import migration_requests as moving
 from cluster.control.container_requests import ContainerInterfaces, CreateContainer, GuestKind, PullImage
-from cluster.control.node_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove
+from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove
 from cluster.errors import InvalidInput
 from cluster.firewall import file as firewall_file
 from cluster.guests.config import parse

@@ -13,15 +13,22 @@ from typing import Any
 from cluster.access.privileges import PRIVILEGES
 from cluster.access.user_cfg import Pool
 from cluster.control import access_requests as access_ask
-from cluster.control import before_join_requests as former
 from cluster.control import event_requests as event_ask
-from cluster.control import import_requests as importing
+from cluster.control import (
+    host_requests,
+    membership_requests,
+    node_requests,
+    realm_requests,
+    session_requests,
+    status_requests,
+    store_requests,
+    task_requests,
+)
 from cluster.control import node_requests as node_ask
-from cluster.control import requests as ask
 from cluster.control import token_requests as joining
 from cluster.control import what_if_requests as ahead
 from cluster.control import witness_requests as witnessing
-from cluster.control.requests import as_plain
+from cluster.control.request import Request, as_plain
 from cluster.control.server import ControlServer
 from cluster.errors import InvalidInput, NotFound, NotInCluster, PeerError, QuireError, Unauthenticated
 from cluster.model import ClusterState, Link, NodeState, Quorum, RingId, Sample, TaskState
@@ -127,12 +134,12 @@ WITNESS = {
 class FakeNode:
     """Serve with `start`, end with `stop`. `real` are handlers of a real daemon for requests it answers itself."""
 
-    def __init__(self, socket: Path, real: Mapping[type[ask.Request], Any] | None = None) -> None:
+    def __init__(self, socket: Path, real: Mapping[type[Request], Any] | None = None) -> None:
         self.socket = socket
         self.cluster = CLUSTER
         self.tasks = [RUNNING, ENDED]
-        self.asked: list[ask.Request] = []
-        self.refusals: dict[type[ask.Request], QuireError] = {}
+        self.asked: list[Request] = []
+        self.refusals: dict[type[Request], QuireError] = {}
         self.files = ("", "")
         self.invitation = {"address": "10.0.0.1", "fingerprint": FINGERPRINT, "token": "", "cluster_uuid": ""}
         self.guests: list[int] = []
@@ -143,70 +150,82 @@ class FakeNode:
         self.guests_at: dict[int, dict[str, str]] = {}  # type and node
         self.carried: dict[str, Any] | None = None  # what another node answers; none does at first
         answers = {
-            ask.Version: self._version,
-            ask.ClusterMark: lambda request: {"mark": MARK},
-            ask.Status: self._status,
-            ask.ClusterLog: self._cluster_log,
-            ask.StorePoint: lambda request: {"point": POINT, "revision": (4194304, 17), "stale": False, "reason": ""},
-            ask.NodeFacts: lambda request: FACTS,
-            ask.StoreHealth: lambda request: HEALTH,
-            node_ask.HostTime: lambda request: {"time": 1, "localtime": 3601, "timezone": "Europe/Vienna"},
-            node_ask.HostDns: lambda request: {"search": "example.org", "dns1": "10.0.0.53"},
-            node_ask.HostNames: lambda request: {"data": "127.0.0.1 localhost\n", "digest": "d" * 40},
-            node_ask.HostServices: lambda request: [SERVICE],
-            node_ask.HostUpdates: lambda request: [PACKAGE],
-            node_ask.HostVersions: lambda request: [{**PACKAGE, "CurrentState": "Installed"}],
-            node_ask.HostJournal: self._journal,
-            node_ask.NodeCertificates: lambda request: [CERTIFICATE],
-            node_ask.CustomCertificateSet: lambda request: CERTIFICATE,
-            node_ask.CustomCertificateRemove: lambda request: None,
-            node_ask.QdeviceStatus: lambda request: {"State": "Connected"},
+            status_requests.Version: self._version,
+            session_requests.ClusterMark: lambda request: {"mark": MARK},
+            status_requests.Status: self._status,
+            status_requests.ClusterLog: self._cluster_log,
+            store_requests.StorePoint: lambda request: {
+                "point": POINT,
+                "revision": (4194304, 17),
+                "stale": False,
+                "reason": "",
+            },
+            status_requests.NodeFacts: lambda request: FACTS,
+            store_requests.StoreHealth: lambda request: HEALTH,
+            host_requests.HostTime: lambda request: {"time": 1, "localtime": 3601, "timezone": "Europe/Vienna"},
+            host_requests.HostDns: lambda request: {"search": "example.org", "dns1": "10.0.0.53"},
+            host_requests.HostNames: lambda request: {"data": "127.0.0.1 localhost\n", "digest": "d" * 40},
+            host_requests.HostServices: lambda request: [SERVICE],
+            host_requests.HostUpdates: lambda request: [PACKAGE],
+            host_requests.HostVersions: lambda request: [{**PACKAGE, "CurrentState": "Installed"}],
+            host_requests.HostJournal: self._journal,
+            host_requests.NodeCertificates: lambda request: [CERTIFICATE],
+            host_requests.CustomCertificateSet: lambda request: CERTIFICATE,
+            host_requests.CustomCertificateRemove: lambda request: None,
+            host_requests.QdeviceStatus: lambda request: {"State": "Connected"},
             node_ask.NodeHistory: lambda request: [{"time": 60}, {"time": 120, **FIGURES}],
-            node_ask.ClusterTasks: lambda request: as_plain([*self.tasks, TASK_OF_BETA]),
+            task_requests.ClusterTasks: lambda request: as_plain([*self.tasks, TASK_OF_BETA]),
             event_ask.ClusterEvents: lambda request: EVENTS,
-            ask.EngineReport: lambda request: {"running": True, "links": []},
-            ask.StoreRead: self._read,
-            ask.StoreWrite: self._write,
+            status_requests.EngineReport: lambda request: {"running": True, "links": []},
+            store_requests.StoreRead: self._read,
+            store_requests.StoreWrite: self._write,
             node_ask.LocateNode: self._locate,
             node_ask.ForwardCall: self._forward,
-            ask.Interfaces: self._interfaces,
-            ask.ClusterConfig: self._configuration,
-            ask.JoinInfo: self._join_info,
-            ask.CreateCluster: lambda request: {"upid": UPID},
-            ask.DecodeInvitation: lambda request: self.invitation,
-            ask.JoinCluster: lambda request: {"upid": UPID},
-            ask.AddNode: self._add_node,
-            ask.UndoAddNode: lambda request: None,
-            ask.LeaveCluster: lambda request: {"upid": UPID},
-            ask.RemoveNode: lambda request: {"upid": UPID} if request.task else {"warnings": []},
+            status_requests.Interfaces: self._interfaces,
+            membership_requests.ClusterConfig: self._configuration,
+            membership_requests.JoinInfo: self._join_info,
+            membership_requests.CreateCluster: lambda request: {"upid": UPID},
+            membership_requests.DecodeInvitation: lambda request: self.invitation,
+            membership_requests.JoinCluster: lambda request: {"upid": UPID},
+            membership_requests.AddNode: self._add_node,
+            membership_requests.UndoAddNode: lambda request: None,
+            membership_requests.LeaveCluster: lambda request: {"upid": UPID},
+            membership_requests.RemoveNode: lambda request: {"upid": UPID} if request.task else {"warnings": []},
             joining.TokenRows: lambda request: [JOIN_TOKEN],
             joining.TokenCreate: lambda request: MADE_TOKEN,
             joining.TokenRevoke: lambda request: None,
             witnessing.SetUpWitness: lambda request: {"upid": UPID},
             witnessing.RemoveWitness: lambda request: {"upid": UPID},
             witnessing.WitnessTold: lambda request: WITNESS,
-            joining.TokenOpen: lambda request: {"apiversion": 1, "information": self._join_info(ask.JoinInfo())},
-            joining.TokenAdd: lambda request: self._add_node(ask.AddNode(request.node)),
-            ask.RemovedNodes: lambda request: [GONE],
-            former.FormerStores: lambda request: {"joined": None, "copies": [COPY]},
-            importing.ContentTaken: lambda request: {"files": {}, "storages": {}, "guests": []},
-            importing.PlanImport: lambda request: [],
-            former.UndoJoin: lambda request: {"upid": UPID},
-            ask.UndoRemoval: lambda request: {"warnings": ["jobs.cfg was changed since."]},
-            ask.RemovalPlan: self._removal,
+            joining.TokenOpen: lambda request: {
+                "apiversion": 1,
+                "information": self._join_info(membership_requests.JoinInfo()),
+            },
+            joining.TokenAdd: lambda request: self._add_node(membership_requests.AddNode(request.node)),
+            membership_requests.RemovedNodes: lambda request: [GONE],
+            membership_requests.FormerStores: lambda request: {"joined": None, "copies": [COPY]},
+            membership_requests.ContentTaken: lambda request: {"files": {}, "storages": {}, "guests": []},
+            membership_requests.PlanImport: lambda request: [],
+            membership_requests.UndoJoin: lambda request: {"upid": UPID},
+            membership_requests.UndoRemoval: lambda request: {"warnings": ["jobs.cfg was changed since."]},
+            membership_requests.RemovalPlan: self._removal,
             ahead.WhatIf: lambda request: supposed(self.cluster.nodes, request),
-            ask.TaskList: lambda request: as_plain(self.tasks),
-            ask.TaskStatus: lambda request: as_plain(self._task(request.upid)),
-            ask.TaskLog: self._log,
-            ask.TaskStop: lambda request: None,
-            ask.Login: self._login,
-            ask.CheckTicket: self._check_ticket,
-            ask.CheckCsrf: self._check_csrf,
-            ask.WebFiles: lambda request: {"certificate": self.files[0], "key": self.files[1], "secret_key": ""},
-            ask.PeerHistory: self._history,
+            task_requests.TaskList: lambda request: as_plain(self.tasks),
+            task_requests.TaskStatus: lambda request: as_plain(self._task(request.upid)),
+            task_requests.TaskLog: self._log,
+            task_requests.TaskStop: lambda request: None,
+            session_requests.Login: self._login,
+            session_requests.CheckTicket: self._check_ticket,
+            session_requests.CheckCsrf: self._check_csrf,
+            session_requests.WebFiles: lambda request: {
+                "certificate": self.files[0],
+                "key": self.files[1],
+                "secret_key": "",
+            },
+            node_requests.PeerHistory: self._history,
             access_ask.HeldRights: lambda request: ALL if request.user == ROOT else self.held,
             access_ask.UserAdd: lambda request: None,
-            access_ask.RealmList: lambda request: [{"realm": "pam", "type": "pam", "default": 1}],
+            realm_requests.RealmList: lambda request: [{"realm": "pam", "type": "pam", "default": 1}],
             **fake_storages.answers(self),
             **fake_guests.answers(self, UPID),
             **fake_jobs.answers(self, UPID),
@@ -215,7 +234,7 @@ class FakeNode:
             **fake_backup.answers(self, UPID),
         }
         handlers = {kind: self._recording(answer) for kind, answer in answers.items()} | dict(real or {})
-        self.server = ControlServer(socket, handlers, {ask.Subscribe: self._changes})
+        self.server = ControlServer(socket, handlers, {status_requests.Subscribe: self._changes})
 
     async def start(self) -> None:
         await self.server.start()
@@ -223,14 +242,14 @@ class FakeNode:
     async def stop(self) -> None:
         await self.server.stop()
 
-    def last(self, kind: type[ask.Request]) -> Any:
+    def last(self, kind: type[Request]) -> Any:
         return next(request for request in reversed(self.asked) if isinstance(request, kind))
 
-    def count(self, kind: type[ask.Request]) -> int:
+    def count(self, kind: type[Request]) -> int:
         return sum(isinstance(request, kind) for request in self.asked)
 
     def _recording(self, answer: Any) -> Any:
-        async def handler(request: ask.Request) -> Any:
+        async def handler(request: Request) -> Any:
             self.asked.append(request)
             if type(request) in self.refusals:
                 raise self.refusals[type(request)]
@@ -240,7 +259,7 @@ class FakeNode:
 
     # --- answers --------------------------------------------------------------------------------------------------
 
-    def _cluster_log(self, request: ask.ClusterLog) -> Any:
+    def _cluster_log(self, request: status_requests.ClusterLog) -> Any:
         rows = [
             {"uid": number, "time": 5 + number, "pri": 6, "tag": "cluster", "pid": 9, "node": "alpha", "user": user,
              "msg": f"entry {number}"}
@@ -248,14 +267,14 @@ class FakeNode:
         ]  # fmt: skip
         return [row for row in rows if request.user in (None, row["user"])][: request.max]
 
-    def _version(self, request: ask.Version) -> Any:
+    def _version(self, request: status_requests.Version) -> Any:
         known = {"version": "9.2.11", "release": "9.2", "repoid": "0123456789abcdef"}
         return known | {"name": "Quire", "quire_version": "0.1.0"}
 
-    def _status(self, request: ask.Status) -> Any:
+    def _status(self, request: status_requests.Status) -> Any:
         return {"number": 7, "source": "life", "cluster": as_plain(self.cluster), "tasks": as_plain(self.tasks)}
 
-    def _interfaces(self, request: ask.Interfaces) -> Any:
+    def _interfaces(self, request: status_requests.Interfaces) -> Any:
         eth0 = {
             "iface": "eth0",
             "type": "eth",
@@ -266,18 +285,18 @@ class FakeNode:
         }
         return [eth0 | {"comments": "", "advice": ""}, {"iface": "br0", "type": "bridge", "active": False}]
 
-    def _configuration(self, request: ask.ClusterConfig) -> Any:
+    def _configuration(self, request: membership_requests.ClusterConfig) -> Any:
         if not self.cluster.in_cluster:
             return {"totem": None, "nodes": [], "digest": ""}
         return {"totem": TOTEM, "nodes": CONFIGURED, "digest": "d" * 40}
 
-    def _join_info(self, request: ask.JoinInfo) -> Any:
+    def _join_info(self, request: membership_requests.JoinInfo) -> Any:
         if not self.cluster.in_cluster:
             raise NotInCluster("This node stands alone.")
         nodes = [{**CONFIGURED[0], "pve_addr": "10.0.0.1", "pve_fp": FINGERPRINT}]
         return {"preferred_node": "alpha", "config_digest": "d" * 40, "totem": TOTEM, "nodelist": nodes}
 
-    def _add_node(self, request: ask.AddNode) -> Any:
+    def _add_node(self, request: membership_requests.AddNode) -> Any:
         key = bytes(range(256)).decode("latin-1")
         conf = "totem {\n}\n"
         return {
@@ -288,24 +307,24 @@ class FakeNode:
             "cluster_uuid": "u",
         }
 
-    def _removal(self, request: ask.RemovalPlan) -> Any:
+    def _removal(self, request: membership_requests.RemovalPlan) -> Any:
         numbers = ("nodes", "online", "expected_votes", "present_votes", "needed_votes")
         standing = {**dict.fromkeys(numbers, 2), "quorate": True}
         plan = {"node": request.node, "node_id": 2, "online": True, "before": standing, "after": standing}
         return plan | {"obstacle": "", "warnings": [], "references": [], "order": [], "declarable": False}
 
-    def _journal(self, request: node_ask.HostJournal) -> Any:
+    def _journal(self, request: host_requests.HostJournal) -> Any:
         lines = [f"line {number}" for number in range(1, 101)]
         lines = lines[-request.last :] if request.last is not None else lines[request.start :][: request.limit or None]
         return {"lines": lines, "total": 100, "first": "i=first", "last": "i=last"}
 
-    def _read(self, request: ask.StoreRead) -> Any:
+    def _read(self, request: store_requests.StoreRead) -> Any:
         if request.path not in self.stored:
             raise NotFound(f"There is no file {request.path} in the store.")
         data = self.stored[request.path].encode()
         return {"path": request.path, "data": data, "digest": hashlib.sha1(data).hexdigest()}
 
-    def _write(self, request: ask.StoreWrite) -> Any:
+    def _write(self, request: store_requests.StoreWrite) -> Any:
         self.stored[request.path] = request.data.decode()
         return {"revision": [1, 1]}
 
@@ -320,7 +339,7 @@ class FakeNode:
             raise PeerError(f"node '{request.node}' is offline")
         return self.carried
 
-    def _login(self, request: ask.Login) -> Any:
+    def _login(self, request: session_requests.Login) -> Any:
         known = {ROOT: PASSWORD, ALICE: PASSWORD}
         if (
             known.get(request.username) != request.password.reveal()
@@ -334,12 +353,12 @@ class FakeNode:
             return {name: answer[name] for name in ("username", "cap")}
         return answer | ({"clustername": self.cluster.name} if self.cluster.in_cluster else {})
 
-    def _check_ticket(self, request: ask.CheckTicket) -> Any:
+    def _check_ticket(self, request: session_requests.CheckTicket) -> Any:
         if request.ticket.reveal() not in TICKETS:
             raise Unauthenticated("The ticket is not valid here or has expired. Sign in again.")
         return {"username": TICKETS[request.ticket.reveal()], "issued_s": 0x6743A1B2}
 
-    def _check_csrf(self, request: ask.CheckCsrf) -> None:
+    def _check_csrf(self, request: session_requests.CheckCsrf) -> None:
         if CSRF.get(request.username) != request.token.reveal():
             raise Unauthenticated("The anti-forgery token is missing, expired or belongs to somebody else.")
 
@@ -349,12 +368,12 @@ class FakeNode:
                 return task
         raise NotFound("There is no such task on this node.")
 
-    def _log(self, request: ask.TaskLog) -> Any:
+    def _log(self, request: task_requests.TaskLog) -> Any:
         lines = [{"n": number, "t": f"line {number}"} for number in range(1, 101)]
         end = request.start + request.limit if request.limit else None
         return {"total": len(lines), "lines": lines[request.start : end]}
 
-    def _history(self, request: ask.PeerHistory) -> Any:
+    def _history(self, request: node_requests.PeerHistory) -> Any:
         if request.proof.reveal() != "good":
             raise Unauthenticated("The asking node did not prove that it is a member of this cluster.")
         if not request.body:
@@ -362,6 +381,6 @@ class FakeNode:
         end = request.offset + 300_000
         return {"chunk": HISTORY[request.offset : end], "more": end if end < len(HISTORY) else None}
 
-    async def _changes(self, request: ask.Subscribe) -> AsyncIterator[Any]:
-        yield self._status(ask.Status())
+    async def _changes(self, request: status_requests.Subscribe) -> AsyncIterator[Any]:
+        yield self._status(status_requests.Status())
         yield {"number": 8, "topic": "node", "value": as_plain(BETA), "at_s": 1.0}

@@ -8,7 +8,8 @@ from urllib.parse import quote
 
 import pytest
 
-from cluster.control.requests import CheckTicket, CreateCluster, Login
+from cluster.control.membership_requests import CreateCluster
+from cluster.control.session_requests import CheckTicket, Login
 from tests.api.conftest import Api, body, data
 from tests.api.fake_node import ALONE, CSRF, PASSWORD, ROOT, TICKETS, FakeNode
 from tests.cast import ALICE

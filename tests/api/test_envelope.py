@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.control.requests import ClusterConfig, CreateCluster, Version
+from cluster.control.membership_requests import ClusterConfig, CreateCluster
+from cluster.control.status_requests import Version
 from cluster.errors import Busy, Conflict, NoQuorum, PeerError, Unavailable
 from datacenter.api import envelope
 from tests.api.conftest import Api, body

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from cluster.control.node_requests import CustomCertificateRemove, CustomCertificateSet, HostJournal, NodeHistory
+from cluster.control.host_requests import CustomCertificateRemove, CustomCertificateSet, HostJournal
+from cluster.control.node_requests import NodeHistory
 from datacenter.api import empty_lists, not_implemented
 from tests.api.conftest import Api, body, data
 from tests.api.fake_node import CERTIFICATE, PACKAGE, ROOT, SERVICE, FakeNode

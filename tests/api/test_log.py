@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.control.requests import ClusterLog
+from cluster.control.status_requests import ClusterLog
 from tests.api.conftest import Api, data
 from tests.api.fake_node import FakeNode
 from tests.cast import ALICE

@@ -7,8 +7,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control.before_join_requests import UndoJoin
-from cluster.control.requests import (
+from cluster.control.membership_requests import (
     AddNode,
     CreateCluster,
     DecodeInvitation,
@@ -18,6 +17,7 @@ from cluster.control.requests import (
     RemovalPlan,
     RemoveNode,
     UndoAddNode,
+    UndoJoin,
     UndoRemoval,
 )
 from cluster.errors import Conflict, InvalidInput, QuireError

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control.requests import StoreWrite
+from cluster.control.store_requests import StoreWrite
 from tests.api.conftest import Api, body, data
 from tests.api.fake_node import FakeNode
 from tests.cast import ALICE

@@ -8,7 +8,7 @@ from urllib.parse import quote
 import pytest
 from django.http import HttpResponse
 
-from cluster.control.requests import CheckCsrf, CheckTicket
+from cluster.control.session_requests import CheckCsrf, CheckTicket
 from cluster.errors import Unavailable
 from cluster.secret import Secret
 from datacenter.access import cookie, tickets

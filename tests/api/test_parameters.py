@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 import pytest
 
 from cluster.control.access_requests import UserAdd
-from cluster.control.requests import CreateCluster
+from cluster.control.membership_requests import CreateCluster
 from datacenter.api import parameters
 from datacenter.api.table import ENDPOINTS
 from tests.api.conftest import Api, body, data

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from django.test import AsyncClient
 
-from cluster.control.requests import PeerHistory
+from cluster.control.node_requests import PeerHistory
 from cluster.secret import Secret
 from tests.api.conftest import body
 from tests.api.fake_node import HISTORY, FakeNode

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control.requests import StorePoint
+from cluster.control.store_requests import StorePoint
 from cluster.errors import NoQuorum, Unavailable
 from datacenter.monotonic_reads import COOKIE, HEADER
 from tests.api.conftest import Api, data

@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 import pytest
 
-from cluster.control.requests import TaskLog, TaskStop
+from cluster.control.task_requests import TaskLog, TaskStop
 from tests.api.conftest import Api, body, data
 from tests.api.fake_node import ENDED, RUNNING, UPID, UPID_OF_ALICE, FakeNode
 from tests.cast import ALICE

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from playwright.sync_api import Error, Locator, Page, expect
 
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreRead
 from demo import pages
 from demo.visitor import Refused, Visit, eventually

@@ -13,7 +13,7 @@ from typing import Any
 
 from argon2 import PasswordHasher
 
-from cluster.control import requests
+from cluster.control import status_requests
 from cluster.control.blocking import BlockingClient
 from cluster.errors import QuireError
 from demo.visitor import TRUSTING, eventually
@@ -66,7 +66,7 @@ class Services:
         process.wait(STOPPED_S)
 
     def status(self) -> dict[str, Any]:
-        told: dict[str, Any] = BlockingClient(self.folder / "control.sock").call(requests.Status())
+        told: dict[str, Any] = BlockingClient(self.folder / "control.sock").call(status_requests.Status())
         return told
 
     def _redis_answers(self) -> bool:

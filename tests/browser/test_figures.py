@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import expect
 
-from cluster.control.requests import as_plain
+from cluster.control.request import as_plain
 from cluster.model import Sample
 from tests.browser.conftest import Visitor
 from tests.browser.site import Site, signed_in

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from cluster.control import requests as r
+from cluster.control import membership_requests, status_requests, task_requests
 from cluster.control.server import ControlServer
 from cluster.errors import Unavailable
 
@@ -30,10 +30,10 @@ class Ran:
 async def node(folder: Path, handlers: dict[Any, Any] | None = None) -> AsyncIterator[Path]:
     """Answers `version` and whatever `handlers` say; → the socket's path."""
 
-    async def version(_request: r.Version) -> dict[str, str]:
+    async def version(_request: status_requests.Version) -> dict[str, str]:
         return {"name": "Quire"}
 
-    server = ControlServer(folder / "control.sock", {r.Version: version, **(handlers or {})})
+    server = ControlServer(folder / "control.sock", {status_requests.Version: version, **(handlers or {})})
     await server.start()
     try:
         yield server.path
@@ -98,25 +98,25 @@ class Task:
 
     def handlers(self) -> dict[Any, Any]:
         return {
-            r.CreateCluster: self._begin,
-            r.JoinCluster: self._begin,
-            r.LeaveCluster: self._begin,
-            r.TaskStatus: self._state,
-            r.TaskLog: self._log,
+            membership_requests.CreateCluster: self._begin,
+            membership_requests.JoinCluster: self._begin,
+            membership_requests.LeaveCluster: self._begin,
+            task_requests.TaskStatus: self._state,
+            task_requests.TaskLog: self._log,
         }
 
     async def _begin(self, request: Any) -> dict[str, str]:
         self.asked.append(request)
         return {"upid": UPID}
 
-    async def _state(self, request: r.TaskStatus) -> dict[str, Any]:
+    async def _state(self, request: task_requests.TaskStatus) -> dict[str, Any]:
         assert request.upid == UPID
         if self.looks_in_vain:
             self.looks_in_vain -= 1
             raise Unavailable("The daemon is busy serving a new certificate.")
         return {"upid": UPID, "end_time_s": 1 if self.status is not None else None, "status": self.status or ""}
 
-    async def _log(self, request: r.TaskLog) -> dict[str, Any]:
+    async def _log(self, request: task_requests.TaskLog) -> dict[str, Any]:
         self.looks += 1
         shown = self.lines[request.start : request.start + request.limit]
         lines = [{"n": request.start + place, "t": line} for place, line in enumerate(shown, 1)]

@@ -14,8 +14,7 @@ import pytest
 from cluster.cli import shells
 from cluster.cli.arguments import Command, exit_codes, help_text, usage
 from cluster.cli.main import COMMANDS
-from cluster.control import plan_requests as planning
-from cluster.control import requests as r
+from cluster.control import membership_requests, status_requests
 from cluster.errors import NoQuorum
 from tests.cli.node import Ran, answering, node, pvecm
 
@@ -86,19 +85,19 @@ PLAN = {"steps": ["Check this node", "Write the key"], "warnings": ["A copy is k
 @pytest.mark.parametrize(
     ("typed", "asked"),
     [
-        (("create", "demo", "--votes", "2"), r.CreateCluster("demo", votes=2)),
-        (("leave",), r.LeaveCluster()),
-        (("addnode", "gamma", "--link0", "10.0.0.3"), r.AddNode("gamma", {0: "10.0.0.3"})),
+        (("create", "demo", "--votes", "2"), membership_requests.CreateCluster("demo", votes=2)),
+        (("leave",), membership_requests.LeaveCluster()),
+        (("addnode", "gamma", "--link0", "10.0.0.3"), membership_requests.AddNode("gamma", {0: "10.0.0.3"})),
     ],
 )
 async def test_a_plan_is_asked_of_the_daemon_with_the_very_request(tmp_path: Path, typed: Any, asked: Any) -> None:
     heard: list[Any] = []
 
-    async def plan(request: planning.Plan) -> Any:
+    async def plan(request: membership_requests.Plan) -> Any:
         heard.append(request.asked)
         return PLAN
 
-    async with node(tmp_path, {planning.Plan: plan}) as socket:
+    async with node(tmp_path, {membership_requests.Plan: plan}) as socket:
         shown = await pvecm(*typed, "--dry-run", socket=socket)
         data = await pvecm(*typed, "--dry-run", "--output-format", "json", socket=socket)
     assert heard == [asked, asked]
@@ -108,7 +107,7 @@ async def test_a_plan_is_asked_of_the_daemon_with_the_very_request(tmp_path: Pat
 
 async def test_what_could_not_be_done_now_says_why_and_exits_1(tmp_path: Path) -> None:
     refused = {**PLAN, "obstacle": "This node is already a member of the cluster demo."}
-    async with node(tmp_path, {planning.Plan: answering(refused)}) as socket:
+    async with node(tmp_path, {membership_requests.Plan: answering(refused)}) as socket:
         ran = await pvecm("create", "other", "--dry-run", socket=socket)
     assert ran.code == 1 and ran.err.endswith("This node is already a member of the cluster demo.\n")
 
@@ -130,7 +129,7 @@ async def test_a_task_as_data_is_its_outcome_and_its_log(tmp_path: Path) -> None
 
 async def test_adding_a_node_never_shows_the_key(tmp_path: Path) -> None:
     told = {"corosync_authkey": "secret", "corosync_conf": "totem {}", "cluster_uuid": "u", "undo_token": "t"}
-    async with node(tmp_path, {r.AddNode: answering({**told, "warnings": []})}) as socket:
+    async with node(tmp_path, {membership_requests.AddNode: answering({**told, "warnings": []})}) as socket:
         quiet = await pvecm("addnode", "gamma", socket=socket)
         data = await pvecm("addnode", "gamma", "--output-format", "json", socket=socket)
     assert quiet == Ran(0, "", "")
@@ -151,7 +150,7 @@ async def test_without_quorum_silent_certificates_are_no_failure(tmp_path: Path)
     async def refuse(_request: Any) -> Any:
         raise NoQuorum("The certificate cannot be written now: the cluster has no quorum.")
 
-    async with node(tmp_path, {planning.RenewCertificate: refuse}) as socket:
+    async with node(tmp_path, {membership_requests.RenewCertificate: refuse}) as socket:
         ran = await pvecm("updatecerts", "--silent", socket=socket)
     assert (ran.code, ran.out) == (0, "") and "no quorum" in ran.err
 
@@ -161,8 +160,8 @@ REPORT = {"running": True, "node_id": 1, "ring": None, "nodes": [1], "votes": {}
 
 async def test_a_tunnel_stays_open_until_it_is_told_to_quit(tmp_path: Path) -> None:
     handlers = {
-        r.EngineReport: answering({**REPORT, "quorum": {"quorate": True}}),
-        r.Interfaces: answering([{"iface": "eth0", "address": "10.1.0.4"}]),
+        status_requests.EngineReport: answering({**REPORT, "quorum": {"quorate": True}}),
+        status_requests.Interfaces: answering([{"iface": "eth0", "address": "10.1.0.4"}]),
     }
     async with node(tmp_path, handlers) as socket:
         tunnel = await pvecm("mtunnel", socket=socket, stdin=b"hello\nquit\n")
@@ -173,7 +172,9 @@ async def test_a_tunnel_stays_open_until_it_is_told_to_quit(tmp_path: Path) -> N
 
 
 async def test_a_tunnel_without_quorum_says_so(tmp_path: Path) -> None:
-    async with node(tmp_path, {r.EngineReport: answering({**REPORT, "quorum": {"quorate": False}})}) as socket:
+    async with node(
+        tmp_path, {status_requests.EngineReport: answering({**REPORT, "quorum": {"quorate": False}})}
+    ) as socket:
         ran = await pvecm("mtunnel", socket=socket)
     assert (ran.code, ran.out) == (1, "no quorum\n")
 

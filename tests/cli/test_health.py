@@ -6,8 +6,8 @@ import json
 from pathlib import Path
 from typing import Any
 
+from cluster.control import check_requests, membership_requests
 from cluster.control import check_requests as looking
-from cluster.control import requests as r
 from tests.cli.node import answering, node, pvecm
 
 FINE = {"code": "engine", "severity": "ok", "sentence": "The engine runs."}
@@ -21,24 +21,24 @@ SILENT = {"node": "beta", "code": "offline", "severity": "error", "sentence": "b
 
 
 async def test_check_tells_all_and_fails_only_on_errors(tmp_path: Path) -> None:
-    async with node(tmp_path, {r.CheckNode: answering([FINE, WARNED])}) as socket:
+    async with node(tmp_path, {check_requests.CheckNode: answering([FINE, WARNED])}) as socket:
         ran = await pvecm("check", socket=socket)
     assert (ran.code, ran.err, len(ran.out.splitlines())) == (0, "", 2)
-    async with node(tmp_path, {r.CheckNode: answering([FINE, WRONG])}) as socket:
+    async with node(tmp_path, {check_requests.CheckNode: answering([FINE, WRONG])}) as socket:
         ran = await pvecm("check", socket=socket)
     assert ran.code == 1 and "The cluster has no quorum." in ran.out
 
 
 async def test_a_host_warning_prints_its_command_and_does_not_fail(tmp_path: Path) -> None:
     row = WARNED | {"node": "beta", "advice": "Install ovmf with apt.", "command": "apt install ovmf"}
-    async with node(tmp_path, {r.CheckNode: answering([row])}) as socket:
+    async with node(tmp_path, {check_requests.CheckNode: answering([row])}) as socket:
         ran = await pvecm("check", socket=socket)
     lines = [line.strip() for line in ran.out.splitlines()]
     assert (ran.code, lines[1:]) == (0, ["Install ovmf with apt.", "Run on beta: apt install ovmf"])
 
 
 async def test_check_as_json_is_the_daemon_s_answer(tmp_path: Path) -> None:
-    async with node(tmp_path, {r.CheckNode: answering([FINE])}) as socket:
+    async with node(tmp_path, {check_requests.CheckNode: answering([FINE])}) as socket:
         ran = await pvecm("check", "--output-format", "json", socket=socket)
     assert (ran.code, json.loads(ran.out)) == (0, [FINE])
 
@@ -50,7 +50,7 @@ async def test_an_unknown_format_is_refused_before_anything_is_asked(tmp_path: P
 
 
 async def test_verify_shows_the_nodes_and_ends_well(tmp_path: Path) -> None:
-    async with node(tmp_path, {r.VerifyCluster: answering({"nodes": [ALPHA], "findings": []})}) as socket:
+    async with node(tmp_path, {check_requests.VerifyCluster: answering({"nodes": [ALPHA], "findings": []})}) as socket:
         ran = await pvecm("verify", socket=socket)
     assert (ran.code, ran.out.splitlines()[-1]) == (0, "Result: OK")
     assert "2.40" in ran.out and "dddddddddddddddd" in ran.out
@@ -58,7 +58,7 @@ async def test_verify_shows_the_nodes_and_ends_well(tmp_path: Path) -> None:
 
 async def test_verify_says_what_differs_and_what_to_do(tmp_path: Path) -> None:
     said = {"nodes": [ALPHA, {"name": "beta", "online": False}], "findings": [SILENT]}
-    async with node(tmp_path, {r.VerifyCluster: answering(said)}) as socket:
+    async with node(tmp_path, {check_requests.VerifyCluster: answering(said)}) as socket:
         ran = await pvecm("verify", socket=socket)
     assert ran.code == 1 and "error: beta is silent. Start it." in ran.out
 
@@ -88,7 +88,7 @@ async def test_a_check_before_joining_is_told_row_by_row_with_reason_and_advice(
         return {"id": "c1"}
 
     handlers = {
-        r.DecodeInvitation: answering(SHOWN), looking.CheckJoin: begin,
+        membership_requests.DecodeInvitation: answering(SHOWN), looking.CheckJoin: begin,
         looking.CheckState: found_in_turns((1, False), (2, False), (2, True)),
     }  # fmt: skip
     async with node(tmp_path, handlers) as socket:
@@ -113,7 +113,7 @@ async def test_leftovers_are_moved_and_named_or_only_told(tmp_path: Path) -> Non
     left = {**FINE, "code": "leftovers", "sentence": "Files from a previous cluster were found: /x/authkey."}
     handlers = {
         looking.RemoveLeftovers: answering({"backup": "leftovers-1", "files": ["/x/authkey"]}),
-        r.CheckNode: answering([FINE, left]),
+        check_requests.CheckNode: answering([FINE, left]),
     }  # fmt: skip
     async with node(tmp_path, handlers) as socket:
         ran = await pvecm("leftovers", "remove", socket=socket)

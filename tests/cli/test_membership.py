@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from cluster.cli import task as task_module
-from cluster.control import requests as r
+from cluster.control import membership_requests
 from cluster.control.blocking import BlockingClient
 from cluster.control.pinned import PORT
 from cluster.errors import Conflict, InvalidInput, OutcomeUnknown
@@ -36,8 +36,8 @@ async def test_create_asks_for_exactly_what_was_typed(tmp_path: Path) -> None:
         )  # fmt: skip
     assert (plain.code, full.code, full.err) == (0, 0, "")
     assert task.asked == [
-        r.CreateCluster(clustername="demo"),
-        r.CreateCluster(
+        membership_requests.CreateCluster(clustername="demo"),
+        membership_requests.CreateCluster(
             clustername="demo",
             links={0: "10.0.0.1,priority=15", 1: "10.0.1.1"},
             nodeid=7,
@@ -117,12 +117,12 @@ async def test_a_daemon_that_stays_away_leaves_the_outcome_unknown(
 
 
 async def test_what_the_daemon_finds_wrong_is_told_by_parameter_with_the_usage(tmp_path: Path) -> None:
-    async def refuses(_request: r.CreateCluster) -> None:
+    async def refuses(_request: membership_requests.CreateCluster) -> None:
         raise InvalidInput(
             "The cluster cannot be created.", fields={"clustername": "too long", "token_coefficient": "?"}
         )
 
-    async with node(tmp_path, {r.CreateCluster: refuses}) as socket:
+    async with node(tmp_path, {membership_requests.CreateCluster: refuses}) as socket:
         ran = await pvecm("create", "a-name-that-is-too-long", socket=socket)
     assert ran.err.splitlines() == [
         "400 The cluster cannot be created.",
@@ -134,10 +134,10 @@ async def test_what_the_daemon_finds_wrong_is_told_by_parameter_with_the_usage(t
 
 
 async def test_a_cluster_that_exists_is_refused_before_a_task_begins(tmp_path: Path) -> None:
-    async def refuses(_request: r.CreateCluster) -> None:
+    async def refuses(_request: membership_requests.CreateCluster) -> None:
         raise Conflict("This node is already a member of the cluster demo.")
 
-    async with node(tmp_path, {r.CreateCluster: refuses}) as socket:
+    async with node(tmp_path, {membership_requests.CreateCluster: refuses}) as socket:
         ran = await pvecm("create", "demo", socket=socket)
     assert (ran.code, ran.out, ran.err) == (255, "", "This node is already a member of the cluster demo.\n")
 
@@ -154,7 +154,7 @@ async def test_add_asks_for_exactly_what_was_typed(tmp_path: Path) -> None:
         )  # fmt: skip
     assert (ran.code, ran.out, ran.err) == (0, "joined\n", "")
     assert task.asked == [
-        r.JoinCluster(
+        membership_requests.JoinCluster(
             hostname="127.0.0.1",
             fingerprint=FINGERPRINT,
             password=PASSWORD,
@@ -303,11 +303,15 @@ async def test_leave_follows_its_task_and_its_code_is_the_outcome(tmp_path: Path
         failed = await pvecm("leave", socket=socket)
     assert (went.code, went.out, went.err) == (0, "Clean up: OK\n", "")
     assert (failed.code, failed.err) == (1, "The cluster has no quorum.\n")
-    assert task.asked == [r.LeaveCluster(), r.LeaveCluster(force=True), r.LeaveCluster()]
+    assert task.asked == [
+        membership_requests.LeaveCluster(),
+        membership_requests.LeaveCluster(force=True),
+        membership_requests.LeaveCluster(),
+    ]
 
 
 async def test_delnode_says_nothing_when_all_is_well(tmp_path: Path) -> None:
-    async with node(tmp_path, {r.RemoveNode: answering({"warnings": []})}) as socket:
+    async with node(tmp_path, {membership_requests.RemoveNode: answering({"warnings": []})}) as socket:
         ran = await pvecm("delnode", "gamma", socket=socket)
     assert (ran.code, ran.out, ran.err) == (0, "", "")
 
@@ -315,20 +319,20 @@ async def test_delnode_says_nothing_when_all_is_well(tmp_path: Path) -> None:
 async def test_delnode_hands_on_that_a_node_is_gone_for_good(tmp_path: Path) -> None:
     asked = []
 
-    async def remove(request: r.RemoveNode) -> dict[str, list[str]]:
+    async def remove(request: membership_requests.RemoveNode) -> dict[str, list[str]]:
         asked.append(request)
         return {"warnings": []}
 
-    async with node(tmp_path, {r.RemoveNode: remove}) as socket:
+    async with node(tmp_path, {membership_requests.RemoveNode: remove}) as socket:
         ran = await pvecm("delnode", "gamma", "--gone-for-good", socket=socket)
-    assert (ran.code, asked) == (0, [r.RemoveNode("gamma", gone=True)])
+    assert (ran.code, asked) == (0, [membership_requests.RemoveNode("gamma", gone=True)])
 
 
 async def test_delnode_tells_why_it_was_refused(tmp_path: Path) -> None:
-    async def refuse(request: r.RemoveNode) -> None:
+    async def refuse(request: membership_requests.RemoveNode) -> None:
         assert request.node == "delta"
         raise Conflict("No node named delta is part of the cluster.")
 
-    async with node(tmp_path, {r.RemoveNode: refuse}) as socket:
+    async with node(tmp_path, {membership_requests.RemoveNode: refuse}) as socket:
         ran = await pvecm("delnode", "delta", socket=socket)
     assert (ran.code, ran.out, ran.err) == (255, "", "No node named delta is part of the cluster.\n")

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control import requests as r
+from cluster.control import membership_requests, status_requests
 from cluster.errors import CorosyncError
 from cluster.model import Quorum, RingId
 from tests.cli.node import answering, node, pvecm
@@ -108,7 +108,7 @@ DATE = re.compile(r"(?m)^(Date:             )[A-Z][a-z]{2} [A-Z][a-z]{2} [ \d]\d
 
 
 def handlers(config: Any = CONFIG, report: Any = REPORT) -> dict[Any, Any]:
-    return {r.ClusterConfig: answering(config), r.EngineReport: answering(report)}
+    return {membership_requests.ClusterConfig: answering(config), status_requests.EngineReport: answering(report)}
 
 
 async def test_status_of_a_quorate_node(tmp_path: Path) -> None:
@@ -232,10 +232,10 @@ async def test_without_corosync_the_configuration_is_shown_and_the_rest_is_an_er
 
 
 async def test_an_error_of_the_daemon_is_told_in_its_words(tmp_path: Path) -> None:
-    async def fails(_request: r.EngineReport) -> None:
+    async def fails(_request: status_requests.EngineReport) -> None:
         raise CorosyncError("quorum_getquorate", "CS_ERR_LIBRARY")
 
-    async with node(tmp_path, {**handlers(), r.EngineReport: fails}) as socket:
+    async with node(tmp_path, {**handlers(), status_requests.EngineReport: fails}) as socket:
         ran = await pvecm("status", socket=socket)
     assert (ran.code, ran.err) == (1, "corosync refused quorum_getquorate: CS_ERR_LIBRARY\n")
 

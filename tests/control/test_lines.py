@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control import requests as r
+from cluster.control import status_requests
 from cluster.control.client import Client
 from cluster.control.line import Line, StreamLine, join
 from cluster.errors import InvalidInput, NotFound
@@ -47,11 +47,11 @@ async def exactly(line: Line, size: int) -> bytes:
 async def test_bytes_go_both_ways_and_the_far_end_hears_of_the_end(path: Path) -> None:
     far = Pipe()
 
-    async def opened(_request: r.Version) -> Line:
+    async def opened(_request: status_requests.Version) -> Line:
         return far
 
-    async with serving(path, lines={r.Version: opened}):
-        line = await Client(path).line(r.Version())
+    async with serving(path, lines={status_requests.Version: opened}):
+        line = await Client(path).line(status_requests.Version())
         await line.write(b"a" * 200_000)
         assert await exactly(line, 200_000) == b"A" * 200_000
         line.close()
@@ -61,11 +61,11 @@ async def test_bytes_go_both_ways_and_the_far_end_hears_of_the_end(path: Path) -
 async def test_when_the_far_end_closes_what_it_said_last_still_arrives(path: Path) -> None:
     far = Pipe()
 
-    async def opened(_request: r.Version) -> Line:
+    async def opened(_request: status_requests.Version) -> Line:
         return far
 
-    async with serving(path, lines={r.Version: opened}):
-        line = await Client(path).line(r.Version())
+    async with serving(path, lines={status_requests.Version: opened}):
+        line = await Client(path).line(status_requests.Version())
         await line.write(b"last words")
         assert await exactly(line, 10) == b"LAST WORDS"
         await line.write(b"bye")
@@ -74,24 +74,27 @@ async def test_when_the_far_end_closes_what_it_said_last_still_arrives(path: Pat
 
 
 async def test_a_line_that_cannot_be_opened_says_why(path: Path) -> None:
-    async def refused(_request: r.Version) -> Line:
+    async def refused(_request: status_requests.Version) -> Line:
         raise NotFound("VM 100 not running")
 
-    async with serving(path, lines={r.Version: refused}):
+    async with serving(path, lines={status_requests.Version: refused}):
         with pytest.raises(NotFound, match="VM 100 not running"):
-            await Client(path).line(r.Version())
+            await Client(path).line(status_requests.Version())
 
 
 async def test_a_line_wants_a_connection_of_its_own(path: Path) -> None:
     waiting = asyncio.Event()
 
-    async def slow(_request: r.Status) -> None:
+    async def slow(_request: status_requests.Status) -> None:
         await waiting.wait()
 
-    async def opened(_request: r.Version) -> Line:
+    async def opened(_request: status_requests.Version) -> Line:
         return Pipe()
 
-    async with serving(path, {r.Status: slow}, lines={r.Version: opened}), raw_client(path) as client:
+    async with (
+        serving(path, {status_requests.Status: slow}, lines={status_requests.Version: opened}),
+        raw_client(path) as client,
+    ):
         client.ask(1, "status")
         client.ask(2, "version")
         said = await client.next()

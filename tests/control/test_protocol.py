@@ -11,10 +11,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cluster.control import protocol
-from cluster.control import requests as r
+from cluster.control import membership_requests, node_requests, protocol, session_requests, store_requests
 from cluster.control.framing import HEADER
-from cluster.control.plan_requests import Plan
+from cluster.control.membership_requests import Plan
+from cluster.control.request import SECRET_FIELDS, Request
 from cluster.errors import InvalidInput, QuireError
 from cluster.secret import Secret
 
@@ -22,17 +22,17 @@ SECRET = "correct horse battery staple"
 JOIN = {"method": "cluster.join", "hostname": "alpha", "fingerprint": "AB", "password": SECRET}
 
 
-def decoded(plain: Any) -> r.Request:
+def decoded(plain: Any) -> Request:
     return protocol.read_request(msgspec.Raw(msgpack.packb(plain)))
 
 
 @pytest.mark.parametrize("kind", protocol.REQUESTS.values())
-def test_every_request_arrives_as_it_was_sent(kind: type[r.Request]) -> None:
+def test_every_request_arrives_as_it_was_sent(kind: type[Request]) -> None:
     # fmt: off
     samples: dict[Any, Any] = {
         bool: True, Secret: Secret("x"), dict[str, Secret]: {"a": Secret("b")},
         str: "x", bytes: b"\x00\xff", int: 7, list[str]: ["x"], dict[str, str]: {"a": "b"}, dict[int, str]: {7: "b"},
-        msgspec.structs.fields(Plan)[0].type: r.JoinCluster("alpha", "AB", Secret(SECRET)),
+        msgspec.structs.fields(Plan)[0].type: membership_requests.JoinCluster("alpha", "AB", Secret(SECRET)),
     }
     # fmt: on
 
@@ -48,7 +48,7 @@ def test_every_request_arrives_as_it_was_sent(kind: type[r.Request]) -> None:
 
 
 def test_links_travel_by_number() -> None:
-    request = r.CreateCluster(clustername="demo", links={0: "10.0.0.1", 7: "10.0.7.1,priority=5"})
+    request = membership_requests.CreateCluster(clustername="demo", links={0: "10.0.0.1", 7: "10.0.7.1,priority=5"})
     asked = protocol.read_asked(protocol.request_frame(1, request)[HEADER.size :])
     assert protocol.read_request(asked.request) == request
 
@@ -118,17 +118,17 @@ def test_no_bytes_raise_anything_else(payload: bytes) -> None:
 @pytest.mark.parametrize(
     "request_",
     [
-        r.Login(username="root@pam", password=SECRET),
-        r.JoinCluster(hostname="alpha", fingerprint="AB", password=SECRET),
-        r.UndoAddNode(node="beta", undo_token=SECRET),
-        r.CheckTicket(ticket=SECRET),
-        r.CheckCsrf(token=SECRET, username="root@pam"),
-        r.RenewAfterJoin(ticket=SECRET),
-        r.StoreWrite(path="priv/authkey.key", data=SECRET.encode()),
-        r.PeerHistory(node_id=2, proof=SECRET, body=SECRET.encode()),
+        session_requests.Login(username="root@pam", password=SECRET),
+        membership_requests.JoinCluster(hostname="alpha", fingerprint="AB", password=SECRET),
+        membership_requests.UndoAddNode(node="beta", undo_token=SECRET),
+        session_requests.CheckTicket(ticket=SECRET),
+        session_requests.CheckCsrf(token=SECRET, username="root@pam"),
+        session_requests.RenewAfterJoin(ticket=SECRET),
+        store_requests.StoreWrite(path="priv/authkey.key", data=SECRET.encode()),
+        node_requests.PeerHistory(node_id=2, proof=SECRET, body=SECRET.encode()),
     ],
 )
-def test_no_secret_shows_in_a_repr(request_: r.Request) -> None:
+def test_no_secret_shows_in_a_repr(request_: Request) -> None:
     for shown in (repr(request_), str(request_), f"{request_}", repr([request_])):
         assert SECRET not in shown
         assert "***" in shown
@@ -138,4 +138,4 @@ def test_every_field_that_sounds_like_a_secret_is_hidden() -> None:
     names = {name for kind in protocol.REQUESTS.values() for name in kind.__struct_fields__}
     telling = {name for name in names if any(word in name for word in ("password", "ticket", "token", "key", "proof"))}
     names_only = {"token_coefficient", "tokens", "tokenid", "keys", "ssh_keys"}  # names, kinds, and public keys
-    assert telling - names_only <= r.SECRET_FIELDS
+    assert telling - names_only <= SECRET_FIELDS

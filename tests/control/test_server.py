@@ -16,11 +16,11 @@ from typing import Any
 
 import pytest
 
-from cluster.control import conversation
-from cluster.control import requests as r
+from cluster.control import conversation, session_requests, status_requests, store_requests
 from cluster.control.blocking import BlockingClient
 from cluster.control.client import Client
 from cluster.control.framing import FRAME_SIZE_MAX, frame
+from cluster.control.request import Request
 from cluster.control.server import CONNECTIONS_MAX, ControlServer
 from cluster.errors import Conflict, NotFound, StoreRefusal
 from tests.control.sockets import as_user, raw_client, serving, until
@@ -30,11 +30,11 @@ PR_SET_DUMPABLE, CLONE_NEWUSER = 4, 0x10000000
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to become another user")
 
 
-async def version(_request: r.Version) -> dict[str, str]:
+async def version(_request: status_requests.Version) -> dict[str, str]:
     return {"name": "Quire"}
 
 
-HANDLERS: dict[Any, Any] = {r.Version: version}
+HANDLERS: dict[Any, Any] = {status_requests.Version: version}
 
 
 @pytest.fixture
@@ -73,14 +73,14 @@ async def test_a_socket_nobody_answers_at_is_replaced(path: Path) -> None:
         killed.bind(str(path))
         killed.listen()
     async with serving(path, HANDLERS):
-        assert await Client(path).call(r.Version()) == {"name": "Quire"}
+        assert await Client(path).call(status_requests.Version()) == {"name": "Quire"}
 
 
 async def test_a_socket_somebody_answers_at_is_left_alone(path: Path) -> None:
     async with serving(path, HANDLERS):
         with pytest.raises(Conflict, match="Another daemon answers"):
             await ControlServer(path, {}).start()
-        assert await Client(path).call(r.Version()) == {"name": "Quire"}
+        assert await Client(path).call(status_requests.Version()) == {"name": "Quire"}
 
 
 async def test_t54_a_file_that_is_no_socket_is_left_alone(path: Path) -> None:
@@ -112,9 +112,9 @@ async def test_t52_another_user_is_turned_away_with_one_sentence(open_folder: Pa
     path = open_folder / "control.sock"
     async with serving(path, HANDLERS) as server:
         client = BlockingClient(path)
-        closed = await asyncio.to_thread(as_user, SOMEBODY, lambda: client.call(r.Version()))
+        closed = await asyncio.to_thread(as_user, SOMEBODY, lambda: client.call(status_requests.Version()))
         path.chmod(0o666)
-        refused = await asyncio.to_thread(as_user, SOMEBODY, lambda: client.call(r.Version()))
+        refused = await asyncio.to_thread(as_user, SOMEBODY, lambda: client.call(status_requests.Version()))
         everything = await asyncio.to_thread(as_user, SOMEBODY, lambda: everything_said(path))
         assert not server._conversations
     assert closed.startswith("Forbidden: This user may not use the control socket")
@@ -164,7 +164,10 @@ async def test_a_user_who_was_named_is_let_in(open_folder: Path) -> None:
     async with serving(path, HANDLERS, allowed_uids={SOMEBODY}):
         path.chmod(0o666)
         client = BlockingClient(path)
-        assert await asyncio.to_thread(as_user, SOMEBODY, lambda: client.call(r.Version())) == "{'name': 'Quire'}"
+        assert (
+            await asyncio.to_thread(as_user, SOMEBODY, lambda: client.call(status_requests.Version()))
+            == "{'name': 'Quire'}"
+        )
 
 
 @needs_root
@@ -187,7 +190,7 @@ async def test_what_is_no_message_is_answered_once_and_ends_the_connection(path:
         told = await client.next()
         assert (told["id"], told["error"]["code"]) == (0, "invalid-input")
         assert await client.next() is None
-        assert await Client(path).call(r.Version()) == {"name": "Quire"}
+        assert await Client(path).call(status_requests.Version()) == {"name": "Quire"}
 
 
 async def test_a_wrong_request_is_answered_under_its_id_and_the_connection_goes_on(path: Path) -> None:
@@ -235,10 +238,10 @@ async def test_a_client_that_is_silent_between_frames_may_stay(path: Path, monke
 
 
 async def test_an_id_in_use_cannot_be_used_again(path: Path) -> None:
-    async def never(_request: r.Status) -> None:
+    async def never(_request: status_requests.Status) -> None:
         await asyncio.Event().wait()
 
-    async with serving(path, {r.Status: never}), raw_client(path) as client:
+    async with serving(path, {status_requests.Status: never}), raw_client(path) as client:
         client.ask(1, "status")
         client.ask(1, "status")
         assert "in use" in (await client.next())["error"]["message"]
@@ -293,11 +296,11 @@ async def test_who_is_turned_away_may_still_be_writing(path: Path, monkeypatch: 
 async def test_the_request_too_many_is_told_so_at_once(path: Path) -> None:
     go_on = asyncio.Event()
 
-    async def waits(_request: r.Status) -> str:
+    async def waits(_request: status_requests.Status) -> str:
         await go_on.wait()
         return "done"
 
-    async with serving(path, {r.Status: waits}), raw_client(path) as client:
+    async with serving(path, {status_requests.Status: waits}), raw_client(path) as client:
         for number in range(1, conversation.UNDER_WAY_MAX + 2):
             client.ask(number, "status")
         told = await client.next()
@@ -310,13 +313,13 @@ async def test_the_request_too_many_is_told_so_at_once(path: Path) -> None:
 async def test_a_request_that_takes_too_long_is_ended(path: Path) -> None:
     ended: list[str] = []
 
-    async def never(request: r.Request) -> None:
+    async def never(request: Request) -> None:
         try:
             await asyncio.Event().wait()
         finally:
             ended.append(type(request).__name__)
 
-    handlers = {r.Status: never, r.StoreWrite: never}
+    handlers = {status_requests.Status: never, store_requests.StoreWrite: never}
     async with serving(path, handlers, request_timeout_s=0.1), raw_client(path) as client:
         client.ask(1, "status")
         told = (await client.next())["error"]
@@ -328,10 +331,10 @@ async def test_a_request_that_takes_too_long_is_ended(path: Path) -> None:
 
 
 async def test_a_time_out_inside_a_handler_is_its_own_fault(path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    async def breaks(_request: r.Version) -> None:
+    async def breaks(_request: status_requests.Version) -> None:
         raise TimeoutError
 
-    async with serving(path, {r.Version: breaks}), raw_client(path) as client:
+    async with serving(path, {status_requests.Version: breaks}), raw_client(path) as client:
         client.ask(1, "version")
         assert (await client.next())["error"]["code"] == "error"
     assert "TimeoutError" in caplog.text
@@ -340,10 +343,10 @@ async def test_a_time_out_inside_a_handler_is_its_own_fault(path: Path, caplog: 
 async def test_a_client_that_does_not_read_is_cut_off(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(conversation, "FRAME_TIMEOUT_S", 0.3)
 
-    async def large(_request: r.Version) -> bytes:
+    async def large(_request: status_requests.Version) -> bytes:
         return bytes(1 << 20)
 
-    async with serving(path, {r.Version: large}) as server:
+    async with serving(path, {status_requests.Version: large}) as server:
         with socket.socket(socket.AF_UNIX) as line:
             line.connect(str(path))
             line.sendall(frame(b"\x82\xa2id\x01\xa7request\x81\xa6method\xa7version"))
@@ -355,10 +358,10 @@ async def test_a_client_that_does_not_read_is_cut_off(path: Path, monkeypatch: p
 
 
 async def test_errors_arrive_with_their_facts(path: Path) -> None:
-    async def refuses(request: r.StoreRead) -> None:
+    async def refuses(request: store_requests.StoreRead) -> None:
         raise StoreRefusal(13, "read-only") if request.path == "a" else NotFound("nothing there", fields={"path": "?"})
 
-    async with serving(path, {r.StoreRead: refuses}), raw_client(path) as client:
+    async with serving(path, {store_requests.StoreRead: refuses}), raw_client(path) as client:
         client.ask(1, "store.read", path="a")
         told = (await client.next())["error"]
         assert (told["code"], told["errno"], told["http_status"]) == ("store-refusal", 13, 500)
@@ -370,10 +373,10 @@ async def test_errors_arrive_with_their_facts(path: Path) -> None:
 async def test_a_fault_of_the_daemon_is_a_number_to_the_client_and_a_trace_in_the_log(
     path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async def breaks(_request: r.Login) -> None:
+    async def breaks(_request: session_requests.Login) -> None:
         raise ZeroDivisionError("the innermost thought")
 
-    async with serving(path, {r.Login: breaks}), raw_client(path) as client:
+    async with serving(path, {session_requests.Login: breaks}), raw_client(path) as client:
         client.ask(1, "access.login", username="root@pam", password="battery staple")
         told = (await client.next())["error"]
         assert told["code"] == "error"
@@ -386,10 +389,10 @@ async def test_a_fault_of_the_daemon_is_a_number_to_the_client_and_a_trace_in_th
 
 @pytest.mark.parametrize("result", [object(), bytes(FRAME_SIZE_MAX)])
 async def test_a_result_that_cannot_be_sent_is_a_fault_and_not_silence(path: Path, result: object) -> None:
-    async def odd(_request: r.Version) -> object:
+    async def odd(_request: status_requests.Version) -> object:
         return result
 
-    async with serving(path, {r.Version: odd}), raw_client(path) as client:
+    async with serving(path, {status_requests.Version: odd}), raw_client(path) as client:
         client.ask(1, "version")
         assert "error" in await client.next()
 
@@ -397,14 +400,14 @@ async def test_a_result_that_cannot_be_sent_is_a_fault_and_not_silence(path: Pat
 async def test_a_cancelled_request_ends_and_nothing_more_is_said_of_it(path: Path) -> None:
     begun, ended = asyncio.Event(), asyncio.Event()
 
-    async def never(_request: r.Status) -> None:
+    async def never(_request: status_requests.Status) -> None:
         begun.set()
         try:
             await asyncio.Event().wait()
         finally:
             ended.set()
 
-    async with serving(path, {**HANDLERS, r.Status: never}), raw_client(path) as client:
+    async with serving(path, {**HANDLERS, status_requests.Status: never}), raw_client(path) as client:
         client.ask(1, "status")
         await asyncio.wait_for(begun.wait(), 5)
         client.send({"id": 1, "cancel": True})
@@ -417,14 +420,14 @@ async def test_a_cancelled_request_ends_and_nothing_more_is_said_of_it(path: Pat
 async def test_what_a_client_asked_ends_when_it_leaves(path: Path) -> None:
     begun, ended = asyncio.Event(), asyncio.Event()
 
-    async def never(_request: r.Status) -> None:
+    async def never(_request: status_requests.Status) -> None:
         begun.set()
         try:
             await asyncio.Event().wait()
         finally:
             ended.set()
 
-    async with serving(path, {r.Status: never}):
+    async with serving(path, {status_requests.Status: never}):
         async with raw_client(path) as client:
             client.ask(1, "status")
             await asyncio.wait_for(begun.wait(), 5)
@@ -437,12 +440,12 @@ async def test_what_a_client_asked_ends_when_it_leaves(path: Path) -> None:
 async def test_an_answer_under_way_is_still_given_when_the_daemon_stops(path: Path) -> None:
     begun, go_on = asyncio.Event(), asyncio.Event()
 
-    async def slow(_request: r.Status) -> str:
+    async def slow(_request: status_requests.Status) -> str:
         begun.set()
         await go_on.wait()
         return "done"
 
-    async with serving(path, {r.Status: slow}) as server, raw_client(path) as client:
+    async with serving(path, {status_requests.Status: slow}) as server, raw_client(path) as client:
         client.ask(1, "status")
         await asyncio.wait_for(begun.wait(), 5)
         stopping = asyncio.create_task(server.stop())
@@ -459,11 +462,11 @@ async def test_stopping_does_not_wait_for_a_client_that_left(path: Path, monkeyp
     monkeypatch.setattr(conversation, "STOP_S", 60)
     begun = asyncio.Event()
 
-    async def never(_request: r.Status) -> None:
+    async def never(_request: status_requests.Status) -> None:
         begun.set()
         await asyncio.Event().wait()
 
-    async with serving(path, {r.Status: never}) as server, raw_client(path) as client:
+    async with serving(path, {status_requests.Status: never}) as server, raw_client(path) as client:
         client.ask(1, "status")
         await asyncio.wait_for(begun.wait(), 5)
         stopping = asyncio.create_task(server.stop())
@@ -476,15 +479,18 @@ async def test_what_never_ends_is_ended_when_the_daemon_stops(path: Path, monkey
     monkeypatch.setattr(conversation, "STOP_S", 0.1)
     begun = asyncio.Event()
 
-    async def never(_request: r.Status) -> None:
+    async def never(_request: status_requests.Status) -> None:
         begun.set()
         await asyncio.Event().wait()
 
-    async def endless(_request: r.Subscribe) -> AsyncIterator[int]:
+    async def endless(_request: status_requests.Subscribe) -> AsyncIterator[int]:
         yield 1
         await asyncio.Event().wait()
 
-    async with serving(path, {r.Status: never}, {r.Subscribe: endless}) as server, raw_client(path) as client:
+    async with (
+        serving(path, {status_requests.Status: never}, {status_requests.Subscribe: endless}) as server,
+        raw_client(path) as client,
+    ):
         client.ask(1, "status")
         client.ask(2, "subscribe")
         await asyncio.wait_for(begun.wait(), 5)

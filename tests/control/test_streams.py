@@ -8,8 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control import conversation
-from cluster.control import requests as r
+from cluster.control import conversation, status_requests
 from cluster.control.client import Client
 from cluster.errors import NotInCluster
 from tests.control.sockets import raw_client, serving, until
@@ -21,20 +20,20 @@ def path(tmp_path: Path) -> Path:
 
 
 async def test_items_come_in_order_and_then_the_end(path: Path) -> None:
-    async def counts(_request: r.Subscribe) -> AsyncIterator[int]:
+    async def counts(_request: status_requests.Subscribe) -> AsyncIterator[int]:
         for number in range(20_000):
             yield number
 
-    async with serving(path, {}, {r.Subscribe: counts}):
-        assert [item async for item in Client(path).stream(r.Subscribe())] == list(range(20_000))
+    async with serving(path, {}, {status_requests.Subscribe: counts}):
+        assert [item async for item in Client(path).stream(status_requests.Subscribe())] == list(range(20_000))
 
 
 async def test_an_error_in_the_middle_ends_it_after_what_came_before(path: Path) -> None:
-    async def fails(_request: r.Subscribe) -> AsyncIterator[int]:
+    async def fails(_request: status_requests.Subscribe) -> AsyncIterator[int]:
         yield 1
         raise NotInCluster("no longer")
 
-    async with serving(path, {}, {r.Subscribe: fails}), raw_client(path) as client:
+    async with serving(path, {}, {status_requests.Subscribe: fails}), raw_client(path) as client:
         client.ask(7, "subscribe")
         assert await client.next() == {"id": 7, "item": 1}
         assert (await client.next())["error"]["code"] == "not-in-cluster"
@@ -43,11 +42,11 @@ async def test_an_error_in_the_middle_ends_it_after_what_came_before(path: Path)
 async def test_a_fault_in_the_middle_is_a_number_to_the_subscriber(
     path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    async def breaks(_request: r.Subscribe) -> AsyncIterator[int]:
+    async def breaks(_request: status_requests.Subscribe) -> AsyncIterator[int]:
         yield 1
         raise ZeroDivisionError("innermost")
 
-    async with serving(path, {}, {r.Subscribe: breaks}), raw_client(path) as client:
+    async with serving(path, {}, {status_requests.Subscribe: breaks}), raw_client(path) as client:
         client.ask(7, "subscribe")
         assert (await client.next())["item"] == 1
         assert "innermost" not in str(await client.next())
@@ -57,14 +56,14 @@ async def test_a_fault_in_the_middle_is_a_number_to_the_subscriber(
 async def test_cancelling_closes_the_source(path: Path) -> None:
     closed = asyncio.Event()
 
-    async def endless(_request: r.Subscribe) -> AsyncIterator[int]:
+    async def endless(_request: status_requests.Subscribe) -> AsyncIterator[int]:
         try:
             yield 1
             await asyncio.Event().wait()
         finally:
             closed.set()
 
-    async with serving(path, {}, {r.Subscribe: endless}), raw_client(path) as client:
+    async with serving(path, {}, {status_requests.Subscribe: endless}), raw_client(path) as client:
         client.ask(7, "subscribe")
         await client.next()
         client.send({"id": 7, "cancel": True})
@@ -72,14 +71,17 @@ async def test_cancelling_closes_the_source(path: Path) -> None:
 
 
 async def test_calls_are_answered_while_a_stream_is_idle(path: Path) -> None:
-    async def idle(_request: r.Subscribe) -> AsyncIterator[int]:
+    async def idle(_request: status_requests.Subscribe) -> AsyncIterator[int]:
         await asyncio.Event().wait()
         yield 1
 
-    async def version(_request: r.Version) -> str:
+    async def version(_request: status_requests.Version) -> str:
         return "here"
 
-    async with serving(path, {r.Version: version}, {r.Subscribe: idle}), raw_client(path) as client:
+    async with (
+        serving(path, {status_requests.Version: version}, {status_requests.Subscribe: idle}),
+        raw_client(path) as client,
+    ):
         client.ask(1, "subscribe")
         client.ask(2, "version")
         assert await client.next() == {"id": 2, "result": "here"}
@@ -93,7 +95,7 @@ async def test_a_subscriber_that_does_not_read_is_dropped_and_the_source_closed(
     monkeypatch.setattr(conversation, "STREAM_STALL_S", 0.1)
     given, closed = 0, asyncio.Event()
 
-    async def pours(_request: r.Subscribe) -> AsyncIterator[bytes]:
+    async def pours(_request: status_requests.Subscribe) -> AsyncIterator[bytes]:
         nonlocal given
         try:
             while True:
@@ -102,7 +104,7 @@ async def test_a_subscriber_that_does_not_read_is_dropped_and_the_source_closed(
         finally:
             closed.set()
 
-    async with serving(path, {}, {r.Subscribe: pours}), raw_client(path) as client:
+    async with serving(path, {}, {status_requests.Subscribe: pours}), raw_client(path) as client:
         client.writer.transport.pause_reading()  # type: ignore[attr-defined]
         client.ask(1, "subscribe")
         await asyncio.wait_for(closed.wait(), 10)
@@ -118,13 +120,13 @@ async def test_a_subscriber_that_does_not_read_is_dropped_and_the_source_closed(
 
 
 async def test_a_reader_slower_than_the_source_gets_everything_while_it_reads(path: Path) -> None:
-    async def pours(_request: r.Subscribe) -> AsyncIterator[int]:
+    async def pours(_request: status_requests.Subscribe) -> AsyncIterator[int]:
         for number in range(3 * conversation.STREAM_ITEMS_MAX):
             yield number
 
-    async with serving(path, {}, {r.Subscribe: pours}):
+    async with serving(path, {}, {status_requests.Subscribe: pours}):
         seen = []
-        async for item in Client(path).stream(r.Subscribe()):
+        async for item in Client(path).stream(status_requests.Subscribe()):
             seen.append(item)
             if item % 500 == 0:
                 await asyncio.sleep(0.02)
@@ -134,7 +136,7 @@ async def test_a_reader_slower_than_the_source_gets_everything_while_it_reads(pa
 async def test_a_reader_that_stops_early_closes_the_source(path: Path) -> None:
     closed = asyncio.Event()
 
-    async def endless(_request: r.Subscribe) -> AsyncIterator[int]:
+    async def endless(_request: status_requests.Subscribe) -> AsyncIterator[int]:
         try:
             while True:
                 yield 1
@@ -142,8 +144,8 @@ async def test_a_reader_that_stops_early_closes_the_source(path: Path) -> None:
         finally:
             closed.set()
 
-    async with serving(path, {}, {r.Subscribe: endless}) as server:
-        stream = Client(path).stream(r.Subscribe())
+    async with serving(path, {}, {status_requests.Subscribe: endless}) as server:
+        stream = Client(path).stream(status_requests.Subscribe())
         assert await anext(stream) == 1
         await stream.aclose()  # type: ignore[attr-defined]
         await asyncio.wait_for(closed.wait(), 5)

@@ -20,22 +20,28 @@ from cluster.access.privileges import PRIVILEGES
 from cluster.control import access_requests as access_ask
 from cluster.control import alert_requests as alert_ask
 from cluster.control import availability_requests as ha_ask
-from cluster.control import before_join_requests as former
 from cluster.control import check_requests as looking
 from cluster.control import event_requests as event_ask
 from cluster.control import guest_requests as guest_ask
-from cluster.control import import_requests as importing
+from cluster.control import (
+    host_requests,
+    membership_requests,
+    network_requests,
+    realm_requests,
+    session_requests,
+    status_requests,
+    store_requests,
+    task_requests,
+)
 from cluster.control import job_requests as job_ask
 from cluster.control import link_requests as paths_ask
 from cluster.control import migration_requests as moving
 from cluster.control import node_requests as node_ask
-from cluster.control import plan_requests as planning
-from cluster.control import requests as ask
 from cluster.control import storage_requests as storage_ask
 from cluster.control import token_requests as joining
 from cluster.control import what_if_requests as ahead
 from cluster.control import witness_requests as witnessing
-from cluster.control.requests import as_plain
+from cluster.control.request import Request, as_plain
 from cluster.control.server import ControlServer
 from cluster.errors import Conflict, InvalidInput, NotFound, NotInCluster, QuireError, Unauthenticated
 from cluster.formats.networks import in_their_networks
@@ -142,8 +148,8 @@ class FakeDaemon:
         self.timeline = FakeTimeline()
         self.logs: dict[str, list[str]] = {}
         self.logged: list[dict[str, Any]] = []
-        self.asked: list[ask.Request] = []
-        self.refusals: dict[type[ask.Request], QuireError] = {}
+        self.asked: list[Request] = []
+        self.refusals: dict[type[Request], QuireError] = {}
         self.nonsense: set[str] = set()
         self.removed: list[dict[str, Any]] = []
         self.former: dict[str, Any] = {"joined": None, "copies": []}
@@ -166,8 +172,8 @@ class FakeDaemon:
         self._steps = asyncio.Semaphore(0)
         self._serial = itertools.count(1)
         self._jobs: set[asyncio.Task[None]] = set()
-        answers: dict[type[ask.Request], Callable[[Any], Any]] = {
-            ask.Status: lambda request: self.status(),
+        answers: dict[type[Request], Callable[[Any], Any]] = {
+            status_requests.Status: lambda request: self.status(),
             event_ask.ClusterEvents: self.timeline.answer,
             job_ask.BackupCoverage: lambda request: [],
             job_ask.BackupJobs: lambda request: {"jobs": self.backup_jobs, "drill": DRILL, "notes": [], "digest": ""},
@@ -176,16 +182,16 @@ class FakeDaemon:
             storage_ask.Storages: lambda request: [],
             storage_ask.Pools: lambda request: [],
             storage_ask.StorageStates: self._storage_states,
-            node_ask.BridgeList: lambda request: self.bridges,
-            ask.StoreRead: self._read_options,
-            ask.StoreWrite: self._write_options,
+            network_requests.BridgeList: lambda request: self.bridges,
+            store_requests.StoreRead: self._read_options,
+            store_requests.StoreWrite: self._write_options,
             node_ask.NodeHistory: self._history,
-            ask.Interfaces: lambda request: INTERFACES,
-            ask.JoinInfo: self._join_info,
-            ask.CreateCluster: self._create,
-            ask.DecodeInvitation: self._decode,
-            ask.JoinCluster: self._join,
-            ask.RemovalPlan: self._removal_plan,
+            status_requests.Interfaces: lambda request: INTERFACES,
+            membership_requests.JoinInfo: self._join_info,
+            membership_requests.CreateCluster: self._create,
+            membership_requests.DecodeInvitation: self._decode,
+            membership_requests.JoinCluster: self._join,
+            membership_requests.RemovalPlan: self._removal_plan,
             joining.TokenRows: lambda request: self.tokens,
             looking.CheckCreate: lambda request: self._begin_check("create"),
             looking.CheckJoin: lambda request: self._begin_check("join"),
@@ -194,25 +200,36 @@ class FakeDaemon:
             looking.RemoveLeftovers: lambda request: {"backup": "leftovers-1", "files": ["/etc/corosync/authkey"]},
             joining.TokenCreate: self._make_token,
             joining.TokenRevoke: lambda request: self.tokens.clear(),
-            ask.RemoveNode: lambda request: {"upid": self.begin("clusterremove", ("Take it out",), lambda: None)},
-            ask.LeaveCluster: lambda request: {"upid": self.begin("clusterleave", ("Leave",), lambda: None)},
-            ask.RemovedNodes: lambda request: self.removed,
-            planning.Plan: self._plan,
-            importing.PlanImport: lambda request: self.content,
-            planning.Rename: lambda request: {"upid": self.begin("clusterrename", ("Commit",), lambda: None)},
-            former.FormerStores: lambda request: self.former,
-            former.UndoJoin: lambda request: {"upid": self.begin("clusterundojoin", ("Leave",), lambda: None)},
+            membership_requests.RemoveNode: lambda request: {
+                "upid": self.begin("clusterremove", ("Take it out",), lambda: None)
+            },
+            membership_requests.LeaveCluster: lambda request: {
+                "upid": self.begin("clusterleave", ("Leave",), lambda: None)
+            },
+            membership_requests.RemovedNodes: lambda request: self.removed,
+            membership_requests.Plan: self._plan,
+            membership_requests.PlanImport: lambda request: self.content,
+            membership_requests.Rename: lambda request: {
+                "upid": self.begin("clusterrename", ("Commit",), lambda: None)
+            },
+            membership_requests.FormerStores: lambda request: self.former,
+            membership_requests.UndoJoin: lambda request: {
+                "upid": self.begin("clusterundojoin", ("Leave",), lambda: None)
+            },
             ahead.WhatIf: lambda request: supposed(self.cluster.nodes, request),
-            ask.UndoRemoval: lambda request: {"warnings": ["jobs.cfg was changed since."]},
-            ask.TaskStatus: lambda request: as_plain(self._task(request.upid)),
-            ask.TaskLog: self._task_log,
-            ask.TaskStop: self._task_stop,
-            ask.Login: self._login,
-            ask.CheckTicket: lambda request: {"username": self._user_of(request.ticket.reveal()), "issued_s": 1},
-            ask.CheckCsrf: self._check_csrf,
-            ask.ClusterMark: lambda request: {"mark": mark_of(self.life)},
-            ask.RenewAfterJoin: self._renew,
-            access_ask.SignOut: lambda request: None,
+            membership_requests.UndoRemoval: lambda request: {"warnings": ["jobs.cfg was changed since."]},
+            task_requests.TaskStatus: lambda request: as_plain(self._task(request.upid)),
+            task_requests.TaskLog: self._task_log,
+            task_requests.TaskStop: self._task_stop,
+            session_requests.Login: self._login,
+            session_requests.CheckTicket: lambda request: {
+                "username": self._user_of(request.ticket.reveal()),
+                "issued_s": 1,
+            },
+            session_requests.CheckCsrf: self._check_csrf,
+            session_requests.ClusterMark: lambda request: {"mark": mark_of(self.life)},
+            session_requests.RenewAfterJoin: self._renew,
+            session_requests.SignOut: lambda request: None,
             paths_ask.LinkHistory: lambda request: link_past(time.time()),
             paths_ask.ChangeLinks: lambda request: {"upid": self.begin("clusterlinks", ("Add link 2",), lambda: None)},
             witnessing.SetUpWitness: lambda request: {"upid": self.begin("clusterwitness", ("Enrol",), lambda: None)},
@@ -223,7 +240,7 @@ class FakeDaemon:
             paths_ask.SetExpected: lambda request: self._expected(request.expected),
             access_ask.HeldRights: lambda request: self.held if request.user == ROOT else {},
             access_ask.Permissions: lambda request: [{"paths": ["/"], "privs": self.held}] * (request.user == ROOT),
-            access_ask.RealmList: lambda request: REALMS,
+            realm_requests.RealmList: lambda request: REALMS,
             guest_ask.Guests: lambda request: [],
             guest_ask.GuestInventory: lambda request: self.guests,
             node_ask.LocateNode: lambda request: {"name": request.node, "local": request.node == "alpha"},
@@ -234,12 +251,12 @@ class FakeDaemon:
                 (moving.MigrateGuests, moving.BeginMaintenance, moving.EndMaintenance),
                 lambda request: {"upid": self.begin("migrateall", ("Migrate",), lambda: None)},
             ),
-            node_ask.HostServices: lambda request: [SERVICE],
-            node_ask.HostJournal: lambda request: JOURNAL,
-            ask.ClusterLog: lambda request: self.logged[: request.max],
+            host_requests.HostServices: lambda request: [SERVICE],
+            host_requests.HostJournal: lambda request: JOURNAL,
+            status_requests.ClusterLog: lambda request: self.logged[: request.max],
         }
         handlers = {kind: self._recording(answer) for kind, answer in answers.items()}
-        self.server = ControlServer(socket, handlers, {ask.Subscribe: self._changes})
+        self.server = ControlServer(socket, handlers, {status_requests.Subscribe: self._changes})
 
     async def start(self) -> None:
         await self.server.start()
@@ -251,11 +268,11 @@ class FakeDaemon:
             await asyncio.wait(self._jobs)
         await self.server.stop()
 
-    def last(self, kind: type[ask.Request]) -> Any:
+    def last(self, kind: type[Request]) -> Any:
         return next(request for request in reversed(self.asked) if isinstance(request, kind))
 
     def _recording(self, answer: Callable[[Any], Any]) -> Any:
-        async def handler(request: ask.Request) -> Any:
+        async def handler(request: Request) -> Any:
             self.asked.append(request)
             if type(request) in self.refusals:
                 raise self.refusals[type(request)]
@@ -272,12 +289,12 @@ class FakeDaemon:
             for one in node.storages
         ]
 
-    def _read_options(self, request: ask.StoreRead) -> dict[str, Any]:
+    def _read_options(self, request: store_requests.StoreRead) -> dict[str, Any]:
         if request.path != "datacenter.cfg":
             raise NotFound(f"{request.path} does not exist.")
         return {"data": self.options, "digest": ""}
 
-    def _write_options(self, request: ask.StoreWrite) -> None:
+    def _write_options(self, request: store_requests.StoreWrite) -> None:
         assert request.path == "datacenter.cfg"
         self.options = request.data
 
@@ -443,7 +460,7 @@ class FakeDaemon:
 
     def refuse(self, request: str, field: str, sentence: str) -> None:
         """What is asked by that name is not valid, until it is `allow`ed."""
-        kind = next(one for one in ask.Request.__subclasses__() if one.__name__ == request)
+        kind = next(one for one in Request.__subclasses__() if one.__name__ == request)
         self.refusals[kind] = InvalidInput(sentence, fields={field: sentence})
 
     def talk_nonsense(self, request: str) -> None:
@@ -494,10 +511,10 @@ class FakeDaemon:
         tasks = as_plain(list(self.tasks.values()))
         return {"number": self.number, "source": self.source, "cluster": as_plain(self.cluster), "tasks": tasks}
 
-    async def _changes(self, request: ask.Subscribe) -> AsyncIterator[Any]:
+    async def _changes(self, request: status_requests.Subscribe) -> AsyncIterator[Any]:
         yield self.status()
 
-    def _join_info(self, request: ask.JoinInfo) -> Any:
+    def _join_info(self, request: membership_requests.JoinInfo) -> Any:
         if not self.cluster.in_cluster:
             raise NotInCluster("This node stands alone.")
         nodes = [
@@ -513,7 +530,7 @@ class FakeDaemon:
             "sentences": ["The configuration stays read-only all the same."], "obstacle": "gamma answers at 10.0.0.3.",
         }  # fmt: skip
 
-    def _create(self, request: ask.CreateCluster) -> Any:
+    def _create(self, request: membership_requests.CreateCluster) -> Any:
         if self.cluster.in_cluster:
             raise Conflict("This node is in a cluster already.")
         if "_" in request.clustername:
@@ -532,7 +549,7 @@ class FakeDaemon:
             "command": "pvecm join " + "QUJD" * 200, "address": "10.0.0.1", "fingerprint": FINGERPRINT,
         }  # fmt: skip
 
-    def _plan(self, request: planning.Plan) -> Any:
+    def _plan(self, request: membership_requests.Plan) -> Any:
         """What is asked of its workflows is foreseen to go well, but for what stands against it."""
         return {
             "steps": ["Check", f"Do {request.asked.__struct_config__.tag}"],
@@ -540,7 +557,7 @@ class FakeDaemon:
             "obstacle": self.obstacle,
         }
 
-    def _removal_plan(self, request: ask.RemovalPlan) -> Any:
+    def _removal_plan(self, request: membership_requests.RemovalPlan) -> Any:
         standing = {
             "nodes": 3,
             "online": 3,
@@ -556,7 +573,7 @@ class FakeDaemon:
             "declarable": self.declarable,
         }  # fmt: skip
 
-    def _decode(self, request: ask.DecodeInvitation) -> Any:
+    def _decode(self, request: membership_requests.DecodeInvitation) -> Any:
         try:
             content = json.loads(base64.b64decode(request.text, validate=True))
             peers = {int(number): content["peerLinks"].get(number, "") for number in content["totem"]["interface"]}
@@ -575,7 +592,7 @@ class FakeDaemon:
             "token": content.get("quireToken", ""), "cluster_uuid": content.get("quireCluster", ""),
         }  # fmt: skip
 
-    def _join(self, request: ask.JoinCluster) -> Any:
+    def _join(self, request: membership_requests.JoinCluster) -> Any:
         if not request.token and request.password.reveal() != PASSWORD:
             raise InvalidInput("wrong password", fields={"password": "The peer does not accept this password."})
         steps = ("Looking at this node", "Asking the peer", "Starting corosync", "Waiting for quorum", "Synchronising")
@@ -591,12 +608,12 @@ class FakeDaemon:
             raise NotFound("There is no such task on this node.")
         return self.tasks[upid]
 
-    def _task_log(self, request: ask.TaskLog) -> Any:
+    def _task_log(self, request: task_requests.TaskLog) -> Any:
         self._task(request.upid)
         lines = self.logs[request.upid] or ["no content"]
         return {"total": len(lines), "lines": [{"n": n, "t": text} for n, text in enumerate(lines, 1)][request.start :]}
 
-    def _task_stop(self, request: ask.TaskStop) -> None:
+    def _task_stop(self, request: task_requests.TaskStop) -> None:
         self._now(request.upid, end_time_s=int(time.time()), status="stopped", progress=1.0)
         for job in self._jobs:
             job.cancel()
@@ -616,18 +633,18 @@ class FakeDaemon:
             raise Unauthenticated("The ticket is not valid here or has expired. Sign in again.")
         return parts[1]
 
-    def _login(self, request: ask.Login) -> Any:
+    def _login(self, request: session_requests.Login) -> Any:
         password = request.password.reveal()
         renews = password.startswith("PVE:") and self._user_of(password) == request.username
         if not renews and (request.username, password) != (ROOT, PASSWORD):
             raise Unauthenticated("Incorrect user name or password.")
         return self._ticket(request.username)
 
-    def _check_csrf(self, request: ask.CheckCsrf) -> None:
+    def _check_csrf(self, request: session_requests.CheckCsrf) -> None:
         if request.token.reveal() != self._csrf(request.username):
             raise Unauthenticated("The anti-forgery token is missing, expired or belongs to somebody else.")
 
-    def _renew(self, request: ask.RenewAfterJoin) -> Any:
+    def _renew(self, request: session_requests.RenewAfterJoin) -> Any:
         if not self.former_life:
             raise Unauthenticated("Sign in again.")
         return self._ticket(self._user_of(request.ticket.reveal(), self.former_life))

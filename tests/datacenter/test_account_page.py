@@ -15,6 +15,7 @@ import pytest
 from django.test import AsyncClient
 
 from cluster.control import access_requests as ask
+from cluster.control import realm_requests, session_requests
 from cluster.errors import QuireError
 from cluster.secret import Secret
 from datacenter import gateway
@@ -74,7 +75,7 @@ async def with_authenticator(alice: Reader) -> pyotp.TOTP:
 async def sessions_written(node: Alone) -> None:
     """What began is listed a moment later, together with what else did."""
     async with asyncio.timeout(30):
-        while not await node.ask(ask.SessionList(ALICE, ALICE, Secret())):  # noqa: ASYNC110 - there is no event for it
+        while not await node.ask(session_requests.SessionList(ALICE, ALICE, Secret())):  # noqa: ASYNC110 - there is no event for it
             await asyncio.sleep(0.05)
 
 
@@ -91,7 +92,7 @@ async def test_the_sign_in_page_lists_the_realms_of_the_cluster(node: Alone) -> 
         "default": "1",
     }
     more = {"comment": "The office", "default": "1"}
-    await node.ask(ask.RealmAdd(ROOT, "office", "ldap", {**settings, **more}))
+    await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", {**settings, **more}))
     page = text(await AsyncClient().get("/", headers=OWN_PAGE, secure=True))
     assert '<option value="office" selected>The office' in page and '<option value="pve" >' in page
 
@@ -119,7 +120,7 @@ async def test_a_wrong_code_or_password_adds_no_authenticator(
     sent = {"totp": address, "value": pyotp.TOTP(pyotp.parse_uri(address).secret).at(NOW_S), "password": PASSWORD}
     answer = await alice.post(f"{PLACE}/factors/totp", **{**sent, **changed})
     assert answer.status_code == 422 and f'data-field="{field}"' in text(answer)
-    assert await node.ask(ask.FactorsOf(ALICE, ALICE)) == []
+    assert await node.ask(session_requests.FactorsOf(ALICE, ALICE)) == []
 
 
 async def test_recovery_codes_are_shown_once_and_each_signs_in_once(alice: Reader) -> None:
@@ -218,7 +219,7 @@ async def test_sessions_are_listed_and_ended_one_by_one_and_all(node: Alone, ali
     assert found and "127.0.0.1" in page
     assert (await alice.post(f"{PLACE}/sessions/end", id=found[1])).status_code == 200
     with pytest.raises(QuireError):
-        await node.ask(ask.SessionList(ALICE, ALICE, ticket))
+        await node.ask(session_requests.SessionList(ALICE, ALICE, ticket))
     assert (await alice.post(f"{PLACE}/sessions/end-all")).status_code == 422
     assert (await alice.post(f"{PLACE}/sessions/end-all", **CONFIRMED))["HX-Redirect"] == "/"
     tickets.forget_all()

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control.requests import TaskList
+from cluster.control.task_requests import TaskList
 from datacenter import gateway
 from datacenter.access import tickets
 from tests.datacenter.guest_list import listed, wait_for_statuses

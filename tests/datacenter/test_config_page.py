@@ -11,7 +11,7 @@ import pytest
 from django.test import AsyncClient
 
 from cluster.control.access_requests import AclChange, UserAdd
-from cluster.control.requests import StoreHistory, StoreRead
+from cluster.control.store_requests import StoreHistory, StoreRead
 from cluster.errors import NotFound
 from cluster.node.handlers.conflicts import id_of
 from cluster.replica.log import chained

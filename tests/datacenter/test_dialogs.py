@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control import requests as ask
+from cluster.control import membership_requests
 from cluster.errors import Conflict, InvalidInput
 from cluster.secret import Secret
 from tests.datacenter.conftest import Visitor, text
@@ -54,7 +54,7 @@ async def test_create_offers_this_hosts_addresses_with_advice(visitor: Visitor) 
 async def test_create_asks_the_daemon_and_shows_the_task(visitor: Visitor, daemon: FakeDaemon) -> None:
     rows = links(link(0, "10.0.0.1", "10"), link(1, "10.1.0.1"))
     response = await visitor.post(CREATE, {"clustername": " office ", "nodeid": "3", "votes": "2", **rows})
-    asked = daemon.last(ask.CreateCluster)
+    asked = daemon.last(membership_requests.CreateCluster)
     assert (asked.clustername, asked.nodeid, asked.votes, asked.user) == ("office", 3, 2, ROOT)
     assert asked.links == {0: "10.0.0.1,priority=10", 1: "10.1.0.1"}
     assert response["HX-Retarget"] == "#dialog-slot"
@@ -84,17 +84,19 @@ async def test_what_is_wrong_is_said_at_its_field_and_nothing_is_asked(
 ) -> None:
     response = await visitor.post(CREATE, {"clustername": "office", **link(), **fields})
     assert response.status_code == 422 and field in errors(text(response))
-    assert not [request for request in daemon.asked if isinstance(request, ask.CreateCluster)]
+    assert not [request for request in daemon.asked if isinstance(request, membership_requests.CreateCluster)]
 
 
 async def test_the_daemons_own_reasons_reach_the_fields_too(visitor: Visitor, daemon: FakeDaemon) -> None:
-    daemon.refusals[ask.CreateCluster] = InvalidInput("x", fields={"clustername": "too <long>", "link0": "not here"})
+    daemon.refusals[membership_requests.CreateCluster] = InvalidInput(
+        "x", fields={"clustername": "too <long>", "link0": "not here"}
+    )
     response = await visitor.post(CREATE, {"clustername": "office", **link()})
     assert errors(text(response)) == {"clustername": "too &lt;long&gt;", "link0": "not here"}
 
 
 async def test_a_reason_without_a_field_stands_alone(visitor: Visitor, daemon: FakeDaemon) -> None:
-    daemon.refusals[ask.CreateCluster] = Conflict("This node is in a cluster already.")
+    daemon.refusals[membership_requests.CreateCluster] = Conflict("This node is in a cluster already.")
     response = await visitor.post(CREATE, {"clustername": "office", **link()})
     assert response.status_code == 422 and "This node is in a cluster already." in text(response)
     assert errors(text(response)) == {}
@@ -103,7 +105,7 @@ async def test_a_reason_without_a_field_stands_alone(visitor: Visitor, daemon: F
 async def test_creating_needs_the_anti_forgery_token(visitor: Visitor, daemon: FakeDaemon) -> None:
     response = await visitor.post(CREATE, {"clustername": "office", **link()}, CSRFPreventionToken="0:someone")
     assert response.status_code == 403
-    assert not [request for request in daemon.asked if isinstance(request, ask.CreateCluster)]
+    assert not [request for request in daemon.asked if isinstance(request, membership_requests.CreateCluster)]
 
 
 # --- join information -------------------------------------------------------------------------------------------------
@@ -151,14 +153,14 @@ async def test_no_text_is_no_error(visitor: Visitor) -> None:
 async def test_a_very_long_text_does_not_travel(visitor: Visitor, daemon: FakeDaemon) -> None:
     shown = text(await visitor.post(f"{JOIN}/decode", {"invitation": "A" * 9000}))
     assert "too long" in errors(shown)["invitation"]
-    assert not [request for request in daemon.asked if isinstance(request, ask.DecodeInvitation)]
+    assert not [request for request in daemon.asked if isinstance(request, membership_requests.DecodeInvitation)]
 
 
 async def test_joining_takes_address_and_fingerprint_from_the_pasted_text(visitor: Visitor, daemon: FakeDaemon) -> None:
     rows = links(link(0, "10.0.0.1"), link(1, "10.1.0.1"))
     fields = {"mode": "assisted", "invitation": invitation(), "password": PASSWORD, "hostname": "evil", **rows}
     response = await visitor.post(JOIN, fields)
-    asked = daemon.last(ask.JoinCluster)
+    asked = daemon.last(membership_requests.JoinCluster)
     assert (asked.hostname, asked.fingerprint, asked.password) == ("10.0.0.9", FINGERPRINT, Secret(PASSWORD))
     assert asked.links == {0: "10.0.0.1", 1: "10.1.0.1"} and asked.user == ROOT
     assert "When this node joins, it gets a new certificate" in text(response)
@@ -174,7 +176,7 @@ async def test_joining_by_hand_needs_address_fingerprint_and_password(visitor: V
     assert list(errors(text(response))) == ["hostname", "fingerprint", "password"]
     by_hand = {"hostname": "10.0.0.9", "fingerprint": FINGERPRINT, "password": PASSWORD}
     await visitor.post(JOIN, {"mode": "manual", **by_hand, **link(2, prefix="manual-"), **link(5, "10.9.9.9")})
-    asked = daemon.last(ask.JoinCluster)
+    asked = daemon.last(membership_requests.JoinCluster)
     assert (asked.hostname, asked.fingerprint, asked.links) == ("10.0.0.9", FINGERPRINT, {2: "10.0.0.1"})
 
 
@@ -199,4 +201,4 @@ async def test_a_node_with_content_is_asked_whether_it_comes_along(visitor: Visi
     by_hand = {"mode": "manual", "hostname": "10.0.0.9", "fingerprint": "AA:BB", "password": "secret"}
     for ticked in ("1", ""):
         await visitor.post("/datacenter/cluster/join", by_hand | {"brings": ticked})
-        assert daemon.last(ask.JoinCluster).brings is bool(ticked)
+        assert daemon.last(membership_requests.JoinCluster).brings is bool(ticked)

@@ -22,7 +22,7 @@ import pytest
 from argon2 import PasswordHasher
 
 from cluster.control.blocking import BlockingClient
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from datacenter.web.forward import GROUP
 from tests import redis_server
 from tests.datacenter.served import ADDRESS, ROOT, Served, eventually

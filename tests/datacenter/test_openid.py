@@ -21,6 +21,7 @@ from joserfc import jwt
 from joserfc.jwk import RSAKey
 
 from cluster.control import access_requests as ask
+from cluster.control import realm_requests
 from datacenter import gateway
 from datacenter.access import tickets
 from tests.datacenter.reader import cookie_of, text
@@ -116,7 +117,7 @@ async def node(tmp_path: Path, settings: Any, provider: Provider) -> AsyncIterat
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         given = {"issuer-url": provider.issuer, "client-id": CLIENT, "client-key": CLIENT_KEY, "autocreate": "1"}
-        await started.ask(ask.RealmAdd(ROOT, "office", "openid", given))
+        await started.ask(realm_requests.RealmAdd(ROOT, "office", "openid", given))
         yield started
         await gateway.client().close()
 
@@ -183,7 +184,7 @@ async def test_a_name_that_the_provider_gives_by_userinfo_only_is_asked_for_ther
     node: Alone, provider: Provider
 ) -> None:
     provider.more = {"preferred_username": "carol.c", "family_name": "Clark"}
-    await node.ask(ask.RealmChange(ROOT, "office", {"username-claim": "preferred_username"}))
+    await node.ask(realm_requests.RealmChange(ROOT, "office", {"username-claim": "preferred_username"}))
     assert await signed_in_as(provider) == "carol.c@office"
     assert (await node.ask(ask.UserShow(ROOT, "carol.c@office")))["lastname"] == "Clark"
     provider.claims = {"preferred_username": "signed"}  # what is signed counts more
@@ -195,13 +196,13 @@ async def test_userinfo_about_somebody_else_or_without_the_name_lets_nobody_in(
     node: Alone, provider: Provider, more: dict[str, Any] | None
 ) -> None:
     provider.more = more
-    await node.ask(ask.RealmChange(ROOT, "office", {"username-claim": "username"}))
+    await node.ask(realm_requests.RealmChange(ROOT, "office", {"username-claim": "username"}))
     assert await signed_in_as(provider) == "nobody"
 
 
 async def test_the_groups_the_provider_names_are_joined_at_each_sign_in(node: Alone, provider: Provider) -> None:
     wanted = {"groups-claim": "groups", "groups-autocreate": "1", "groups-overwrite": "1"}
-    await node.ask(ask.RealmChange(ROOT, "office", wanted))
+    await node.ask(realm_requests.RealmChange(ROOT, "office", wanted))
     for told in (["staff", "night"], ["staff"]):
         provider.claims = {"groups": told}
         assert await signed_in_as(provider) == "carol@office"
@@ -219,9 +220,9 @@ async def test_whoever_has_another_s_full_name_at_the_provider_is_a_user_of_its_
 
 async def test_a_realm_that_asks_for_no_userinfo_does_not(node: Alone, provider: Provider) -> None:
     provider.more = {"preferred_username": "carol.c"}
-    await node.ask(ask.RealmChange(ROOT, "office", {"username-claim": "username", "query-userinfo": "0"}))
+    await node.ask(realm_requests.RealmChange(ROOT, "office", {"username-claim": "username", "query-userinfo": "0"}))
     assert await signed_in_as(provider) == "nobody"
-    assert (await node.ask(ask.RealmShow(ROOT, "office")))["query-userinfo"] == 0
+    assert (await node.ask(realm_requests.RealmShow(ROOT, "office")))["query-userinfo"] == 0
 
 
 async def test_another_browser_is_not_let_in_with_this_ones_answer(node: Alone, provider: Provider) -> None:
@@ -267,14 +268,14 @@ async def test_a_state_nobody_signed_a_wrong_code_and_a_disabled_user_are_refuse
 
 
 async def test_without_leave_to_make_users_a_stranger_stays_one(node: Alone, provider: Provider) -> None:
-    await node.ask(ask.RealmChange(ROOT, "office", {"autocreate": "0"}))
+    await node.ask(realm_requests.RealmChange(ROOT, "office", {"autocreate": "0"}))
     browser = Browser()
     address = await browser.leave()
     assert (await browser.back(state_of(address), provider.sign_in(address))).status_code == 401
 
 
 async def test_a_provider_that_is_away_is_said_so(node: Alone) -> None:
-    await node.ask(ask.RealmChange(ROOT, "office", {"issuer-url": "http://127.0.0.1:9"}))
+    await node.ask(realm_requests.RealmChange(ROOT, "office", {"issuer-url": "http://127.0.0.1:9"}))
     sent = {"realm": "office", "next": "/"}
     page = await AsyncClient().post("/session/openid", sent, headers=OWN_PAGE, secure=True)
     assert page.status_code == 503 and "cannot be reached" in text(page)

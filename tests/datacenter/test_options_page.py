@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from cluster.control import access_requests as ask
-from cluster.control.requests import StoreRead, StoreWrite
+from cluster.control.store_requests import StoreRead, StoreWrite
 from cluster.errors import Forbidden
 from datacenter import gateway
 from datacenter.access import tickets

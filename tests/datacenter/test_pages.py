@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from cluster.control import requests as ask
+from cluster.control import status_requests, task_requests
 from cluster.errors import NotFound, Unavailable
 from cluster.model import Quorum
 from datacenter.access.masking import uncovered
@@ -119,7 +119,7 @@ async def test_t67_a_page_that_breaks_tells_a_number_and_nothing_from_inside(
 
 
 async def test_a_silent_daemon_is_one_sentence(visitor: Visitor, daemon: FakeDaemon) -> None:
-    daemon.refusals[ask.Status] = Unavailable("The daemon of this node does not answer.")
+    daemon.refusals[status_requests.Status] = Unavailable("The daemon of this node does not answer.")
     response = await visitor.get("/datacenter/cluster")
     assert response.status_code == 503 and "The daemon of this node does not answer." in text(response)
     fragment = await visitor.htmx("/datacenter/cluster")
@@ -226,8 +226,8 @@ async def test_a_task_nobody_knows_is_not_found(visitor: Visitor) -> None:
 async def test_stopping_a_task_is_asked_of_the_daemon(visitor: Visitor, daemon: FakeDaemon) -> None:
     upid = daemon.begin("clustercreate", ("One step",), lambda: None)
     assert (await visitor.post(f"/tasks/{upid}/stop")).status_code == 204
-    assert daemon.last(ask.TaskStop).upid == upid
-    daemon.refusals[ask.TaskStop] = NotFound("There is no such task on this node.")
+    assert daemon.last(task_requests.TaskStop).upid == upid
+    daemon.refusals[task_requests.TaskStop] = NotFound("There is no such task on this node.")
     assert (await visitor.post(f"/tasks/{upid}/stop")).status_code == 404
 
 

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from cluster.control import access_requests as ask
+from cluster.control import realm_requests
 from datacenter import gateway
 from datacenter.access import rights, tickets
 from datacenter.sheets.tab import SEEN_AT_ONCE
@@ -144,7 +145,7 @@ async def test_a_realm_is_added_changed_under_its_digest_and_removed(node: Alone
     digest = re.search(r'name="digest" value="(\w+)"', dialog)
     assert digest and 'value="ldap.test"' in dialog
     await root.post(f"{PLACE}/realms/edit-ldap", **{**fields, "server1": "two.test", "digest": digest[1]})
-    shown = await node.ask(ask.RealmShow(ROOT, "office"))
+    shown = await node.ask(realm_requests.RealmShow(ROOT, "office"))
     assert shown["server1"] == "two.test" and "filter" not in shown
     begun = await root.post(
         f"{PLACE}/realms/sync", realm="office", scope="both", **{"remove-vanished": ["acl", "entry"]}
@@ -194,13 +195,17 @@ async def test_a_realm_is_told_to_ask_for_an_authenticator_and_keeps_how_its_cod
     assert 'name="tfa" value="1" checked' in dialog
     hidden = dict(re.findall(r'type="hidden" name="([\w-]+)" value="([^"]*)"', dialog))
     await root.post(f"{PLACE}/realms/edit-pve", **hidden, tfa="1", comment="ours")
-    assert (await node.ask(ask.RealmShow(ROOT, "pve")))["tfa"] == "type=oath,digits=8"
-    hidden["digest"] = (await node.ask(ask.RealmShow(ROOT, "pve")))["digest"]
+    assert (await node.ask(realm_requests.RealmShow(ROOT, "pve")))["tfa"] == "type=oath,digits=8"
+    hidden["digest"] = (await node.ask(realm_requests.RealmShow(ROOT, "pve")))["digest"]
     await root.post(f"{PLACE}/realms/edit-pve", **hidden)
-    assert "tfa" not in await node.ask(ask.RealmShow(ROOT, "pve"))
-    hidden = {"realm": "pam", "former-tfa": "", "digest": (await node.ask(ask.RealmShow(ROOT, "pam")))["digest"]}
+    assert "tfa" not in await node.ask(realm_requests.RealmShow(ROOT, "pve"))
+    hidden = {
+        "realm": "pam",
+        "former-tfa": "",
+        "digest": (await node.ask(realm_requests.RealmShow(ROOT, "pam")))["digest"],
+    }
     await root.post(f"{PLACE}/realms/edit-pam", **hidden, tfa="1")
-    assert (await node.ask(ask.RealmShow(ROOT, "pam")))["tfa"] == "type=oath"
+    assert (await node.ask(realm_requests.RealmShow(ROOT, "pam")))["tfa"] == "type=oath"
 
 
 async def test_without_rights_one_sees_oneself_and_why_nothing_can_be_done(node: Alone, alice: Reader) -> None:

@@ -6,8 +6,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control import before_join_requests as former
-from cluster.control import requests as ask
+from cluster.control import membership_requests
 from cluster.control import token_requests as joining
 from cluster.errors import Conflict
 from tests.datacenter.conftest import Visitor, text
@@ -22,14 +21,14 @@ async def test_the_plan_is_shown_before_anything_happens(visitor: Visitor, daemo
     dialog = text(await visitor.htmx(REMOVE))
     for shown in ("Remove beta", "3 of 3", "storage.cfg", "The others stay.", "Remove it."):
         assert shown in dialog
-    assert not [one for one in daemon.asked if isinstance(one, ask.RemoveNode)]
+    assert not [one for one in daemon.asked if isinstance(one, membership_requests.RemoveNode)]
 
 
 async def test_a_removal_wants_the_node_s_name(visitor: Visitor, daemon: FakeDaemon) -> None:
     refused = await visitor.post(REMOVE, {"confirm": "alpha"})
     assert refused.status_code == 422 and "The text must match beta" in text(refused)
     begun = await visitor.post(REMOVE, {"confirm": "beta"})
-    assert daemon.last(ask.RemoveNode) == ask.RemoveNode("beta", task=True, user=ROOT)
+    assert daemon.last(membership_requests.RemoveNode) == membership_requests.RemoveNode("beta", task=True, user=ROOT)
     assert "remove node" in text(begun).lower() and begun["HX-Retarget"] == "#dialog-slot"
 
 
@@ -47,7 +46,9 @@ async def test_a_node_is_declared_gone_for_good_by_its_name_and_a_tick(visitor: 
     refused = await visitor.post(REMOVE, asked)
     assert refused.status_code == 422 and 'data-field="gone"' in text(refused)
     await visitor.post(REMOVE, asked | {"gone": "1"})
-    assert daemon.last(ask.RemoveNode) == ask.RemoveNode("beta", task=True, gone=True, user=ROOT)
+    assert daemon.last(membership_requests.RemoveNode) == membership_requests.RemoveNode(
+        "beta", task=True, gone=True, user=ROOT
+    )
 
 
 async def test_a_join_token_is_shown_once_as_text_command_code_and_cloud_init(
@@ -73,7 +74,7 @@ async def test_leaving_is_confirmed_by_the_own_name(visitor: Visitor, daemon: Fa
     assert "Leave Cluster" in dialog and "storage.cfg" in dialog and "are not changed" not in dialog
     assert (await visitor.post(LEAVE, {"confirm": "beta"})).status_code == 422
     await visitor.post(LEAVE, {"confirm": "alpha"})
-    assert daemon.last(ask.LeaveCluster) == ask.LeaveCluster(force=False, user=ROOT)
+    assert daemon.last(membership_requests.LeaveCluster) == membership_requests.LeaveCluster(force=False, user=ROOT)
 
 
 async def test_leaving_without_the_cluster_says_who_is_alive_and_wants_a_second_yes(
@@ -84,11 +85,13 @@ async def test_leaving_without_the_cluster_says_who_is_alive_and_wants_a_second_
     assert daemon.obstacle in dialog and "even if another node is alive" in dialog
     assert "in the cluster configuration are not changed" in dialog and "storage.cfg" not in dialog
     await visitor.post(LEAVE, {"confirm": "alpha", "force": "1", "even-if-alive": "1"})
-    assert daemon.last(ask.LeaveCluster) == ask.LeaveCluster(force=True, even_if_alive=True, user=ROOT)
+    assert daemon.last(membership_requests.LeaveCluster) == membership_requests.LeaveCluster(
+        force=True, even_if_alive=True, user=ROOT
+    )
 
 
 async def test_a_node_that_was_taken_out_may_leave_without_a_plan(visitor: Visitor, daemon: FakeDaemon) -> None:
-    daemon.refusals[ask.RemovalPlan] = Conflict("alpha is gone already.")
+    daemon.refusals[membership_requests.RemovalPlan] = Conflict("alpha is gone already.")
     assert "alpha has already been removed" in text(await visitor.htmx(LEAVE))
 
 
@@ -100,7 +103,7 @@ async def test_those_who_are_gone_are_listed_with_the_way_back(name: str, visito
     assert page.count("Undo removal") == 1 and "left" in page
     undone = text(await visitor.post(f"/datacenter/cluster/gone/{name}/undo", {}))
     assert f"{name} is a member again" in undone and "jobs.cfg was changed since." in undone
-    daemon.refusals[ask.UndoRemoval] = Conflict("It was removed more than a day ago.")
+    daemon.refusals[membership_requests.UndoRemoval] = Conflict("It was removed more than a day ago.")
     assert "more than a day ago" in text(await visitor.post(f"/datacenter/cluster/gone/{name}/undo", {}))
 
 
@@ -116,4 +119,4 @@ async def test_what_this_node_was_is_listed_and_a_join_of_the_last_day_can_be_un
     assert "leaves demo and gets back its previous configuration" in text(await visitor.htmx(UNDO_JOIN))
     assert (await visitor.post(UNDO_JOIN, {"confirm": "beta"})).status_code == 422
     assert (await visitor.post(UNDO_JOIN, {"confirm": "alpha"})).status_code == 200
-    assert daemon.last(former.UndoJoin) == former.UndoJoin(user="root@pam")
+    assert daemon.last(membership_requests.UndoJoin) == membership_requests.UndoJoin(user="root@pam")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.control.plan_requests import Rename
+from cluster.control.membership_requests import Rename
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import ROOT, FakeDaemon
 

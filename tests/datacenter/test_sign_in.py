@@ -8,7 +8,7 @@ from urllib.parse import unquote
 
 import pytest
 
-from cluster.control import requests as ask
+from cluster.control import session_requests
 from cluster.errors import Busy, Unavailable
 from datacenter.access import cookie, tickets
 from datacenter.access.masking import uncovered
@@ -44,9 +44,9 @@ async def test_a_wrong_password_is_told_at_the_form_and_the_name_stays(stranger:
 
 async def test_a_realm_may_be_typed_with_the_name(stranger: Visitor, daemon: FakeDaemon) -> None:
     assert (await stranger.sign_in(username="root@pam", realm="pve")).status_code == 303
-    assert daemon.last(ask.Login).username == ROOT
+    assert daemon.last(session_requests.Login).username == ROOT
     await stranger.sign_in(username="alice@example.org", realm="pve")
-    assert daemon.last(ask.Login).username == "alice@example.org@pve"
+    assert daemon.last(session_requests.Login).username == "alice@example.org@pve"
 
 
 @pytest.mark.parametrize("fields", [{"username": ""}, {"password": ""}])
@@ -55,7 +55,7 @@ async def test_an_empty_field_is_not_a_failed_attempt(
 ) -> None:
     response = await stranger.sign_in(**{"password": PASSWORD, **fields})
     assert response.status_code == 400 and "Enter a user name and a password." in text(response)
-    assert not [request for request in daemon.asked if isinstance(request, ask.Login)]
+    assert not [request for request in daemon.asked if isinstance(request, session_requests.Login)]
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ async def test_a_form_of_another_site_signs_nobody_in(stranger: Visitor, site: s
 
 
 async def test_a_busy_daemon_is_said_so(stranger: Visitor, daemon: FakeDaemon) -> None:
-    daemon.refusals[ask.Login] = Busy("Too many sign-ins at once.")
+    daemon.refusals[session_requests.Login] = Busy("Too many sign-ins at once.")
     response = await stranger.sign_in()
     assert response.status_code == 503 and "Too many sign-ins at once." in text(response)
 
@@ -90,7 +90,7 @@ async def test_signing_out_needs_the_anti_forgery_token(visitor: Visitor) -> Non
 
 
 async def test_a_daemon_that_does_not_answer_signs_nobody_out(visitor: Visitor, daemon: FakeDaemon) -> None:
-    daemon.refusals[ask.CheckTicket] = Unavailable("The daemon of this node does not answer.")
+    daemon.refusals[session_requests.CheckTicket] = Unavailable("The daemon of this node does not answer.")
     response = await visitor.get("/")
     assert response.status_code == 503
     assert "The daemon of this node does not answer." in text(response) and "<form" not in text(response)
@@ -184,5 +184,5 @@ async def test_t26_a_cookie_that_another_host_may_set_never_stands_before_the_br
 ) -> None:
     visitor.client.cookies["PVEAuthCookie"] = "PVE%3Aalice%40pve%3A00000001%3A%3Ac2ln"
     await visitor.get("/api2/json/version")
-    asked = [request.ticket.reveal() for request in daemon.asked if isinstance(request, ask.CheckTicket)]
+    asked = [request.ticket.reveal() for request in daemon.asked if isinstance(request, session_requests.CheckTicket)]
     assert asked == [ticket(1)]

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.control.before_join_requests import UndoJoin
-from cluster.control.import_requests import PlanImport
-from cluster.control.plan_requests import Plan
-from cluster.control.requests import JoinCluster, JoinInfo, TaskLog
+from cluster.control.membership_requests import JoinCluster, JoinInfo, Plan, PlanImport, UndoJoin
+from cluster.control.task_requests import TaskLog
 from cluster.secret import Secret
 from tests.membership.test_killed_daemon import PASSWORD, Node, wait_until
 from tests.membership.test_leaving_daemons import finish, pair, state

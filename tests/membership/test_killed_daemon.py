@@ -13,16 +13,10 @@ import pytest
 
 from cluster.access import sessions
 from cluster.control.blocking import BlockingClient
-from cluster.control.requests import (
-    CreateCluster,
-    JoinCluster,
-    JoinInfo,
-    Status,
-    StoreList,
-    StoreRead,
-    StoreVerify,
-    TaskList,
-)
+from cluster.control.membership_requests import CreateCluster, JoinCluster, JoinInfo
+from cluster.control.status_requests import Status
+from cluster.control.store_requests import StoreList, StoreRead, StoreVerify
+from cluster.control.task_requests import TaskList
 from cluster.engine import wire
 from cluster.errors import QuireError
 from cluster.node.access.passwords import prepare_hash

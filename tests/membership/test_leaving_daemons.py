@@ -7,19 +7,19 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control.before_join_requests import FormerStores, UndoJoin
-from cluster.control.requests import (
-    CheckTicket,
+from cluster.control.membership_requests import (
     CreateCluster,
+    FormerStores,
     JoinInfo,
     LeaveCluster,
-    Login,
     RemovalPlan,
     RemoveNode,
-    Status,
-    StoreWrite,
+    UndoJoin,
     UndoRemoval,
 )
+from cluster.control.session_requests import CheckTicket, Login
+from cluster.control.status_requests import Status
+from cluster.control.store_requests import StoreWrite
 from cluster.engine import wire
 from cluster.errors import Conflict, NoQuorum, NotFound, NotInCluster, Unauthenticated, Unavailable
 from cluster.node.access.passwords import prepare_hash

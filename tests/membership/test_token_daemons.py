@@ -6,7 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control.requests import CreateCluster, DecodeInvitation, JoinCluster, Status, TaskLog
+from cluster.control.membership_requests import CreateCluster, DecodeInvitation, JoinCluster
+from cluster.control.status_requests import Status
+from cluster.control.task_requests import TaskLog
 from cluster.control.token_requests import TokenCreate, TokenRows
 from cluster.engine import wire
 from cluster.node.access.passwords import prepare_hash

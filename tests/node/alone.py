@@ -11,7 +11,8 @@ from typing import Any
 
 import argon2
 
-from cluster.control.requests import Request, StoreWrite
+from cluster.control.request import Request
+from cluster.control.store_requests import StoreWrite
 from cluster.node.daemon import Daemon, Options
 from cluster.replica.operations import Mkdir, Remove, Rename, Touch, Write
 

@@ -8,7 +8,8 @@ import pytest
 from cluster.availability.mastership import Mastership
 from cluster.control import availability_requests as ask
 from cluster.control import guest_requests as guests
-from cluster.control.requests import StoreRead, TaskStatus
+from cluster.control.store_requests import StoreRead
+from cluster.control.task_requests import TaskStatus
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.node.availability.fence_devices import devices
 from cluster.secret import Secret

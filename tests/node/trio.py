@@ -8,16 +8,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from cluster.control.requests import (
-    CreateCluster,
-    JoinCluster,
-    JoinInfo,
-    Status,
-    StoreRead,
-    StoreVerify,
-    StoreWrite,
-    TaskStatus,
-)
+from cluster.control.membership_requests import CreateCluster, JoinCluster, JoinInfo
+from cluster.control.status_requests import Status
+from cluster.control.store_requests import StoreRead, StoreVerify, StoreWrite
+from cluster.control.task_requests import TaskStatus
 from cluster.engine import wire
 from cluster.errors import QuireError
 from cluster.node.access.passwords import prepare_hash

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import store_requests
 from cluster.corosync import conf
 from demo import containers
 from demo.machines import furnish
@@ -57,13 +57,13 @@ def demo_of(
 
 def set_totem(visit: Visit, settings: Mapping[str, str]) -> None:
     """Change settings of corosync through the store, like any other change."""
-    before = ask(visit.first, requests.StoreRead("corosync.conf"))
+    before = ask(visit.first, store_requests.StoreRead("corosync.conf"))
     document = conf.raise_version(conf.parse(before["data"]))
     assert (totem := document.totem) is not None
     for key, value in settings.items():
         totem = totem.with_value(key, value)
     text = conf.render(conf.Document(document.root.with_sections("totem", [totem])))
-    ask(visit.first, requests.StoreWrite("corosync.conf", text.encode(), before["digest"]))
+    ask(visit.first, store_requests.StoreWrite("corosync.conf", text.encode(), before["digest"]))
     members = [visit[name] for name in visit.first.online()]
     eventually(
         "every member has it on disk",

@@ -10,8 +10,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.access import sessions
-from cluster.control import requests
+from cluster.control import store_requests
 from cluster.control.blocking import BlockingClient
+from cluster.control.request import Request
 from demo.visitor import Visit, Visited
 
 
@@ -25,18 +26,18 @@ class Evidence:
     tree: dict[str, bytes]
 
 
-def ask(node: Visited, request: requests.Request) -> Any:
+def ask(node: Visited, request: Request) -> Any:
     return BlockingClient(node.socket).call(request, timeout_s=20)
 
 
 def tree_of(node: Visited, folder: str = "") -> dict[str, bytes]:
     found: dict[str, bytes] = {}
-    for entry in ask(node, requests.StoreList(folder)):
+    for entry in ask(node, store_requests.StoreList(folder)):
         path = f"{folder}/{entry['name']}".lstrip("/")
         if entry["type"] == "dir":
             found |= tree_of(node, path)
         else:
-            found[path] = ask(node, requests.StoreRead(path))["data"]
+            found[path] = ask(node, store_requests.StoreRead(path))["data"]
     return found
 
 

@@ -12,7 +12,7 @@ import time
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from cluster.control import requests
+from cluster.control import status_requests, store_requests
 from cluster.errors import QuireError
 from demo.visitor import Visited, eventually, pause_after_s
 from lab import corosync
@@ -106,7 +106,7 @@ def silent_since(load: Load, since_s: float) -> list[str]:
 def epoch_of(node: Visited) -> int | None:
     """The epoch a node writes in, None when it cannot write or does not answer."""
     try:
-        store = ask(node, requests.Status())["cluster"]["store"]
+        store = ask(node, status_requests.Status())["cluster"]["store"]
     except QuireError:
         return None
     return int(store["revision"]["epoch"]) if store["writable"] else None
@@ -131,7 +131,7 @@ def _alike(states: list[object]) -> bool:
 
 def _point(node: Visited) -> tuple[int, ...] | None:
     try:
-        return tuple(ask(node, requests.StorePoint())["revision"])
+        return tuple(ask(node, store_requests.StorePoint())["revision"])
     except QuireError:
         return None
 
@@ -140,7 +140,7 @@ def _seen(node: Visited) -> tuple[str, int, tuple[int, ...]] | None:
     try:
         if epoch_of(node) is None:
             return None
-        verified = ask(node, requests.StoreVerify())
+        verified = ask(node, store_requests.StoreVerify())
     except QuireError:
         return None
     assert verified["ok"], verified["findings"]

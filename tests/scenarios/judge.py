@@ -14,7 +14,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from cluster.control import requests
+from cluster.control import store_requests
 from cluster.replica.log import Entry
 from cluster.replica.machine import body_of
 from cluster.replica.messages import Point
@@ -38,23 +38,23 @@ def judge(load: Load, nodes: Sequence[Visited], logs: Sequence[Log] = ()) -> Non
 
 
 def judge_files(load: Load, node: Visited) -> None:
-    have = {entry["name"] for entry in ask(node, requests.StoreList(""))}
+    have = {entry["name"] for entry in ask(node, store_requests.StoreList(""))}
     made = [call.path for call in load.made(OK)]
     lost = sorted(set(made) - have)
     assert not lost, f"{len(lost)} acknowledged writes are not on {node.name}, {lost[:3]} among them"
     undead = sorted({call.path for call in load.made(FAILED)} & have)
     assert not undead, f"{len(undead)} refused writes are on {node.name}, {undead[:3]} among them"
     for path in made[:: max(1, len(made) // LOOKED_AT)]:
-        assert ask(node, requests.StoreRead(path))["data"] == content_of(path, load.size).encode()
+        assert ask(node, store_requests.StoreRead(path))["data"] == content_of(path, load.size).encode()
 
 
 def ask_again(load: Load, nodes: Iterable[Visited]) -> None:
     """Who was not told what became of a write asks again with the same id, on any node, and it has happened once."""
     for call, node in zip(load.made(UNKNOWN)[:ASKED_AGAIN], itertools.cycle(nodes)):
         data = content_of(call.path, load.size).encode()
-        request = requests.StoreWrite(call.path, data, digest="", request_id=call.request_id)
+        request = store_requests.StoreWrite(call.path, data, digest="", request_id=call.request_id)
         revision = ask(node, request)["revision"]
-        told = ask(node, requests.StoreHistory(call.path))["changes"]
+        told = ask(node, store_requests.StoreHistory(call.path))["changes"]
         assert [one["revision"] for one in told] == [revision], f"{call} happened {len(told)} times"
 
 

@@ -16,8 +16,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.control import requests
+from cluster.control import store_requests
 from cluster.control.blocking import BlockingClient, lost
+from cluster.control.request import Request
 from cluster.errors import NotFound, OutcomeUnknown, QuireError, StoreRefusal
 from demo.visitor import Visited
 from tests.history.call import CHANGES, READS, Call, Recorder
@@ -47,7 +48,7 @@ class Load:
     def __post_init__(self) -> None:
         self.turn = next(_turns)
         self.began_s = self._stirred_s = time.monotonic()
-        asked = (BlockingClient(node.socket).call(requests.StorePoint()) for node in self.nodes)
+        asked = (BlockingClient(node.socket).call(store_requests.StorePoint()) for node in self.nodes)
         self.store = next(asked)["point"].partition("-")[0]
         self._stop = threading.Event()
         self._clients = [client for number, node in enumerate(self.nodes, 1) for client in self._make(node, number)]
@@ -150,7 +151,7 @@ class _Client:
     def _write(self, kind: str, path: str, value: str, expect: str | None = None) -> bool:
         name = uuid.uuid4().hex
         digest = {"write": None, "create": "", "cas": hashlib.sha1((expect or "").encode()).hexdigest()}[kind]
-        wanted = requests.StoreWrite(path, value.encode(), digest, request_id=name, timeout_s=WRITE_TIMEOUT_S)
+        wanted = store_requests.StoreWrite(path, value.encode(), digest, request_id=name, timeout_s=WRITE_TIMEOUT_S)
         call = self.recorder.invoke(kind, path, value=value, expect=expect, node_id=self.node_id, request_id=name)
         outcome, revision = self._outcome(lambda: self._ask(wanted, WRITE_TIMEOUT_S + 5)["revision"])
         self._returned(call, outcome, revision)
@@ -161,9 +162,9 @@ class _Client:
         found: list[str | None] = [None]
 
         def read() -> list[int]:
-            point = self._ask(requests.StorePoint(self._seen, consistent=kind == "read"), READ_TIMEOUT_S)
+            point = self._ask(store_requests.StorePoint(self._seen, consistent=kind == "read"), READ_TIMEOUT_S)
             try:
-                told = self._ask(requests.StoreRead(path), READ_TIMEOUT_S)
+                told = self._ask(store_requests.StoreRead(path), READ_TIMEOUT_S)
             except NotFound:
                 return list(point["revision"])
             found[0] = bytes(told["data"]).decode()
@@ -192,7 +193,7 @@ class _Client:
             self._seen = f"{self.load.store}-{revision[0]}.{revision[1]}"
         self.recorder.returned(call, outcome, value=value, revision=revision)
 
-    def _ask(self, request: requests.Request, timeout_s: float) -> dict[str, Any]:
+    def _ask(self, request: Request, timeout_s: float) -> dict[str, Any]:
         return BlockingClient(self.node.socket).call(request, timeout_s)
 
 

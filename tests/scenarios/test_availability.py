@@ -15,7 +15,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import expect
 
-from cluster.control.requests import StoreWrite
+from cluster.control.store_requests import StoreWrite
 from cluster.errors import QuireError
 from cluster.hypervisor.containers.lxc import FOLDER
 from cluster.node.availability.watchdog import PROGRAM

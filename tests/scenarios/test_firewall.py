@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from cluster.control.requests import StoreWrite
+from cluster.control.store_requests import StoreWrite
 from cluster.control.token_requests import TokenCreate
 from demo.visitor import eventually
 from lab.hosts import Lab

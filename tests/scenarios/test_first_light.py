@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import store_requests
 from demo.availability import SOON_S, runs_on
 from demo.sample_guests import Guest, create_all
 from demo.visitor import DEMO, PVECM, Refused, Visit, eventually
@@ -51,7 +51,7 @@ def test_every_node_lists_all_three_and_is_quorate(office: Visit) -> None:
 
 
 def test_every_node_has_the_same_configuration(office: Visit) -> None:
-    files = [ask(node, requests.StoreRead("corosync.conf")) for node in office.nodes.values()]
+    files = [ask(node, store_requests.StoreRead("corosync.conf")) for node in office.nodes.values()]
     assert len({file["data"] for file in files}) == 1
     assert {tuple(file["revision"]) for file in files} == {tuple(files[0]["revision"])}
     assert [name for name in NAMES if f"name: {name}".encode() in files[0]["data"]] == NAMES
@@ -89,11 +89,11 @@ def test_corosyncs_own_tools_agree_with_pvecm(office: Visit, engine: str) -> Non
 
 
 def test_what_one_node_writes_survives_the_death_of_all_three_daemons(office: Visit) -> None:
-    ask(office["alpha"], requests.StoreWrite("notes.cfg", b"kept\n"))
-    version = ask(office["alpha"], requests.StoreRead("notes.cfg"))["version"]
+    ask(office["alpha"], store_requests.StoreWrite("notes.cfg", b"kept\n"))
+    version = ask(office["alpha"], store_requests.StoreRead("notes.cfg"))["version"]
 
     def read_everywhere() -> set[tuple[bytes, int]]:
-        files = [ask(node, requests.StoreRead("notes.cfg")) for node in office.nodes.values()]
+        files = [ask(node, store_requests.StoreRead("notes.cfg")) for node in office.nodes.values()]
         return {(file["data"], file["version"]) for file in files}
 
     eventually("the same bytes and version everywhere", lambda: read_everywhere() == {(b"kept\n", version)}, 10)
@@ -104,8 +104,8 @@ def test_what_one_node_writes_survives_the_death_of_all_three_daemons(office: Vi
     office.await_online(3, list(office.nodes.values()), 60)
     await_one_store(office.nodes.values(), 60)  # online comes first, and the last second is shown once they agree
     assert read_everywhere() == {(b"kept\n", version)}
-    ask(office["beta"], requests.StoreWrite("notes.cfg", b"and still writable\n"))
-    assert ask(office["beta"], requests.StoreRead("notes.cfg"))["version"] > version
+    ask(office["beta"], store_requests.StoreWrite("notes.cfg", b"and still writable\n"))
+    assert ask(office["beta"], store_requests.StoreRead("notes.cfg"))["version"] > version
 
 
 def test_a_killed_node_goes_offline_fails_over_and_rejoins(office: Visit) -> None:

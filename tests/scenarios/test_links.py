@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 from cluster.control.link_requests import Links
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from demo.visitor import Visited, eventually
 from lab import corosync, faults
 from lab.inside import run_inside

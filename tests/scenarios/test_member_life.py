@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreWrite
 from demo.visitor import Refused, Visited, eventually
 from tests.scenarios.evidence import ask, tree_of

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import membership_requests
 from cluster.errors import QuireError
 from demo.visitor import Refused, Visit
 from tests.scenarios.conftest import NETWORK, demo_of
@@ -107,7 +107,7 @@ def invitation(office: Visit, **changes: Any) -> str:
 
 
 def test_the_string_the_page_shows_is_understood(office: Visit) -> None:
-    decoded = ask(office["gamma"], requests.DecodeInvitation(invitation(office)))
+    decoded = ask(office["gamma"], membership_requests.DecodeInvitation(invitation(office)))
     peer = office.peer()
     assert (decoded["address"], decoded["fingerprint"]) == (peer["pve_addr"], peer["pve_fp"])
     assert decoded["cluster_name"] == "office"
@@ -131,7 +131,7 @@ def test_a_damaged_join_string_is_refused_at_its_field(
     office: Visit, untouched: dict[str, Evidence], damage: Any
 ) -> None:
     with pytest.raises(QuireError) as refused:
-        ask(office["gamma"], requests.DecodeInvitation(damage[1](invitation(office))))
+        ask(office["gamma"], membership_requests.DecodeInvitation(damage[1](invitation(office))))
     assert refused.value.http_status == 400
     assert list(refused.value.fields) == ["invitation"]
     assert len(refused.value.message) < 300
@@ -154,7 +154,7 @@ def test_a_tampered_join_string_is_refused_at_its_field(
     office: Visit, untouched: dict[str, Evidence], changes: dict[str, Any]
 ) -> None:
     with pytest.raises(QuireError) as refused:
-        ask(office["gamma"], requests.DecodeInvitation(invitation(office, **changes)))
+        ask(office["gamma"], membership_requests.DecodeInvitation(invitation(office, **changes)))
     assert refused.value.http_status == 400
     assert list(refused.value.fields) == ["invitation"]
 

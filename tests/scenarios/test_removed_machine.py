@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from cluster.access import sessions
-from cluster.control import requests
+from cluster.control import status_requests
 from cluster.replica.operations import digest_of
 from demo.visitor import eventually
 from lab import corosync
@@ -59,7 +59,7 @@ def test_a_removed_machine_s_old_key_is_refused_and_its_page_says_what_it_is(off
     before = content(office)
 
     office.start([VICTIM])
-    said = eventually("it says what it is", lambda: ask(gamma, requests.Status())["cluster"]["problem"], SOON_S)
+    said = eventually("it says what it is", lambda: ask(gamma, status_requests.Status())["cluster"]["problem"], SOON_S)
     assert "was removed from the cluster" in said and "Choose Leave Cluster" in said
     eventually("its engine does not run", lambda: not corosync.running(office.lab, VICTIM), SOON_S)
     office.stop(VICTIM)

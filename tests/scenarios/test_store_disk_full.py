@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import check_requests, status_requests, store_requests
 from cluster.errors import NoQuorum, OutcomeUnknown, StoreRefusal
 from demo.places import OWN_STATE
 from demo.visitor import eventually
@@ -62,7 +62,7 @@ def test_a_full_disk_is_told_at_once_and_over_when_there_is_room(
                 await_answers(load, name)
                 assert not load.acknowledged_by(name, full_at), f"{name} acknowledged what it cannot keep"
                 assert_refused_without_waiting(office, name)
-                assert ask(office[name], requests.StoreRead("corosync.conf"))["data"], "reading goes on"
+                assert ask(office[name], store_requests.StoreRead("corosync.conf"))["data"], "reading goes on"
                 assert "is full. Free up disk space" in standing(office, name)["trouble"]
                 assert not standing(office, name)["writable"]
                 finding = disk_finding(office, name)
@@ -94,12 +94,12 @@ def await_full(office: Office, load: Load, name: str) -> None:
 
 
 def standing(office: Office, name: str) -> dict[str, Any]:
-    found: dict[str, Any] = ask(office[name], requests.Status())["cluster"]["store"]
+    found: dict[str, Any] = ask(office[name], status_requests.Status())["cluster"]["store"]
     return found
 
 
 def disk_finding(office: Office, name: str) -> dict[str, Any]:
-    return next(finding for finding in ask(office[name], requests.CheckNode()) if finding["code"] == "disk")
+    return next(finding for finding in ask(office[name], check_requests.CheckNode()) if finding["code"] == "disk")
 
 
 def assert_minority_names_the_full_disks(office: Office, name: str, victims: list[str]) -> None:
@@ -109,8 +109,8 @@ def assert_minority_names_the_full_disks(office: Office, name: str, victims: lis
 
     eventually(f"{name} reports whose disks are full", names_them, FULL_S)
     with pytest.raises((StoreRefusal, NoQuorum, OutcomeUnknown)):
-        ask(office[name], requests.StoreWrite(f"alone-on-{name}", b"x", timeout_s=1))
-    assert ask(office[name], requests.StoreRead("corosync.conf"))["data"], "reading goes on"
+        ask(office[name], store_requests.StoreWrite(f"alone-on-{name}", b"x", timeout_s=1))
+    assert ask(office[name], store_requests.StoreRead("corosync.conf"))["data"], "reading goes on"
 
 
 def await_answers(load: Load, name: str) -> None:
@@ -123,5 +123,5 @@ def await_answers(load: Load, name: str) -> None:
 def assert_refused_without_waiting(office: Office, name: str) -> None:
     """The write may wait longer than `ask` does, so the refusal cannot come from its timeout."""
     with pytest.raises(StoreRefusal) as refused:
-        ask(office[name], requests.StoreWrite(f"no-room-on-{name}", b"x", timeout_s=30))
+        ask(office[name], store_requests.StoreWrite(f"no-room-on-{name}", b"x", timeout_s=30))
     assert refused.value.errno == errno.ENOSPC, refused.value.message

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import store_requests
 from cluster.replica.tree import ENTRIES_MAX
 from demo.visitor import PVECM, Visit, eventually
 from tests.node.store.test_store_exchange import make
@@ -41,7 +41,7 @@ def config_db(path: Path, entries: int) -> Path:
 
 def test_every_node_refuses_the_entry_after_256_k(crowd: Visit, tell: Callable[[str], None]) -> None:
     nodes = list(crowd.nodes.values())
-    left = ENTRIES_MAX - 1 - ask(nodes[0], requests.StoreVerify())["entries"]
+    left = ENTRIES_MAX - 1 - ask(nodes[0], store_requests.StoreVerify())["entries"]
     assert left > 0
     for number in range(left):
         assert refusal(nodes[number % 2], f"last{number}", b"") == "done"

@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import store_requests
 from cluster.errors import OutcomeUnknown
 from lab import corosync, faults
 from tests.scenarios.evidence import ask, tree_of
@@ -87,7 +87,7 @@ def test_what_one_node_had_and_the_cluster_did_not_keep_is_in_its_journal(office
     for name in lone:
         office.pause(name)
     with pytest.raises(OutcomeUnknown):
-        ask(office["alpha"], requests.StoreWrite(path, b"kept by nobody else\n", timeout_s=2))
+        ask(office["alpha"], store_requests.StoreWrite(path, b"kept by nobody else\n", timeout_s=2))
     for name in NAMES:
         office.stop(name)
     logs = {"alpha": office.at_store("alpha", logged)}
@@ -98,7 +98,7 @@ def test_what_one_node_had_and_the_cluster_did_not_keep_is_in_its_journal(office
     office.start(["alpha"])
     figures = office.judged(load, logs)
     assert "1 dropped and in a journal" in figures, figures
-    conflicts = ask(office["alpha"], requests.StoreConflicts())
+    conflicts = ask(office["alpha"], store_requests.StoreConflicts())
     assert [(one["node"], one["operations"][0]["path"]) for one in conflicts[:1]] == [("alpha", path)]
     assert path not in tree_of(office["alpha"])
 

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import store_requests
 from cluster.errors import QuireError, StoreRefusal
 from cluster.replica.tree import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
 from demo.visitor import Visited
@@ -105,7 +105,7 @@ def run(node: Visited, program: str, *words: str) -> Any:
 def refusal(node: Visited, path: str, data: bytes) -> str:
     """What a write through the control socket is answered with."""
     try:
-        ask(node, requests.StoreWrite(path, data))
+        ask(node, store_requests.StoreWrite(path, data))
     except StoreRefusal as refused:
         return errno.errorcode[refused.errno]
     except QuireError as error:
@@ -151,12 +151,19 @@ def test_the_tree_is_full_at_128_mib_on_every_node_and_statfs_says_so(office: Of
     room = TREE_SIZE_MAX - size_of_tree(alpha)
     sizes = [FILE_SIZE_MAX] * (room // FILE_SIZE_MAX) + [room % FILE_SIZE_MAX]
     with ThreadPoolExecutor(4) as pool:
-        list(pool.map(lambda one: ask(alpha, requests.StoreWrite(f"fill/{one[0]}", bytes(one[1]))), enumerate(sizes)))
+        list(
+            pool.map(
+                lambda one: ask(alpha, store_requests.StoreWrite(f"fill/{one[0]}", bytes(one[1]))), enumerate(sizes)
+            )
+        )
     await_one_store(office.nodes, SETTLED_S)
     for node in office.nodes:
         size, blocks, free, entries, entries_free, longest = run(node, STATFS)
         assert (size, blocks, free, longest) == (BLOCK, TREE_SIZE_MAX // BLOCK, 0, 255)
-        assert (entries, entries_free) == (ENTRIES_MAX, ENTRIES_MAX - ask(node, requests.StoreVerify())["entries"] - 1)
+        assert (entries, entries_free) == (
+            ENTRIES_MAX,
+            ENTRIES_MAX - ask(node, store_requests.StoreVerify())["entries"] - 1,
+        )
         assert refusal(node, "one-byte-more", b"x") == "ENOSPC"
         assert refusal(node, "none-at-all", b"") == "done"
         ran = node.command("cp", "/etc/hostname", "/etc/pve/one-byte-more")
@@ -170,7 +177,7 @@ def test_the_tree_is_full_at_128_mib_on_every_node_and_statfs_says_so(office: Of
 
 def size_of_tree(node: Visited, folder: str = "") -> int:
     total = 0
-    for entry in ask(node, requests.StoreList(folder)):
+    for entry in ask(node, store_requests.StoreList(folder)):
         below = f"{folder}/{entry['name']}".lstrip("/")
         total += size_of_tree(node, below) if entry["type"] == "dir" else entry["size"]
     return total

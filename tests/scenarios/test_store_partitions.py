@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import status_requests
 from cluster.control.link_requests import Links
 from demo.visitor import eventually
 from lab import faults
@@ -40,7 +40,7 @@ def others(victim: str) -> list[str]:
 
 
 def why_not_writable(node) -> str:
-    return ask(node, requests.Status())["cluster"]["store"]["reason"]
+    return ask(node, status_requests.Status())["cluster"]["store"]["reason"]
 
 
 def test_a_minority_acknowledges_nothing_and_loses_nothing(office: Office, tell: Callable[[str], None]) -> None:
@@ -92,7 +92,7 @@ def test_a_network_that_comes_and_goes_leaves_a_cluster_that_writes(
             faults.heal(office.lab)
             time.sleep(dice.uniform(*FLAP_S))
             for node in office.nodes:
-                epochs[node.name].append(ask(node, requests.Status())["cluster"]["store"]["revision"]["epoch"])
+                epochs[node.name].append(ask(node, status_requests.Status())["cluster"]["store"]["revision"]["epoch"])
         healing = watch_healing(office.lab, load)
     for name, seen in epochs.items():
         assert seen == sorted(seen), f"{name} went back to an earlier epoch: {seen}"

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import status_requests, store_requests
 from cluster.errors import StoreRefusal
 from cluster.node.store.recovery import TRY_MAX_S
 from demo.places import OWN_STATE
@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(300)]
 
 def test_a_disk_that_became_read_only_is_told_and_the_others_go_on(office: Office, tell: Callable[[str], None]) -> None:
     def trouble() -> str:
-        return str(ask(office["gamma"], requests.Status())["cluster"]["store"]["trouble"])
+        return str(ask(office["gamma"], status_requests.Status())["cluster"]["store"]["trouble"])
 
     with Load(office.nodes) as load:
         await_write(load, "gamma")
@@ -35,8 +35,8 @@ def test_a_disk_that_became_read_only_is_told_and_the_others_go_on(office: Offic
             raise
         told_at = time.monotonic()
         with pytest.raises(StoreRefusal):
-            ask(office["gamma"], requests.StoreWrite("gamma-may-not", b"x", timeout_s=5))
-        assert ask(office["gamma"], requests.StoreRead("corosync.conf"))["data"], "reading goes on"
+            ask(office["gamma"], store_requests.StoreWrite("gamma-may-not", b"x", timeout_s=5))
+        assert ask(office["gamma"], store_requests.StoreRead("corosync.conf"))["data"], "reading goes on"
         await_write(load, "alpha")
         assert not load.acknowledged_by("gamma", told_at)
         office.cut_power(["gamma"])

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from cluster.access import sessions
-from cluster.control import requests
+from cluster.control import status_requests
 from demo.visitor import eventually
 from lab import corosync
 from tests.scenarios.evidence import ask, tree_of
@@ -150,7 +150,7 @@ def test_a_backup_of_a_removed_node_is_kept_out(office: Office, tell: Callable[[
     office.start([VICTIM])
     eventually(
         "the machine says that it was removed",
-        lambda: "was removed from the cluster" in ask(office[VICTIM], requests.Status())["cluster"]["problem"],
+        lambda: "was removed from the cluster" in ask(office[VICTIM], status_requests.Status())["cluster"]["problem"],
         20,
     )
     eventually("its engine does not run", lambda: not corosync.running(office.lab, VICTIM), 20)
@@ -159,12 +159,12 @@ def test_a_backup_of_a_removed_node_is_kept_out(office: Office, tell: Callable[[
     office.start([VICTIM])
     with Load(others) as meanwhile:
         time.sleep(SETTLED_S / 3)
-    assert not ask(office[VICTIM], requests.Status())["cluster"]["store"]["writable"]
+    assert not ask(office[VICTIM], status_requests.Status())["cluster"]["store"]["writable"]
     office["alpha"].sign_in()  # the key of tickets changed as well
     assert office["alpha"].online() == {"alpha", "beta"}, "what it says with the old key is heard by nobody"
     await_one_store(others, TOGETHER_S)
     judge(load, others)
     judge(meanwhile, others)
     assert content.items() <= content_on_alpha(office).items(), "the cluster's content changed"
-    reason = ask(office[VICTIM], requests.Status())["cluster"]["store"]["reason"]
+    reason = ask(office[VICTIM], status_requests.Status())["cluster"]["store"]["reason"]
     tell(f"a removed node with its backup: {reason}; {meanwhile}")

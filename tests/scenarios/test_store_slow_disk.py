@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import store_requests
 from cluster.errors import OutcomeUnknown
 from demo.visitor import eventually
 from tests.scenarios.evidence import ask
@@ -69,7 +69,7 @@ def test_one_slow_disk_holds_nobody_up_and_two_lose_nothing(
         watch_writing(both)
         watch_writing(both)
         with pytest.raises(OutcomeUnknown):
-            ask(office["alpha"], requests.StoreWrite("impatient", b"x", timeout_s=0.1))
+            ask(office["alpha"], store_requests.StoreWrite("impatient", b"x", timeout_s=0.1))
     two_slow_s = took_s(both, "alpha")
     for disk in disks.values():
         disk.mend()

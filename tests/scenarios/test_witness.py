@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import expect
 
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreRead
 from demo import pages
 from demo.pages import open_dialog

@@ -12,7 +12,7 @@ from typing import Any
 from urllib.parse import quote
 
 from cluster.control import access_requests as ask
-from cluster.control.requests import StoreWrite
+from cluster.control.store_requests import StoreWrite
 from cluster.errors import InvalidInput
 from cluster.node.tasks.task_runner import TaskContext
 from datacenter import gateway

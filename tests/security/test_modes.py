@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from cluster.control import access_requests as ask
-from cluster.control.requests import StoreExport
+from cluster.control.store_requests import StoreExport
 from cluster.errors import QuireError
 from tests.cast import ALICE
 from tests.node.alone import alone

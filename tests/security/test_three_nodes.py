@@ -20,7 +20,10 @@ import pyotp
 import pytest
 
 from cluster.control import access_requests as ask
-from cluster.control.requests import CheckTicket, CreateCluster, JoinCluster, JoinInfo, Login, RemoveNode, StoreExport
+from cluster.control import session_requests
+from cluster.control.membership_requests import CreateCluster, JoinCluster, JoinInfo, RemoveNode
+from cluster.control.session_requests import CheckTicket, Login
+from cluster.control.store_requests import StoreExport
 from cluster.engine import wire
 from cluster.errors import QuireError, Unauthenticated
 from cluster.node.access.passwords import prepare_hash
@@ -146,7 +149,9 @@ def used(trio: Trio) -> Trio:
     wait_until(lambda: answers(reader), SOON_S, "the token is good on beta")
     code = kept.add("TOTP secret", pyotp.random_base32())
     address = f"otpauth://totp/Quire:alice?secret={code}&issuer=Quire"
-    node.client.call(ask.FactorAdd(ROOT, ALICE, "totp", totp=Secret(address), value=Secret(pyotp.TOTP(code).now())))
+    node.client.call(
+        session_requests.FactorAdd(ROOT, ALICE, "totp", totp=Secret(address), value=Secret(pyotp.TOTP(code).now()))
+    )
     kept.add("half a ticket", node.client.call(Login(ALICE, Secret(kept.known["password"])))["ticket"])
     for wrong in ("wrong", kept.known["ticket"]):
         with pytest.raises(Unauthenticated):
@@ -204,7 +209,7 @@ def test_t23_signing_out_a_new_password_and_removal_end_tickets_on_every_node(tr
 
     alpha.client.call(ask.UserAdd(ROOT, CHARLIE, password=password))
     for end in (
-        lambda ticket: alpha.client.call(ask.SignOut(Secret(ticket))),
+        lambda ticket: alpha.client.call(session_requests.SignOut(Secret(ticket))),
         lambda _: alpha.client.call(ask.PasswordChange(ROOT, CHARLIE, password)),
         lambda _: alpha.client.call(ask.UserRemove(ROOT, CHARLIE)),
     ):

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from cluster.control import requests
+from cluster.control import store_requests
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
 
@@ -30,7 +30,7 @@ if os.environ.get("LAB_EVERY_KILL"):  # all default checks whose findings can ha
 def test_t58_a_scan_of_a_node_finds_nothing_at_or_above_medium(tmp_path: Path) -> None:
     authority, found = tmp_path / "ca.pem", tmp_path / "found.json"
     with demo_of("loopback", 1) as visit:
-        authority.write_bytes(ask(visit.first, requests.StoreRead("pve-root-ca.pem"))["data"])
+        authority.write_bytes(ask(visit.first, store_requests.StoreRead("pve-root-ca.pem"))["data"])
         command = ["testssl", "--quiet", "--color", "0", "--warnings", "off", "--connect-timeout", "10"]
         command += ["--openssl-timeout", "10", "--add-ca", str(authority), "--jsonfile", str(found)]
         address = urlsplit(visit.first.url).netloc

@@ -17,7 +17,8 @@ from pathlib import Path
 import pytest
 
 from cluster.control.blocking import BlockingClient
-from cluster.control.requests import ClusterLog, Status, StoreList, StoreRead, StoreWrite
+from cluster.control.status_requests import ClusterLog, Status
+from cluster.control.store_requests import StoreList, StoreRead, StoreWrite
 from cluster.errors import QuireError, StoreRefusal
 from tests.store.mounted import ROOT, Mounted, bring_down, mounted, start
 

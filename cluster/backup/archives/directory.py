@@ -17,6 +17,7 @@ from typing import Any
 from cluster.backup.archives import layers, tars
 from cluster.backup.archives.programs import Progress
 from cluster.errors import Conflict, NotFound, TaskFailed
+from cluster.message import Message
 from cluster.storage import durable, names
 from cluster.storage.definition import Storage
 from cluster.storage.durable import flush
@@ -157,7 +158,7 @@ class DirectoryArchives:
             if not system:
                 return [{"name": each, "type": "v"} for each in systems]
             if system not in systems or disk_files.entry_of(systems[system], inside)["type"] != "d":
-                raise NotFound(f"The backup has no folder {path}.")
+                raise NotFound(Message("The backup has no folder {path}.", path=path))
             return disk_files.listing(systems[system] + inside)
 
     def extract(self, name: str, path: str, cache: str, target: str) -> bool:
@@ -191,7 +192,9 @@ class DirectoryArchives:
 
     def _there(self, name: str) -> Path:
         if names.place_of(name).format.startswith("vma"):
-            raise Conflict("Quire does not read .vma files. Unpack it with Proxmox VE's vma, and import its disks.")
+            raise Conflict(
+                Message("Quire does not read .vma files. Unpack it with Proxmox VE's vma, and import its disks.")
+            )
         return Path(self._volumes.look(name)[1])
 
 

@@ -18,6 +18,7 @@ from typing import Any
 
 from cluster.backup.archives.programs import Progress, output, running
 from cluster.errors import TaskFailed
+from cluster.message import Message
 from cluster.storage import untrusted
 from cluster.storage.durable import flush
 from cluster.storage.headers import HEAD_BYTES, Head, read_head
@@ -36,11 +37,11 @@ def layers_of(folder: Path, key: str) -> list[Path]:
     """The lowest first. Raises TaskFailed where one is missing, or needs a file that is not the one below."""
     found = list(takewhile(Path.is_file, (folder / f"{key}.{number}.qcow2" for number in count())))
     if not found or len(found) != sum(name.startswith(f"{key}.") for name in os.listdir(folder)):
-        raise TaskFailed(f"The backup is damaged: a file of {key} is missing.")
+        raise TaskFailed(Message("The backup is damaged: a file of {key} is missing.", key=key))
     for below, layer in zip(["", *(each.name for each in found)], found, strict=False):
         head = None if layer.is_symlink() else _head(layer)
         if head is None or (head.parent, head.leans) != (below, bool(below)) or head.has_data_file:
-            raise TaskFailed(f"The backup is damaged: {layer.name} failed verification.")
+            raise TaskFailed(Message("The backup is damaged: {name} failed verification.", name=layer.name))
     return found
 
 

@@ -15,6 +15,7 @@ from cluster.errors import NotFound
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.guests.machine import disk_size
+from cluster.message import Message
 from cluster.storage import names
 from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.volumes import Volume
@@ -51,7 +52,7 @@ class PretendedArchives:
     def files(self, name: str, path: str, cache: str) -> Rows:
         file, content = self._file(name)
         if not file.startswith(inside := f"{path.rstrip('/')}/"):
-            raise NotFound(f"The backup has no folder {path}.")
+            raise NotFound(Message("The backup has no folder {path}.", path=path))
         step, is_folder, _ = file.removeprefix(inside).partition("/")
         told = {"type": "d"} if is_folder else {"type": "f", "size": len(content)}
         return [{"name": step, "mtime": self._volumes.look(name)[0].made_s, **told}]

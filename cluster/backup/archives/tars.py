@@ -19,6 +19,7 @@ from typing import IO, Any
 
 from cluster.backup.archives.programs import output, running
 from cluster.errors import NotFound, TaskFailed
+from cluster.message import Message
 
 SETTINGS = {"config": "./etc/vzdump/pct.conf", "firewall": "./etc/vzdump/pct.fw"}
 SETTINGS_BYTES_MAX = 1 << 20
@@ -91,7 +92,7 @@ def settings_in(stream: IO[bytes]) -> dict[str, str]:
 def listing(archive: Path, index: Path, path: str) -> list[dict[str, Any]]:
     with _indexed(archive, index) as table:
         if path != "/" and _entry(table, path)[0] != "d":
-            raise NotFound(f"The backup has no folder {path}.")
+            raise NotFound(Message("The backup has no folder {path}.", path=path))
         rows = table.execute("SELECT name, type, size, mtime FROM files WHERE folder = ?", (_kept(path),)).fetchall()
     return [
         {"name": name.decode(errors="replace"), "type": type_, "mtime": mtime}

@@ -23,6 +23,7 @@ from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
 from cluster.hypervisor.containers.worker import SCRATCH, mount_together
+from cluster.message import Message
 from cluster.storage import file_systems
 from cluster.storage.file_systems import run
 
@@ -68,7 +69,7 @@ def unpack(config: GuestConfig, paths: dict[str, str], archive: str, ignore_erro
             source.stdout.read()  # its checksum stands at the end
     except TaskFailed as error:
         if "no space left" in error.message.lower():
-            raise TaskFailed("The backup does not fit: give the container a larger disk.") from None
+            raise TaskFailed(Message("The backup does not fit: give the container a larger disk.")) from None
         if not ignore_errors:
             raise
     os.chdir("/")

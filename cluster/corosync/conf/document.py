@@ -16,6 +16,7 @@ from typing import Any
 from cluster.corosync import names
 from cluster.errors import InvalidInput
 from cluster.formats.sections import Note
+from cluster.message import Message
 from cluster.model import LINKS_MAX, Link, Node
 
 DOCUMENT_SIZE_MAX = 256 * 1024  # bytes
@@ -164,7 +165,10 @@ def _read_node(section: Section, priorities: Mapping[int, int]) -> Node:
         node_id = names.node_id(section.get("nodeid"), "nodeid")
         votes = names.votes(section.get("quorum_votes", "1"), "quorum_votes")
     except InvalidInput as error:
-        raise InvalidInput(f"Node {name or '?'} in corosync.conf: {error.message}", fields=error.fields) from None
+        raise InvalidInput(
+            Message("Node {name} in corosync.conf: {message}", name=name or "?", message=error.message),
+            fields=error.fields,
+        ) from None
     numbered = ((link_number(key), address) for key, address in section.values)
     links = [Link(number, address, priorities.get(number)) for number, address in numbered if number is not None]
     return Node(name, node_id, votes, tuple(sorted(links, key=lambda link: link.number)))

@@ -12,6 +12,7 @@ from cluster.corosync import names
 from cluster.corosync.conf.document import Document, Section, node_key
 from cluster.corosync.conf.renderer import render
 from cluster.errors import Conflict, InvalidInput, NotFound
+from cluster.message import Message
 from cluster.model import LINKS_MAX, Link, Node
 
 TOKEN_COEFFICIENT_MS = 125
@@ -80,9 +81,9 @@ def remove_node(document: Document, name: str) -> Document:
     """Without this node, version raised; `totem.interface` stays. Raises `NotFound`, `Conflict` for the last node."""
     remaining = [section for section in _listed(document) if node_key(section) != name]
     if len(remaining) == len(_listed(document)):
-        raise NotFound(f"No node named {name} is part of the cluster.")
+        raise NotFound(Message("No node named {name} is part of the cluster.", name=name))
     if not remaining:
-        raise Conflict(f"{name} is the last node of the cluster and cannot be removed.")
+        raise Conflict(Message("{name} is the last node of the cluster and cannot be removed.", name=name))
     return _with_nodes(document, remaining)
 
 
@@ -92,7 +93,7 @@ def rename_node(document: Document, former: str, name: str) -> Document:
     if document.node(name) is not None:
         raise Conflict(f"A node named {name} is part of the cluster already.")
     if document.node(former) is None:
-        raise NotFound(f"No node named {former} is part of the cluster.")
+        raise NotFound(Message("No node named {former} is part of the cluster.", former=former))
     return _with_nodes(
         document, [one.with_value("name", name) if node_key(one) == former else one for one in _listed(document)]
     )

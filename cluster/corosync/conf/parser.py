@@ -16,6 +16,7 @@ from cluster.corosync.conf.document import DOCUMENT_SIZE_MAX, Document, Section,
 from cluster.errors import InvalidInput
 from cluster.formats.sections import Note
 from cluster.formats.text import read_text
+from cluster.message import Message
 
 DEPTH_MAX = 6
 LINE_MAX = 510  # bytes, comments as well: corosync reads no longer ones
@@ -49,10 +50,19 @@ def parse(text: bytes | str) -> Document:
     """Read a corosync.conf. Empty text is an empty document. Raises `InvalidInput` naming the line."""
     source = text.encode() if isinstance(text, str) else bytes(text)
     if len(source) > DOCUMENT_SIZE_MAX:
-        raise InvalidInput(f"corosync.conf is larger than {DOCUMENT_SIZE_MAX // 1024} KiB.")
+        raise InvalidInput(
+            Message(
+                "corosync.conf is larger than {document_size_max} KiB.", document_size_max=DOCUMENT_SIZE_MAX // 1024
+            )
+        )
     read = read_text(source)
     if read.oddity:
-        _refuse(1, f"the file has {read.oddity}, which corosync does not read; save it as plain UTF-8 text.")
+        _refuse(
+            1,
+            Message(
+                "the file has {oddity}, which corosync does not read; save it as plain UTF-8 text.", oddity=read.oddity
+            ),
+        )
     reader = _Reader(frozenset(read.damaged))
     for number, line in enumerate(read.lines, start=1):
         reader.take(number, line)
@@ -66,7 +76,7 @@ def as_corosync_reads(data: bytes) -> bytes:
 
 
 def _refuse(line: int, sentence: str) -> NoReturn:
-    raise InvalidInput(f"corosync.conf, line {line}: {sentence}")
+    raise InvalidInput(Message("corosync.conf, line {line}: {sentence}", line=line, sentence=sentence))
 
 
 class _Reader:
@@ -77,12 +87,12 @@ class _Reader:
 
     def take(self, number: int, line: str) -> None:
         if len(line.encode()) > LINE_MAX:
-            _refuse(number, f"the line is longer than {LINE_MAX} bytes.")
+            _refuse(number, Message("the line is longer than {line_max} bytes.", line_max=LINE_MAX))
         content = line.strip(_BLANKS)
         if not content or content.startswith("#"):
             return
         if number in self._damaged:
-            _refuse(number, "a character is not written in UTF-8.")
+            _refuse(number, Message("a character is not written in UTF-8."))
         before, opens, after = content.partition("{")
         key, has_value, value = content.partition(":")
         if opens:
@@ -98,30 +108,38 @@ class _Reader:
 
     def end(self) -> Section:
         if len(self._stack) > 1:
-            _refuse(self._stack[1].line, f"section {self._stack[1].name} is not closed.")
+            _refuse(self._stack[1].line, Message("section {name} is not closed.", name=self._stack[1].name))
         return Section.of(self._stack[0].values, self._stack[0].sections)
 
     def _open(self, number: int, name: str, after: str) -> None:
         if ":" in name:
-            _refuse(number, "a value cannot contain a brace.")
+            _refuse(number, Message("a value cannot contain a brace."))
         self._check_name(number, name)
         if after:
-            _refuse(number, f"nothing may follow the brace that opens {name}, no comment either.")
+            _refuse(number, Message("nothing may follow the brace that opens {name}, no comment either.", name=name))
         around = next((one for one in self._stack[1:] if name in TOP or one.name == name == "node"), None)
         if around is not None:
-            _refuse(number, f"{name} begins inside {around.name} (line {around.line}): a closing brace is missing.")
+            _refuse(
+                number,
+                Message(
+                    "{name} begins inside {name2} (line {line}): a closing brace is missing.",
+                    name=name,
+                    name2=around.name,
+                    line=around.line,
+                ),
+            )
         if len(self._stack) > DEPTH_MAX:
-            _refuse(number, f"sections are nested deeper than {DEPTH_MAX}.")
+            _refuse(number, Message("sections are nested deeper than {depth_max}.", depth_max=DEPTH_MAX))
         above = self._stack[-1]
         if name not in REPEATABLE and any(found == name for found, _ in above.sections):
-            _refuse(number, f"section {name} appears twice.")
+            _refuse(number, Message("section {name} appears twice.", name=name))
         if name in above.values:
-            _refuse(number, f"{name} is both a key and a section.")
+            _refuse(number, Message("{name} is both a key and a section.", name=name))
         self._stack.append(_Open(name, number))
 
     def _close(self, number: int) -> None:
         if len(self._stack) == 1:
-            _refuse(number, "a closing brace without a section.")
+            _refuse(number, Message("a closing brace without a section."))
         done = self._stack.pop()
         self._stack[-1].sections.append((done.name, Section.of(done.values, done.sections)))
 
@@ -129,18 +147,21 @@ class _Reader:
         self._check_name(number, key)
         value = REMARK.sub("", given, count=1)
         if not value:
-            _refuse(number, f"key {key} has no value.")
+            _refuse(number, Message("key {key} has no value.", key=key))
         if not VALUE.fullmatch(given):
             _refuse(number, f"the value of {key} cannot be read.{_stranger(given)}")
         if len(value) > VALUE_MAX:
-            _refuse(number, f"the value of {key} is longer than {VALUE_MAX} characters.")
+            _refuse(
+                number,
+                Message("the value of {key} is longer than {value_max} characters.", key=key, value_max=VALUE_MAX),
+            )
         if "}" in value:
-            _refuse(number, "a value cannot contain a brace.")
+            _refuse(number, Message("a value cannot contain a brace."))
         section = self._stack[-1]
         if key in section.values:
-            _refuse(number, f"key {key} appears twice in one section.")
+            _refuse(number, Message("key {key} appears twice in one section.", key=key))
         if any(found == key for found, _ in section.sections):
-            _refuse(number, f"{key} is both a key and a section.")
+            _refuse(number, Message("{key} is both a key and a section.", key=key))
         section.values[key] = value
         if value != given:
             sentence = f"gives {key} the value “{given}”: for corosync a comment needs a line of its own."
@@ -160,5 +181,9 @@ def _stranger(text: str) -> str:
     if not found:
         return ""
     if found.isprintable():
-        return f" It has the character “{found}”."
-    return f" It has an invisible character: U+{ord(found):04X}, {unicodedata.name(found, 'a control character')}."
+        return Message(" It has the character “{found}”.", found=found)
+    return Message(
+        " It has an invisible character: U+{found}, {found2}.",
+        found=f"{ord(found):04X}",
+        found2=unicodedata.name(found, "a control character"),
+    )

@@ -14,6 +14,7 @@ from cluster.guests.schema.formats import Choice, ListOf, Type, closest
 from cluster.guests.schema.setting import Options, Setting, Support
 from cluster.guests.schema.vm_cpu import CpuModel
 from cluster.guests.schema.vm_devices import NIC
+from cluster.message import Message
 
 __all__ = [
     "NIC",
@@ -89,4 +90,8 @@ def _warnings(kind: Kind, key: str, text: str) -> Iterator[str]:
         value, problems = setting.read(text)
         yield from (f"Invalid {key}: {problem.reason}." for problem in problems)
         for phrase in setting.unsupported(value):
-            yield f"{key}: {phrase} is not supported." if phrase else f"{key} is not supported and has no effect."
+            yield (
+                f"{key}: {phrase} is not supported."
+                if phrase
+                else Message("{key} is not supported and has no effect.", key=key)
+            )

@@ -22,6 +22,7 @@ from cluster.guests.schema.common import (
 )
 from cluster.guests.schema.formats import Address, Choice, Integer, ListOf, MacAddress, Number, Text
 from cluster.guests.schema.setting import Options, Setting
+from cluster.message import Message
 
 _SEGMENTS = r"(/(?!\.\.?(/|$))[^/\\]+)+/?"
 _PATH = NO_COMMENT + _SEGMENTS
@@ -38,7 +39,7 @@ def _check_command(text: str) -> None:
     try:
         shlex.split(text)
     except ValueError:
-        raise ValueError("has an unclosed quotation mark or a trailing backslash") from None
+        raise ValueError(Message("has an unclosed quotation mark or a trailing backslash")) from None
 
 
 def _check_name_servers(text: str) -> None:
@@ -46,7 +47,7 @@ def _check_name_servers(text: str) -> None:
         for word in filter(None, re.split(r"[,;\s]+", text)):
             ipaddress.ip_address(word)
     except ValueError:
-        raise ValueError("must be IP addresses separated by spaces") from None
+        raise ValueError(Message("must be IP addresses separated by spaces")) from None
 
 
 _VOLUME = Text("a volume ID, STORAGE:SIZE for a new volume of SIZE GiB, or a path", rf"{_PATH}|[\w.-]+:[\w./-]+")

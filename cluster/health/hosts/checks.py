@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from cluster.health.hosts.facts import HostFacts, Platform
 from cluster.health.hosts.findings import HostFinding, note, passed, warning
 from cluster.health.hosts.guest_support import check_guest_support
+from cluster.message import Message
 
 INSTALLER_ADDRESS = "127.0.1.1"  # Debian's installer assigns it to the name of a host that uses DHCP
 EXAMPLE_ADDRESS = "192.0.2.1"
@@ -15,14 +16,20 @@ EXAMPLE_ADDRESS = "192.0.2.1"
 
 def check_host(facts: HostFacts) -> list[HostFinding]:
     if facts.guests is None:
-        found = [note("host-checks", facts.name, f"{facts.name} runs no guests, so the guest checks were skipped.")]
+        found = [
+            note(
+                "host-checks",
+                facts.name,
+                Message("{name} runs no guests, so the guest checks were skipped.", name=facts.name),
+            )
+        ]
     else:
         found = check_guest_support(facts.name, facts.guests)
     return [*found, _clock(facts), _host_name(facts)]
 
 
 def check_simulated(name: str) -> list[HostFinding]:
-    notice = note("host-checks", name, f"{name} is simulated, so these results are examples.")
+    notice = note("host-checks", name, Message("{name} is simulated, so these results are examples.", name=name))
     return [notice, *check_host(HostFacts(name, EXAMPLE_ADDRESS, resolved=(EXAMPLE_ADDRESS,)))]
 
 
@@ -35,13 +42,19 @@ def compare_hosts(platforms: Mapping[str, Platform]) -> list[HostFinding]:
             warning(
                 "cpu",
                 "",
-                f"The cluster has mixed CPU vendors: {_by_node(vendors)}.",
-                why="Live migration between CPU vendors can crash the VM.",
-                advice="Shut VMs down before migrating them between vendors, and keep HA guests on one vendor's nodes.",
+                Message("The cluster has mixed CPU vendors: {vendors}.", vendors=_by_node(vendors)),
+                why=Message("Live migration between CPU vendors can crash the VM."),
+                advice=Message(
+                    "Shut VMs down before migrating them between vendors, and keep HA guests on one vendor's nodes."
+                ),
             )
         )
     elif len(vendors) > 1:
-        found.append(passed("cpu", "", f"All checked nodes have the CPU vendor {min(vendors.values())}."))
+        found.append(
+            passed(
+                "cpu", "", Message("All checked nodes have the CPU vendor {vendors}.", vendors=min(vendors.values()))
+            )
+        )
     # Point releases have the same machine types, so they migrate in both directions.
     versions = {name: ".".join(each.qemu.split(".")[:2]) for name, each in platforms.items() if each.qemu}
     if len(set(versions.values())) > 1:
@@ -49,13 +62,17 @@ def compare_hosts(platforms: Mapping[str, Platform]) -> list[HostFinding]:
             warning(
                 "qemu-version",
                 "",
-                f"The cluster has mixed QEMU versions: {_by_node(versions)}.",
-                why="A running VM may not be able to migrate to a node with an older QEMU.",
-                advice="Upgrade the older nodes to the same Debian release and reboot them, one at a time.",
+                Message("The cluster has mixed QEMU versions: {versions}.", versions=_by_node(versions)),
+                why=Message("A running VM may not be able to migrate to a node with an older QEMU."),
+                advice=Message("Upgrade the older nodes to the same Debian release and reboot them, one at a time."),
             )
         )
     elif len(versions) > 1:
-        found.append(passed("qemu-version", "", f"All checked nodes have QEMU {min(versions.values())}."))
+        found.append(
+            passed(
+                "qemu-version", "", Message("All checked nodes have QEMU {versions}.", versions=min(versions.values()))
+            )
+        )
     return found
 
 
@@ -69,19 +86,29 @@ def _by_node(values: Mapping[str, str]) -> str:
 def _clock(facts: HostFacts) -> HostFinding:
     name, service, command = facts.name, facts.time_service, ""
     if facts.synchronized:
-        return passed("time-source", name, f"The clock of {name} is synchronized.")
+        return passed("time-source", name, Message("The clock of {name} is synchronized.", name=name))
     if facts.synchronized is None:
-        return note("time-source", name, f"The kernel of {name} does not report whether its clock is synchronized.")
+        return note(
+            "time-source",
+            name,
+            Message("The kernel of {name} does not report whether its clock is synchronized.", name=name),
+        )
     if service:
-        sentence = f"The clock of {name} is not synchronized, although {service} is running."
-        advice = "After a boot, wait a few minutes. Otherwise check that the time servers are reachable (UDP port 123)."
+        sentence = Message(
+            "The clock of {name} is not synchronized, although {service} is running.", name=name, service=service
+        )
+        advice = Message(
+            "After a boot, wait a few minutes. Otherwise check that the time servers are reachable (UDP port 123)."
+        )
     else:
-        sentence = f"The clock of {name} is not synchronized: no time service is running."
+        sentence = Message("The clock of {name} is not synchronized: no time service is running.", name=name)
         if unit := facts.installed_time_unit:
-            advice, command = f"Enable and start {unit}.", f"systemctl enable --now {unit}"
+            advice, command = Message("Enable and start {unit}.", unit=unit), f"systemctl enable --now {unit}"
         else:
-            advice, command = "Install chrony with apt.", "apt install chrony"
-    why = "When clocks drift apart, nodes reject each other's tickets and scheduled jobs run at the wrong time."
+            advice, command = Message("Install chrony with apt."), "apt install chrony"
+    why = Message(
+        "When clocks drift apart, nodes reject each other's tickets and scheduled jobs run at the wrong time."
+    )
     return warning("time-source", name, sentence, why=why, advice=advice, command=command)
 
 
@@ -89,22 +116,24 @@ def _host_name(facts: HostFacts) -> HostFinding:
     name, address = facts.name, facts.address
     loopback = [each for each in facts.resolved if ipaddress.ip_address(each).is_loopback]
     if facts.resolved and not loopback:
-        return passed("host-name", name, f"The host name {name} resolves to a network address.")
+        return passed("host-name", name, Message("The host name {name} resolves to a network address.", name=name))
     own = ipaddress.ip_address(address)
     is_reachable = not (own.is_loopback or own.is_unspecified)
     if loopback:
-        sentence = f"The host name {name} resolves to the loopback address {loopback[0]}."
+        sentence = Message(
+            "The host name {name} resolves to the loopback address {loopback}.", name=name, loopback=loopback[0]
+        )
     else:
-        sentence = f"The host name {name} does not resolve."
+        sentence = Message("The host name {name} does not resolve.", name=name)
     # Other loopback lines also define localhost, so only the installer's line can be rewritten as a whole.
     is_simple = is_reachable and loopback == [INSTALLER_ADDRESS] and INSTALLER_ADDRESS in facts.in_hosts_file
     return warning(
         "host-name",
         name,
         sentence,
-        why="Unless QUIRE_ADDRESS is set, the node uses the address of its default route, which may change.",
-        advice=f"In /etc/hosts, assign {name} only to {address}."
+        why=Message("Unless QUIRE_ADDRESS is set, the node uses the address of its default route, which may change."),
+        advice=Message("In /etc/hosts, assign {name} only to {address}.", name=name, address=address)
         if is_reachable
-        else f"In /etc/hosts, assign {name} only to the node's network address.",
+        else Message("In /etc/hosts, assign {name} only to the node's network address.", name=name),
         command=rf"sed -i 's/^\s*127\.0\.1\.1\b/{address}/' /etc/hosts" if is_simple else "",
     )

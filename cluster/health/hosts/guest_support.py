@@ -8,19 +8,22 @@ from collections.abc import Iterator, Sequence
 from cluster.health.hosts.facts import FilterTable, GuestSupport, Kvm, Watchdog
 from cluster.health.hosts.findings import HostFinding, note, passed, warning
 from cluster.health.hosts.iptables import ForwardChain
+from cluster.message import Message
 
-NO_VMS = "VMs cannot start on this node."
-EMULATED = "VMs run in software emulation, which is many times slower."
-NO_FAILOVER = "If this node fails, its HA guests restart elsewhere only with a fence device or a manual confirmation."
+NO_VMS = Message("VMs cannot start on this node.")
+EMULATED = Message("VMs run in software emulation, which is many times slower.")
+NO_FAILOVER = Message(
+    "If this node fails, its HA guests restart elsewhere only with a fence device or a manual confirmation."
+)
 BRIDGES_NAMED_MAX = 5
 # Code, display name, Debian packages, and the consequence of their absence.
 SOFTWARE = (
     ("libvirt", "libvirt", ("libvirt-daemon-system",), NO_VMS),
     ("qemu", "QEMU", ("qemu-system-x86", "qemu-utils"), NO_VMS),
-    ("ovmf", "OVMF", ("ovmf",), "VMs with UEFI cannot start on this node."),
-    ("swtpm", "swtpm", ("swtpm", "swtpm-tools"), "VMs with a TPM cannot start on this node."),
-    ("lxc", "LXC", ("lxc",), "Containers cannot start on this node."),
-    ("lxcfs", "lxcfs", ("lxcfs",), "Containers see the host's memory and CPUs instead of their own limits."),
+    ("ovmf", "OVMF", ("ovmf",), Message("VMs with UEFI cannot start on this node.")),
+    ("swtpm", "swtpm", ("swtpm", "swtpm-tools"), Message("VMs with a TPM cannot start on this node.")),
+    ("lxc", "LXC", ("lxc",), Message("Containers cannot start on this node.")),
+    ("lxcfs", "lxcfs", ("lxcfs",), Message("Containers see the host's memory and CPUs instead of their own limits.")),
 )
 
 
@@ -40,76 +43,86 @@ def _software(name: str, facts: GuestSupport) -> Iterator[HostFinding]:
             yield warning(
                 code,
                 name,
-                f"{title} is missing or incomplete on {name}.",
+                Message("{title} is missing or incomplete on {name}.", title=title, name=name),
                 why=why,
-                advice=f"Install {' and '.join(missing)} with apt.",
+                advice=Message("Install {names} with apt.", names=" and ".join(missing)),
                 command=f"apt install {' '.join(missing)}",
             )
         elif code == "libvirt" and not facts.libvirt_responds and "qemu-system-x86" not in facts.missing_packages:
             yield warning(
                 code,
                 name,
-                f"libvirt does not respond on {name}.",
+                Message("libvirt does not respond on {name}.", name=name),
                 why=why,
-                advice="Restart libvirtd. If that fails, see journalctl -u libvirtd.",
+                advice=Message("Restart libvirtd. If that fails, see journalctl -u libvirtd."),
                 command="systemctl restart libvirtd",
             )
         elif code == "lxcfs" and not facts.lxcfs_mounted:
             yield warning(
                 code,
                 name,
-                f"lxcfs is not running on {name}.",
+                Message("lxcfs is not running on {name}.", name=name),
                 why=why,
-                advice="Start lxcfs, then restart the running containers.",
+                advice=Message("Start lxcfs, then restart the running containers."),
                 command="systemctl enable --now lxcfs",
             )
         else:
-            yield passed(code, name, f"{title} is installed on {name}.")
+            yield passed(code, name, Message("{title} is installed on {name}.", title=title, name=name))
 
 
 def _kvm(name: str, kvm: Kvm) -> HostFinding:
     if kvm.has_device and kvm.works is not False:
-        return passed("kvm", name, f"KVM is available on {name}.")
+        return passed("kvm", name, Message("KVM is available on {name}.", name=name))
     command = ""
     if not kvm.extension and kvm.in_vm:
-        sentence = f"KVM is not available on {name}, which is a VM without nested virtualization."
-        advice = "Enable nested virtualization in the outer hypervisor, and set this VM's CPU type to host."
+        sentence = Message("KVM is not available on {name}, which is a VM without nested virtualization.", name=name)
+        advice = Message("Enable nested virtualization in the outer hypervisor, and set this VM's CPU type to host.")
     elif not kvm.extension:  # Linux hides the flag if the firmware has disabled the extension
-        sentence = f"KVM is not available on {name}: virtualization is disabled in the firmware, or the CPU lacks it."
-        advice = "Enable Intel VT-x or AMD-V (SVM) in the BIOS or UEFI setup, then power the host off and on."
+        sentence = Message(
+            "KVM is not available on {name}: virtualization is disabled in the firmware, or the CPU lacks it.",
+            name=name,
+        )
+        advice = Message("Enable Intel VT-x or AMD-V (SVM) in the BIOS or UEFI setup, then power the host off and on.")
     elif not kvm.has_device:
-        sentence = f"KVM is not available on {name}: the kernel module is not loaded."
-        advice = "Load the module and restart libvirtd. If loading fails, enable virtualization in the firmware."
+        sentence = Message("KVM is not available on {name}: the kernel module is not loaded.", name=name)
+        advice = Message(
+            "Load the module and restart libvirtd. If loading fails, enable virtualization in the firmware."
+        )
         command = f"modprobe {'kvm_intel' if kvm.extension == 'vmx' else 'kvm_amd'} && systemctl restart libvirtd"
     else:
-        sentence = f"/dev/kvm exists on {name}, but failed the test with a VM."
-        advice = "Stop any other hypervisor, such as VirtualBox, and restart libvirtd to repeat the test."
+        sentence = Message("/dev/kvm exists on {name}, but failed the test with a VM.", name=name)
+        advice = Message("Stop any other hypervisor, such as VirtualBox, and restart libvirtd to repeat the test.")
         command = "systemctl restart libvirtd"
     return warning("kvm", name, sentence, why=EMULATED, advice=advice, command=command)
 
 
 def _watchdog(name: str, watchdog: Watchdog) -> HostFinding:
     path = watchdog.path
-    choose = "Set QUIRE_WATCHDOG in /etc/default/quire to a watchdog device, and restart quire-node."
+    choose = Message("Set QUIRE_WATCHDOG in /etc/default/quire to a watchdog device, and restart quire-node.")
     if watchdog.device == "unset":
-        sentence, advice = f"No watchdog is configured on {name}.", choose
+        sentence, advice = Message("No watchdog is configured on {name}.", name=name), choose
     elif watchdog.device == "missing":
-        sentence = f"The watchdog {path} does not exist on {name}."
-        advice = "Load the driver of the host's watchdog, or install a kernel that includes softdog."
+        sentence = Message("The watchdog {path} does not exist on {name}.", path=path, name=name)
+        advice = Message("Load the driver of the host's watchdog, or install a kernel that includes softdog.")
     elif watchdog.device == "invalid":
-        sentence, advice = f"{path} on {name} is not a watchdog device.", choose
+        sentence, advice = Message("{path} on {name} is not a watchdog device.", path=path, name=name), choose
     elif watchdog.device == "busy":
-        sentence = f"Another program is using the watchdog {path} on {name}."
-        advice = "Set RuntimeWatchdogSec=off in /etc/systemd/system.conf, disable watchdog and sbd, and reboot."
+        sentence = Message("Another program is using the watchdog {path} on {name}.", path=path, name=name)
+        advice = Message(
+            "Set RuntimeWatchdogSec=off in /etc/systemd/system.conf, disable watchdog and sbd, and reboot."
+        )
     elif watchdog.device == "passive":
-        sentence = f"The IPMI watchdog on {name} would not reset the host."
-        advice = "Load ipmi_watchdog with action=reset."
+        sentence = Message("The IPMI watchdog on {name} would not reset the host.", name=name)
+        advice = Message("Load ipmi_watchdog with action=reset.")
     elif watchdog.problem:
-        sentence, advice = f"HA could not open the watchdog on {name}: {watchdog.problem}", choose
+        sentence, advice = (
+            Message("HA could not open the watchdog on {name}: {problem}", name=name, problem=watchdog.problem),
+            choose,
+        )
     elif watchdog.device == "softdog":
-        return passed("watchdog", name, f"HA will use the software watchdog (softdog) on {name}.")
+        return passed("watchdog", name, Message("HA will use the software watchdog (softdog) on {name}.", name=name))
     else:
-        return passed("watchdog", name, f"The watchdog {path} is available on {name}.")
+        return passed("watchdog", name, Message("The watchdog {path} is available on {name}.", path=path, name=name))
     return warning("watchdog", name, sentence, why=NO_FAILOVER, advice=advice)
 
 
@@ -117,21 +130,25 @@ def _nfs3(name: str, storage: str) -> HostFinding:
     return warning(
         "nfs-version",
         name,
-        f"Storage {storage} is mounted with NFSv3 on {name}.",
-        why="If this node fails, the server keeps its locks, and its guests cannot start elsewhere until it restarts.",
-        advice="Mount the storage with vers=4.2 in /etc/fstab.",
+        Message("Storage {storage} is mounted with NFSv3 on {name}.", storage=storage, name=name),
+        why=Message(
+            "If this node fails, the server keeps its locks, and its guests cannot start elsewhere until it restarts."
+        ),
+        advice=Message("Mount the storage with vers=4.2 in /etc/fstab."),
     )
 
 
 def _bridged_traffic(name: str, tables: Sequence[FilterTable]) -> list[HostFinding]:
     found = [each for table in tables for each in _filter_table(name, table)]
-    return found or [passed("forward", name, f"iptables does not drop bridged traffic on {name}.")]
+    return found or [passed("forward", name, Message("iptables does not drop bridged traffic on {name}.", name=name))]
 
 
 def _filter_table(name: str, table: FilterTable) -> Iterator[HostFinding]:
     program = table.program
     if table.saved is None:
-        yield note("forward", name, f"The rules of {program} could not be read on {name}.")
+        yield note(
+            "forward", name, Message("The rules of {program} could not be read on {name}.", program=program, name=name)
+        )
         return
     chain = ForwardChain(table.saved)
     verdicts = {bridge: chain.verdict(bridge) for bridge in table.bridges}
@@ -145,16 +162,26 @@ def _filter_table(name: str, table: FilterTable) -> Iterator[HostFinding]:
         yield warning(
             "forward",
             name,
-            f"The FORWARD chain of {program} on {name} drops the traffic of {_listed(dropped)}.",
-            why="Guests on these bridges cannot reach the network. Docker sets this policy when it starts.",
-            advice="Add a rule that accepts bridged traffic, and add it again at every boot.",
+            Message(
+                "The FORWARD chain of {program} on {name} drops the traffic of {dropped}.",
+                program=program,
+                name=name,
+                dropped=_listed(dropped),
+            ),
+            why=Message("Guests on these bridges cannot reach the network. Docker sets this policy when it starts."),
+            advice=Message("Add a rule that accepts bridged traffic, and add it again at every boot."),
             command=" && ".join(rules),
         )
     if restricted := [bridge for bridge, verdict in verdicts.items() if verdict == "restricted"]:
-        sentence = f"The FORWARD chain of {program} on {name} accepts only some traffic of {_listed(restricted)}."
+        sentence = Message(
+            "The FORWARD chain of {program} on {name} accepts only some traffic of {restricted}.",
+            program=program,
+            name=name,
+            restricted=_listed(restricted),
+        )
         yield note("forward", name, sentence)
 
 
 def _listed(bridges: Sequence[str]) -> str:
     more = len(bridges) - BRIDGES_NAMED_MAX
-    return ", ".join(bridges[:BRIDGES_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
+    return ", ".join(bridges[:BRIDGES_NAMED_MAX]) + (Message(" and {more} more", more=more) if more > 0 else "")

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from cluster.message import Message
 from cluster.model import Quorum
 
 
@@ -129,7 +130,7 @@ def explain(
     ]
     missing = sorted(set(votes) - set(present))
     if missing:
-        sentences.append(f"Missing: {_names(missing, votes, names or {})}.")
+        sentences.append(Message("Missing: {names}.", names=_names(missing, votes, names or {})))
     if still_waiting(votes, present, options, waiting):
         sentences.append("Since its start this node has not seen all nodes at once, and waits for all of them.")
     elif _two_node_applies(present, options):
@@ -162,7 +163,7 @@ def _flags(options: Options, quorate: bool) -> tuple[str, ...]:
     """In the order and the words of corosync-quorumtool."""
     given = {
         "2Node": options.two_node and not options.has_qdevice,
-        "Quorate": quorate,
+        Message("Quorate"): quorate,
         "WaitForAll": options.waits_for_all,
         "LastManStanding": options.last_man_standing,
         "AutoTieBreaker": bool(options.auto_tie_breaker),

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from cluster.health.what_if.outcome import Configured, Side, Supposed
+from cluster.message import Message
 
 NAMES_MAX = 4
 
@@ -60,44 +61,59 @@ def _headline(supposed: Supposed) -> str:
     quorate = [side for side in supposed.sides if side.quorate]
     writable = [side for side in supposed.sides if side.writable]
     if not supposed.sides:
-        return "All nodes would be offline."
+        return Message("All nodes would be offline.")
     if any(side.apart for side in supposed.sides):
-        return "Some nodes would reach only part of their partition, so the result is unpredictable."
+        return Message("Some nodes would reach only part of their partition, so the result is unpredictable.")
     if len(quorate) > 1:
-        return "Split brain: more than one partition would be quorate."
+        return Message("Split brain: more than one partition would be quorate.")
     if writable and writable[0].quorate:
         everyone = len(supposed.sides) == 1 and not supposed.off
         return (
-            "All nodes keep quorum." if everyone else f"{names(writable[0].nodes)} {_keep(writable[0].nodes)} quorum."
+            Message("All nodes keep quorum.")
+            if everyone
+            else f"{names(writable[0].nodes)} {_keep(writable[0].nodes)} quorum."
         )
     if writable:
-        return f"{names(writable[0].nodes)} would have a majority for the configuration store, but no corosync quorum."
+        return Message(
+            "{names} would have a majority for the configuration store, but no corosync quorum.",
+            names=names(writable[0].nodes),
+        )
     if quorate:
-        return f"{names(quorate[0].nodes)} would stay quorate, but the configuration would be read-only."
-    return "The cluster would lose quorum, and the configuration would be read-only."
+        return Message(
+            "{names} would stay quorate, but the configuration would be read-only.", names=names(quorate[0].nodes)
+        )
+    return Message("The cluster would lose quorum, and the configuration would be read-only.")
 
 
 def _of_side(side: Side) -> Iterable[str]:
     if side.apart:
         pairs = [f"{one} and {other}" for one, other in side.apart]
-        yield f"No link would connect {names(pairs)}, so the membership would be unstable."
+        yield Message("No link would connect {names}, so the membership would be unstable.", names=names(pairs))
         return
     device = ", including the QDevice" if side.witness else ""
     yield f"{side.votes} of {side.expected_votes} votes{device}; {side.needed_votes} needed."
     if side.waits_for_all:
-        yield "Quorum requires all nodes to have been online together once (wait_for_all)."
+        yield Message("Quorum requires all nodes to have been online together once (wait_for_all).")
     if side.quorate and side.votes < side.needed_votes:
-        yield "This partition has half of the votes and wins the tie (auto_tie_breaker)."
+        yield Message("This partition has half of the votes and wins the tie (auto_tie_breaker).")
     if side.writable:
-        yield f"Writable: {side.store_votes} votes store changes, {side.store_needed} are required."
-        yield f"{_more(side.spare_votes)} can be lost." if side.spare_votes else "No further vote can be lost."
+        yield Message(
+            "Writable: {store_votes} votes store changes, {store_needed} are required.",
+            store_votes=side.store_votes,
+            store_needed=side.store_needed,
+        )
+        yield f"{_more(side.spare_votes)} can be lost." if side.spare_votes else Message("No further vote can be lost.")
     elif side.quorate:
         yield (
-            f"Read-only despite quorum: the nodes that store changes have {side.store_votes} of the "
-            f"{side.store_needed} required votes."
+            Message(
+                "Read-only despite quorum: the nodes that store changes have {store_votes} of the {store_needed} "
+                "required votes.",
+                store_votes=side.store_votes,
+                store_needed=side.store_needed,
+            )
         )
     else:
-        yield "Read-only: configuration changes are refused."
+        yield Message("Read-only: configuration changes are refused.")
 
 
 def _consequences(configured: Configured, supposed: Supposed) -> Iterable[str]:
@@ -105,17 +121,21 @@ def _consequences(configured: Configured, supposed: Supposed) -> Iterable[str]:
     writable = [side for side in supposed.sides if side.writable]
     if len(quorate) > 1:
         yield (
-            "Services that rely on corosync's quorum could run twice. "
-            "The configuration store is safe, because only a majority can write to it."
+            Message(
+                "Services that rely on corosync's quorum could run twice. "
+                "The configuration store is safe, because only a majority can write to it."
+            )
         )
     if supposed.off or len(supposed.sides) > 1:
-        yield "No acknowledged change is lost: a majority of the votes has it on disk."
-        yield "A change in progress ends with an unknown outcome, which can be looked up later by its request ID."
+        yield Message("No acknowledged change is lost: a majority of the votes has it on disk.")
+        yield Message(
+            "A change in progress ends with an unknown outcome, which can be looked up later by its request ID."
+        )
     waiting = [name for side in supposed.sides if not side.writable for name in side.nodes]
     if writable and waiting:
-        yield f"{names(waiting)} would be read-only, and would resynchronize after reconnecting."
+        yield Message("{names} would be read-only, and would resynchronize after reconnecting.", names=names(waiting))
     elif waiting:
-        yield "The configuration stays readable, but cannot be changed until a majority is connected again."
+        yield Message("The configuration stays readable, but cannot be changed until a majority is connected again.")
     best = writable[0] if writable else next(iter(supposed.sides), None)
     if supposed.off and (best is None or not best.complete):
         yield (
@@ -127,20 +147,20 @@ def _consequences(configured: Configured, supposed: Supposed) -> Iterable[str]:
 def _step(configured: Configured, supposed: Supposed) -> str:
     writable = [side for side in supposed.sides if side.writable]
     if any(side.apart for side in supposed.sides):
-        return "Repair the links until all nodes of each partition reach each other, then check again."
+        return Message("Repair the links until all nodes of each partition reach each other, then check again.")
     if writable:
         others = [name for side in supposed.sides if side is not writable[0] for name in side.nodes]
         wishes = [f"start {names(supposed.off)}"] * bool(supposed.off) + [
             f"repair the links to {names(others)}"
         ] * bool(others)
         if not wishes:
-            return "No action is needed."
-        care = "" if writable[0].spare_votes else " Until then, do not take another node offline."
+            return Message("No action is needed.")
+        care = "" if writable[0].spare_votes else Message(" Until then, do not take another node offline.")
         wish = " and ".join(wishes)
         return f"{wish[0].upper()}{wish[1:]}; nodes resynchronize automatically.{care}"
     back = _smallest_return(configured, supposed)
     if not back:
-        return "Start the nodes."
+        return Message("Start the nodes.")
     return (
         f"Bring {names(back)} back online: {'its' if len(back) == 1 else 'their'} votes make the configuration "
         "writable again. Do not lower the expected votes instead."

@@ -28,12 +28,13 @@ from cluster.hypervisor.base import Abilities, Adopted, Happening, Run, Usage
 from cluster.hypervisor.containers import cgroups
 from cluster.hypervisor.containers.base import ForeignContainer, Paths, Seed
 from cluster.hypervisor.terminal import run_at_terminal
+from cluster.message import Message
 from cluster.storage.file_systems import RELEASE_S
 from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.worker_calls import ROOT
 
 FOLDER = Path("/var/lib/lxc")
-MISSING = "LXC is missing on this node: install the package lxc."
+MISSING = Message("LXC is missing on this node: install the package lxc.")
 CALL_S, START_S, WORK_S, LOOK_S = 30.0, 300.0, 3600.0, 0.02
 CALLS_AT_ONCE, WORKS_AT_ONCE = 16, 8
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "TERM": "xterm-256color"}
@@ -132,7 +133,7 @@ class LxcContainers:
     async def limit(self, guest_id: int, values: Values) -> None:
         own, wanted = (await self._one(guest_id)).cgroups, limits(values, cgroups.is_unified(), cgroups.counts_swap())
         if own.usage(guest_id).memory_guest > int(next(iter(wanted.values()))):
-            raise TaskFailed("The container uses more memory than the new limit.")  # cgroup v2 would kill it
+            raise TaskFailed(Message("The container uses more memory than the new limit."))  # cgroup v2 would kill it
         try:
             await asyncio.to_thread(own.limit, wanted)
         except OSError as error:
@@ -195,7 +196,7 @@ class LxcContainers:
 
     async def _one(self, guest_id: int) -> _Running:
         if (found := (await self._all()).get(guest_id)) is None:
-            raise NotFound(f"CT {guest_id} not running")
+            raise NotFound(Message("CT {guest_id} not running", guest_id=guest_id))
         return found
 
     async def _ask(self, program: str, guest_id: int, *more: str) -> None:

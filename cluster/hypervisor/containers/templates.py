@@ -12,6 +12,7 @@ from typing import IO
 
 from cluster.errors import TaskFailed
 from cluster.guests.config import Values
+from cluster.message import Message
 from cluster.storage.file_systems import run
 
 # tar does not look into what it reads from its input, and names of files often lie.
@@ -29,7 +30,7 @@ def unpack(template: IO[bytes]) -> Values:
     )  # fmt: skip
     if not os.path.isfile("oci-layout"):
         if not os.path.isdir("etc"):
-            raise TaskFailed("The template is neither a root file system nor an OCI image.")
+            raise TaskFailed(Message("The template is neither a root file system nor an OCI image."))
         return {}
     LAYOUT.mkdir()
     for name in set(os.listdir()) - before - {LAYOUT.name}:

@@ -25,6 +25,7 @@ from cluster.guests.lxc_file import LXCFS, MARK, Surroundings, lxc_file, restric
 from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.containers import cgroups, inside, templates
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
+from cluster.message import Message
 from cluster.storage import file_systems
 from cluster.storage.file_systems import run
 
@@ -39,7 +40,7 @@ NEEDS_NESTING = (
 def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
     place, ranges, warnings = Path(folder), id_map(config), []
     if not _text(f"{folder}/config").startswith(MARK) and _text(f"{folder}/config"):
-        raise TaskFailed(f"The LXC container {folder} was not created by Quire. Rename it.")
+        raise TaskFailed(Message("The LXC container {folder} was not created by Quire. Rename it.", folder=folder))
     _check_bridges(config.main)
     _allow(ranges)
     place.mkdir(parents=True, exist_ok=True)
@@ -75,7 +76,9 @@ def launch(folder: str, command: list[str]) -> list[str]:
         run("lxc-start", "-P", str(place.parent), "-n", place.name, "-l", "ERROR", "-o", str(log), "--", *command)
     except TaskFailed as error:
         reasons = re.findall(r" ERROR .*?:[0-9]+ - (.*)", _text(str(log)))
-        raise TaskFailed(f"LXC failed to start the container: {reasons[0] if reasons else error.message}") from None
+        raise TaskFailed(
+            Message("LXC failed to start the container: {value}", value=reasons[0] if reasons else error.message)
+        ) from None
     return []
 
 
@@ -88,7 +91,9 @@ def unpack(config: GuestConfig, paths: dict[str, str], template: str, password_h
         except TaskFailed as error:
             is_full = "no space left" in error.message.lower()
             raise (
-                TaskFailed("The template does not fit on the root disk. Choose a larger size.") if is_full else error
+                TaskFailed(Message("The template does not fit on the root disk. Choose a larger size."))
+                if is_full
+                else error
             ) from None
     as_its_root(ranges, partial(inside.let_root_in, password_hash, ssh_keys), SCRATCH)
     _renew_identity(ranges)
@@ -179,7 +184,9 @@ def _devices(values: Values, ranges: list[IdRange], folder: Path) -> dict[str, s
     for number, device in wanted.items():
         real, node = os.stat(device["path"]), folder / f"dev{number}"
         if not real.st_rdev or is_true(device.get("deny-write")):
-            raise TaskFailed(f"dev{number} is not a device, or has deny-write, which Quire cannot enforce.")
+            raise TaskFailed(
+                Message("dev{number} is not a device, or has deny-write, which Quire cannot enforce.", number=number)
+            )
         os.mknod(node, real.st_mode, real.st_rdev)
         os.chown(node, on_host(ranges, "u", int(device.get("uid", 0))), on_host(ranges, "g", int(device.get("gid", 0))))
         node.chmod(int(device.get("mode", "660"), 8))
@@ -191,7 +198,9 @@ def _devices(values: Values, ranges: list[IdRange], folder: Path) -> dict[str, s
 def _check_bridges(values: Values) -> None:
     for card in series(values, "net").values():
         if (bridge := card.get("bridge")) and not os.path.exists(f"/sys/class/net/{bridge}"):
-            raise TaskFailed(f"This node has no bridge {bridge}. Create it under Datacenter → Networks.")
+            raise TaskFailed(
+                Message("This node has no bridge {bridge}. Create it under Datacenter → Networks.", bridge=bridge)
+            )
 
 
 def _allow(ranges: list[IdRange]) -> None:

@@ -24,6 +24,7 @@ from cluster.membership.join.queue import Queue
 from cluster.membership.join.tokens import JoinToken, JoinTokens
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
+from cluster.message import Message
 from cluster.model import Link, Node
 
 CONFIGURATION = "corosync.conf"
@@ -205,7 +206,7 @@ class Additions:
     async def _document(self) -> tuple[conf.Document, str]:
         stored = await self._host.store_read(CONFIGURATION)
         if stored is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         return conf.parse(stored.data), stored.digest
 
     async def _verified(self, document: conf.Document) -> tuple[str, ...]:

@@ -11,12 +11,15 @@ from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.membership import references
 from cluster.membership.join.import_plan import STORAGE, Taken
+from cluster.message import Message
 
 
 def check_ids(running: frozenset[int], theirs: Taken) -> None:
     """A running guest cannot be renumbered. Raises Conflict."""
     if ids := ", ".join(map(str, sorted(theirs.guests & running))):
-        raise Conflict(f"Shut down these guests first, because their IDs are in use and will change: {ids}.")
+        raise Conflict(
+            Message("Shut down these guests first, because their IDs are in use and will change: {ids}.", ids=ids)
+        )
 
 
 def essential_files(own: Mapping[str, bytes], node: str, running: frozenset[int], theirs: Taken) -> dict[str, bytes]:

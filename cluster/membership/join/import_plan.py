@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from cluster.membership import references
+from cluster.message import Message
 from cluster.replica.operations import digest_of
 
 STORAGE = "storage.cfg"
@@ -103,7 +104,7 @@ class _Planning:
         for head, lines in _storages(self._own.get(STORAGE, b"")):
             kind, name = (part.strip() for part in head.split(":", 1))
             if self._theirs.storages.get(head) == digest_of(b"".join(lines)):
-                self._tell(STORAGE, head, "kept", "Identical in the cluster.")
+                self._tell(STORAGE, head, "kept", Message("Identical in the cluster."))
                 continue
             fresh = _free(name, self._node, names)
             names.add(fresh)
@@ -111,7 +112,7 @@ class _Planning:
                 self._storage_names[name.encode()] = fresh.encode()
                 self._tell(STORAGE, head, "renamed", f"{fresh}, on this node only: the cluster has another {name}.")
             else:
-                self._tell(STORAGE, head, "kept", "On this node only.")
+                self._tell(STORAGE, head, "kept", Message("On this node only."))
             yield _section(kind, fresh, lines, self._node)
 
     def _file(self, path: str, data: bytes) -> None:
@@ -122,17 +123,17 @@ class _Planning:
         elif (rules := _FIREWALL.fullmatch(path)) and int(rules[1]) in self._numbers:
             self._put(path, f"firewall/{self._numbers[int(rules[1])]}.fw", data, "re-numbered")
         elif self._theirs.files.get(path) == digest_of(data):
-            self._tell(path, "", "kept", "Identical in the cluster.")
+            self._tell(path, "", "kept", Message("Identical in the cluster."))
         else:
             self._put(path, _free_path(path, self._node, self._theirs.files), data, "renamed")
 
     def _not_wanted(self, path: str, data: bytes) -> str:
         if path in _THE_CLUSTERS or path.startswith(("priv/", "ha/", "sdn/")) or path == "firewall/cluster.fw":
-            return "Not imported: the cluster's version is used."
+            return Message("Not imported: the cluster's version is used.")
         if path.startswith("nodes/") and not path.startswith(f"nodes/{self._node}/"):
-            return "Not imported: belongs to another node."
+            return Message("Not imported: belongs to another node.")
         if len(data) > SMALL_BYTES or len(self._files) >= FILES_MAX:
-            return "Not imported: too large."
+            return Message("Not imported: too large.")
         return ""
 
     def _guest(self, path: str, number: int, data: bytes) -> None:
@@ -140,9 +141,11 @@ class _Planning:
         target = f"{path.rsplit('/', 1)[0]}/{fresh}.conf"
         self._files[target] = b"".join(self._volume(line) for line in data.splitlines(keepends=True))
         if fresh == number:
-            self._tell(path, f"guest {number}", "kept", f"Keeps ID {number}.")
+            self._tell(path, f"guest {number}", "kept", Message("Keeps ID {number}.", number=number))
         else:
-            said = f"Gets ID {fresh}, because {number} is in use. Its volumes keep their names."
+            said = Message(
+                "Gets ID {fresh}, because {number} is in use. Its volumes keep their names.", fresh=fresh, number=number
+            )
             self._tell(path, f"guest {number}", "re-numbered", said)
 
     def _volume(self, line: bytes) -> bytes:
@@ -152,9 +155,9 @@ class _Planning:
     def _put(self, path: str, target: str, data: bytes, changed: Becomes) -> None:
         self._files[target] = data
         if target == path:
-            self._tell(path, "", "kept", "Imported unchanged.")
+            self._tell(path, "", "kept", Message("Imported unchanged."))
         else:
-            self._tell(path, "", changed, f"Imported as {target}.")
+            self._tell(path, "", changed, Message("Imported as {target}.", target=target))
 
     def _tell(self, path: str, what: str, becomes: Becomes, sentence: str) -> None:
         self._rows.append(Row(path, what, becomes, sentence))

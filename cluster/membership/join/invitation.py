@@ -22,6 +22,7 @@ from cluster.corosync.conf.document import link_number
 from cluster.errors import InvalidInput, NotFound, Unavailable
 from cluster.formats.pasted import STANDARD, is_twice, read_code, without_surroundings
 from cluster.membership.join.tokens import TOKEN
+from cluster.message import Message
 from cluster.model import LINKS_MAX
 
 FIELD = "invitation"
@@ -74,7 +75,7 @@ def encode(join_info: Mapping[str, Any], token: str = "", cluster_uuid: str = ""
     preferred = join_info["preferred_node"]
     node = next((node for node in join_info["nodelist"] if node.get("name") == preferred), None)
     if node is None:
-        raise NotFound(f"No node named {preferred} is part of the cluster.")
+        raise NotFound(Message("No node named {preferred} is part of the cluster.", preferred=preferred))
     if not node.get("pve_fp") or not node.get("pve_addr"):
         raise Unavailable(f"The address or the certificate's fingerprint of {preferred} is not known yet.")
     numbered = sorted((link_number(key), address) for key, address in node.items() if link_number(key) is not None)
@@ -117,7 +118,7 @@ def _read_base64(text: object) -> str:
         _refuse(f"A join string is needed. {AGAIN}")
     code = read_code(without_surroundings(text[:PASTED_MAX]), STANDARD)
     if len(text) <= PASTED_MAX and is_twice(code):
-        _refuse("The join information was pasted twice. Remove the duplicate.")
+        _refuse(Message("The join information was pasted twice. Remove the duplicate."))
     if len(text) > PASTED_MAX or len(code) > SIZE_MAX:
         _refuse(f"A join string has at most {SIZE_MAX} characters; this one has more.")
     try:

@@ -9,6 +9,7 @@ from cluster.corosync import names
 from cluster.errors import InvalidInput
 from cluster.membership.host import Host
 from cluster.membership.join.tokens import TOKEN
+from cluster.message import Message
 from cluster.model import Link
 from cluster.secret import Secret
 
@@ -51,7 +52,7 @@ def plan_join(
     near = host.engine_name != "corosync"
     address = names.link_address(hostname, "hostname", allow_loopback=near)
     if token and not TOKEN.fullmatch(token.reveal()):
-        raise InvalidInput("This is not a join token.", fields={"token": "This is not a join token."})
+        raise InvalidInput(Message("This is not a join token."), fields={"token": Message("This is not a join token.")})
     if token:
         password = Secret()
     elif not password or len(password.reveal()) > PASSWORD_LENGTH_MAX or "\0" in password.reveal():

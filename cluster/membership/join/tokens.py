@@ -32,6 +32,7 @@ from cluster.errors import (
 from cluster.membership.host import Host
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.workflow.clock import Clock
+from cluster.message import Message
 from cluster.replica.operations import digest_of
 
 PATH = "priv/join-tokens.json"
@@ -82,7 +83,9 @@ class JoinTokens:
 
         def add(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:
             if any(one.name == name and one.state(now_s) == "good" for one in tokens):
-                raise Conflict(f"The join token {name} already exists.", fields={"name": "Choose another name."})
+                raise Conflict(
+                    Message("The join token {name} already exists.", name=name), fields={"name": "Choose another name."}
+                )
             kept = tuple(one for one in tokens if max(one.expires_s, one.revoked_s) + KEPT_S > now_s)
             if len(kept) >= TOKENS_MAX:
                 raise Busy(f"There are {TOKENS_MAX} join tokens. Revoke some first.")
@@ -98,7 +101,7 @@ class JoinTokens:
 
         def revoked(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:
             if not any(one.name == name and not one.revoked_s for one in tokens):
-                raise NotFound(f"There is no join token {name[:64]}.")
+                raise NotFound(Message("There is no join token {name}.", name=name[:64]))
             return tuple(
                 msgspec.structs.replace(one, revoked_s=now_s) if one.name == name and not one.revoked_s else one
                 for one in tokens
@@ -115,16 +118,19 @@ class JoinTokens:
         found = next((one for one in await self.list() if parts and one.id == parts["id"]), None)
         if cluster_uuid not in ("", await self._host.cluster_uuid()) or found is None or parts is None:
             raise TokenForeign(
-                "This join token belongs to another cluster. Copy it from a member of the cluster to join."
+                Message("This join token belongs to another cluster. Copy it from a member of the cluster to join.")
             )
         if not hmac.compare_digest(found.sha256, _hash(parts["secret"])):
             raise TokenForeign(
-                "This join token belongs to another cluster. Copy it from a member of the cluster to join."
+                Message("This join token belongs to another cluster. Copy it from a member of the cluster to join.")
             )
         if abs(theirs_s - now_s) > CLOCK_S:
             minutes = round(abs(theirs_s - now_s) / 60)
             raise TokenClock(
-                f"The clocks of the two nodes are {minutes} minutes apart. Synchronize them, then try again."
+                Message(
+                    "The clocks of the two nodes are {minutes} minutes apart. Synchronize them, then try again.",
+                    minutes=minutes,
+                )
             )
         _raise_unless_good(found, now_s, node)
         return found
@@ -195,11 +201,11 @@ def _raise_unless_good(token: JoinToken, now_s: float, node: str) -> None:
 def _check(name: str, uses: int, hours: float) -> None:
     faults = {}
     if not NAME.fullmatch(name):
-        faults["name"] = "Use 1 to 64 letters, digits, spaces, dots and hyphens."
+        faults["name"] = Message("Use 1 to 64 letters, digits, spaces, dots and hyphens.")
     if not 1 <= uses <= USES_MAX:
-        faults["uses"] = f"Enter a whole number from 1 to {USES_MAX}."
+        faults["uses"] = Message("Enter a whole number from 1 to {uses_max}.", uses_max=USES_MAX)
     if not 0 < hours <= HOURS_MAX:
-        faults["hours"] = f"Enter a number of hours up to {HOURS_MAX}."
+        faults["hours"] = Message("Enter a number of hours up to {hours_max}.", hours_max=HOURS_MAX)
     if faults:
         raise InvalidInput(next(iter(faults.values())), fields=faults)
 

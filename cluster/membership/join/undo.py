@@ -15,6 +15,7 @@ from cluster import codec
 from cluster.errors import Conflict, NotFound, Unavailable
 from cluster.membership.host import Host
 from cluster.membership.workflow.journal import replace_durably
+from cluster.message import Message
 
 UNDO_S = 24 * 3600
 
@@ -60,7 +61,11 @@ class JoinMemory:
         if joined is not None:
             if joined.guests is not None and (running := await host.running_machines() - joined.guests):
                 ids = ", ".join(map(str, sorted(running)))
-                raise Conflict(f"Undoing the join would make running guests invisible: {ids}. Shut them down first.")
+                raise Conflict(
+                    Message(
+                        "Undoing the join would make running guests invisible: {ids}. Shut them down first.", ids=ids
+                    )
+                )
             return joined
         kept = self._read()
         if kept is None or kept.uuid != await host.cluster_uuid():

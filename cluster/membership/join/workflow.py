@@ -34,6 +34,7 @@ from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.dry_run import Foretold, foretell
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
+from cluster.message import Message
 from cluster.model import Link
 
 API_VERSION, API_VERSION_MIN = 1, 0
@@ -84,12 +85,12 @@ def undo_steps(host: Host, peers: Peers, *, at_start: bool = False) -> dict[str,
 
     return {
         "addition": UndoStep(
-            "Undo the join on the peer",
+            Message("Undo the join on the peer"),
             withdraw,
             f"The peer may still list {host.name}: it automatically removes a node that never came online, and this "
             "node retries when its daemon starts.",
         ),
-        "stop": UndoStep(f"Start {engine_word(host)} again", start_former_engine),
+        "stop": UndoStep(Message("Start {host} again", host=engine_word(host)), start_former_engine),
         **local_undo_steps(host),
     }
 
@@ -115,28 +116,28 @@ class _Joining:
         return Workflow(
             "join",
             [
-                Step("check", "Check this node", self._check, 30.0, looks=True),
+                Step("check", Message("Check this node"), self._check, 30.0, looks=True),
                 Step("sign-in", f"Send the join token to {peer}" if self._plan.token else f"Sign in on {peer}",
                      self._sign_in, ANSWER_S, looks=True),
-                Step("versions", "Compare versions and links", self._compare, 2 * ANSWER_S, looks=True),
-                Step("content", "Plan the import of this node's configuration", self._plan_content, 60.0,
+                Step("versions", Message("Compare versions and links"), self._compare, 2 * ANSWER_S, looks=True),
+                Step("content", Message("Plan the import of this node's configuration"), self._plan_content, 60.0,
                      looks=True),
-                Step("addition", f"Register this node with {peer}", self._request, QUEUE_S + 2 * ANSWER_S),
-                Step("answer", "Verify the cluster's response", self._check_answer, 30.0),
-                Step("stop", f"Make sure that {word} is stopped", self._stop, 30.0),
-                Step("backup", "Back up this node's configuration", self._backup, 60.0),
-                Step("configuration", "Write the cluster key and corosync.conf", self._install, 15.0),
-                Step("store", "Reset the configuration store", self._adopt, 30.0),
-                Step("engine", f"Start {word}", self._start, 45.0),
-                Step("quorum", "Wait for quorum", self._quorate, QUORATE_S + 5, _NETWORK_ADVICE),
-                Step("synchronise", "Synchronize the cluster configuration", self._synchronise, SYNCHRONISED_S + 5),
+                Step("addition", Message("Register this node with {peer}", peer=peer), self._request, QUEUE_S + 2 * ANSWER_S),
+                Step("answer", Message("Verify the cluster's response"), self._check_answer, 30.0),
+                Step("stop", Message("Make sure that {word} is stopped", word=word), self._stop, 30.0),
+                Step("backup", Message("Back up this node's configuration"), self._backup, 60.0),
+                Step("configuration", Message("Write the cluster key and corosync.conf"), self._install, 15.0),
+                Step("store", Message("Reset the configuration store"), self._adopt, 30.0),
+                Step("engine", Message("Start {word}", word=word), self._start, 45.0),
+                Step("quorum", Message("Wait for quorum"), self._quorate, QUORATE_S + 5, _NETWORK_ADVICE),
+                Step("synchronise", Message("Synchronize the cluster configuration"), self._synchronise, SYNCHRONISED_S + 5),
             ],
             [
-                Step("import", "Import this node's configuration", self._import, 60.0,
+                Step("import", Message("Import this node's configuration"), self._import, 60.0,
                      "Its previous configuration is in the backup."),
-                Step("certificate", "Issue this node's certificate", self._certify, 60.0,
+                Step("certificate", Message("Issue this node's certificate"), self._certify, 60.0,
                      "The daemon retries automatically; the join is complete."),
-                Step("settle", "Clean up", self._settle, 15.0),
+                Step("settle", Message("Clean up"), self._settle, 15.0),
             ],
             undo_steps(host, self._peers),
             f"{host.name} is now a member of the cluster.",
@@ -158,7 +159,9 @@ class _Joining:
         theirs = await self._their_version()
         self._check_clocks()
         if theirs < API_VERSION_MIN:
-            raise Conflict("The cluster runs an older version that this node cannot join. Update the cluster first.")
+            raise Conflict(
+                Message("The cluster runs an older version that this node cannot join. Update the cluster first.")
+            )
         self._cluster = join_answer.read_join_information(await self._join_information(), self._plan.fingerprint)
         if not self._links:
             self._links = await chosen_links(self._host, self._cluster.links)
@@ -166,7 +169,11 @@ class _Joining:
         if {link.number for link in self._links} != self._cluster.links.keys():
             wanted = ", ".join(str(number) for number in sorted(self._cluster.links))
             raise Conflict(
-                f"The cluster {self._cluster.name} uses the links {wanted}: give an address for each of them."
+                Message(
+                    "The cluster {name} uses the links {wanted}: give an address for each of them.",
+                    name=self._cluster.name,
+                    wanted=wanted,
+                )
             )
         if self._host.name in self._cluster.nodes and not self._plan.force:
             run.say(f"The cluster already lists a node named {self._host.name}.")
@@ -192,7 +199,9 @@ class _Joining:
             return await self._session.get("/cluster/config/join")
         except PeerRefused as error:
             if "not in a cluster" in error.message.lower():
-                raise Conflict(f"{self._plan.hostname} is not in a cluster. Create one there first.") from error
+                raise Conflict(
+                    Message("{hostname} is not in a cluster. Create one there first.", hostname=self._plan.hostname)
+                ) from error
             raise
 
     async def _plan_content(self, run: Run) -> str | None:
@@ -205,7 +214,11 @@ class _Joining:
         theirs = await self._what_is_taken(run)
         plan = plan_import(self._to_import(theirs), self._host.name, theirs)
         if not self._plan.brings:
-            run.say("Only running and adopted guests are imported. The rest stays in the backup of this node's store.")
+            run.say(
+                Message(
+                    "Only running and adopted guests are imported. The rest stays in the backup of this node's store."
+                )
+            )
         for row in plan.rows:
             run.say(f"{row.path}{f' ({row.what})' if row.what else ''}: {row.becomes}. {row.sentence}")
         return None

@@ -18,6 +18,7 @@ from cluster.membership.links.trial import Trial
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
+from cluster.message import Message
 from cluster.model import LinkState, StoreState
 
 STEP_S = 30.0
@@ -75,7 +76,7 @@ def undo_steps(host: LinkHost, *, at_start: bool = False) -> dict[str, UndoStep]
         await host.go_back()
         return None
 
-    return {"arm": UndoStep("Restore the previous links", go_back)}
+    return {"arm": UndoStep(Message("Restore the previous links"), go_back)}
 
 
 class _Changing:
@@ -87,13 +88,15 @@ class _Changing:
         return Workflow(
             "links",
             [
-                Step("check", "Check that all nodes are online and have their new addresses", self._check, 20.0),
+                Step(
+                    "check", Message("Check that all nodes are online and have their new addresses"), self._check, 20.0
+                ),
                 Step("arm", first.title, self._changer(first, armed=False), STEP_S),
                 *(
                     Step(f"link{place}", each.title, self._changer(each, armed=True), STEP_S)
                     for place, each in enumerate(others, 1)
                 ),
-                Step("confirm", "Wait for confirmation", self._confirm, self._trial.lasts_s + 2 * STEP_S),
+                Step("confirm", Message("Wait for confirmation"), self._confirm, self._trial.lasts_s + 2 * STEP_S),
             ],
             [],
             undo_steps(self._host),
@@ -109,7 +112,9 @@ class _Changing:
             raise Conflict(f"All nodes must be online to change links. Offline: {', '.join(sorted(absent))}.")
         missing = await self._host.missing_addresses(self._plan.needed)
         if missing:
-            said = "; ".join(f"{node} does not have {address}" for node, address in missing)
+            said = "; ".join(
+                Message("{node} does not have {address}", node=node, address=address) for node, address in missing
+            )
             raise InvalidInput(f"{said}. Configure the addresses on the nodes first.")
         await self._host.check_configuration(self._trial.wanted.encode())  # what lies between only lacks a link
         for warning in self._plan.warnings:
@@ -119,7 +124,7 @@ class _Changing:
         async def change(run: Run) -> str:
             stored = await self._host.store_read(CONFIGURATION)
             if stored is None:
-                raise NotInCluster("This node is not in a cluster.")
+                raise NotInCluster(Message("This node is not in a cluster."))
             if not armed:
                 if conf.parse(stored.data).config_version >= step.document.config_version:
                     raise Conflict("The configuration was changed by someone else meanwhile; try again.")

@@ -23,6 +23,7 @@ from cluster.membership.removal import tombstone
 from cluster.membership.removal.remove_node import Tell, certificate_shown
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.workflow.clock import Clock
+from cluster.message import Message
 from cluster.model import Node
 from cluster.replica.operations import digest_of
 
@@ -65,7 +66,7 @@ async def move_node(host: Host, additions: Additions, clock: Clock, move: Move, 
     async with additions.in_turn():
         stored = await host.store_read(CONFIGURATION)
         if stored is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         document = conf.parse(stored.data)
         former = next((one for one in document.nodes() if one.name == node.name), node)
         if node.name in await host.online_nodes():

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from cluster.corosync.conf import Document
 from cluster.corosync.names import is_literal
 from cluster.formats.networks import in_their_networks
+from cluster.message import Message
 
 
 def lost_addresses(document: Document | None, name: str, own: Mapping[str, str]) -> str:
@@ -26,12 +27,16 @@ def lost_addresses(document: Document | None, name: str, own: Mapping[str, str])
     free = {address: network for address, network in own.items() if address not in kept}
     found = in_their_networks(peers, free, "")
     said = "; ".join(
-        f"This host no longer has {address}, its address on link {number}"
+        Message("This host no longer has {address}, its address on link {number}", address=address, number=number)
         + (f"; it has {found[number]}" if found.get(number) else "")
         for number, address in sorted(lost.items())
     )
     wishes = " ".join(f"--link{number} {name}={found.get(number) or 'ADDRESS'}" for number in sorted(lost))
-    return f"{said}. Restore the address, or change the link from another node: pvecm links set {wishes}"
+    return Message(
+        "{said}. Restore the address, or change the link from another node: pvecm links set {wishes}",
+        said=said,
+        wishes=wishes,
+    )
 
 
 def _others(document: Document, name: str, number: int) -> list[str]:

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from cluster import codec
 from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput
+from cluster.message import Message
 
 PATH = "priv/link-trial.json"
 CONFIRM_MIN_S, CONFIRM_MAX_S = 20, 600
@@ -56,7 +57,11 @@ def lasts_s(confirm_s: int, steps: int) -> int:
     left_s = confirm_s - round(BETWEEN_S * steps)
     if not CONFIRM_MIN_S <= confirm_s <= CONFIRM_MAX_S or left_s < confirm_s / 3:
         least = max(CONFIRM_MIN_S, round(BETWEEN_S * steps * 1.5))
-        sentence = f"The confirmation timeout must be from {least} to {CONFIRM_MAX_S} seconds."
+        sentence = Message(
+            "The confirmation timeout must be from {least} to {confirm_max_s} seconds.",
+            least=least,
+            confirm_max_s=CONFIRM_MAX_S,
+        )
         raise InvalidInput(sentence, fields={"confirm-s": sentence})
     return left_s
 
@@ -65,9 +70,9 @@ def check_whole(trial: Trial, configuration: bytes) -> None:
     """Raises Conflict while steps of the change are still to come: a link that is taken out for its new addresses would
     stay out."""
     if conf.parse(configuration).config_version < conf.parse(trial.wanted).config_version:
-        raise Conflict("The links are still being changed. Confirm the change once that is done.")
+        raise Conflict(Message("The links are still being changed. Confirm the change once that is done."))
 
 
 def check_none(trial: Trial | None) -> None:
     if trial is not None:
-        raise Conflict("A link change is already pending. Confirm or revert it first.")
+        raise Conflict(Message("A link change is already pending. Confirm or revert it first."))

@@ -19,6 +19,7 @@ from cluster.membership.host import Host
 from cluster.membership.links.own_addresses import lost_addresses
 from cluster.membership.references import guests_in
 from cluster.membership.workflow.steps import Run
+from cluster.message import Message
 from cluster.model import Link
 
 KEY_BYTES_MIN, KEY_BYTES_MAX = 128, 4096  # corosync takes 1024 to 32768 bits
@@ -48,11 +49,14 @@ async def inspect_now(host: Host) -> list[Finding]:
 async def inspect_rows(host: Host, links: Iterable[Link], joins: bool) -> list[Finding]:
     """Before create, or before a join (`joins`): what stands against it, and a word where nothing does."""
     parts = {
-        "membership": (await _membership(host), "This node is standalone."),
-        "engine": (await _engine(host), "No other corosync instance is running."),
-        "key": (await _key(host) if joins else [], "No conflicting corosync key was found."),
-        "configuration": (await _old_configuration(host), "No corosync.conf from a previous cluster was found."),
-        "content": (await _content(host) if joins else [], "No local configuration will be replaced."),
+        "membership": (await _membership(host), Message("This node is standalone.")),
+        "engine": (await _engine(host), Message("No other corosync instance is running.")),
+        "key": (await _key(host) if joins else [], Message("No conflicting corosync key was found.")),
+        "configuration": (
+            await _old_configuration(host),
+            Message("No corosync.conf from a previous cluster was found."),
+        ),
+        "content": (await _content(host) if joins else [], Message("No local configuration will be replaced.")),
     }
     rows = [
         each for code, (findings, sentence) in parts.items() for each in findings or [Finding(code, "ok", sentence)]
@@ -64,7 +68,11 @@ async def link_rows(host: Host, links: Iterable[Link]) -> list[Finding]:
     """Nothing where there are none yet."""
     links = tuple(links)
     addresses = ", ".join(link.address for link in links)
-    well = [Finding("link", "ok", f"{addresses} can be used for cluster links.")] if links else []
+    well = (
+        [Finding("link", "ok", Message("{addresses} can be used for cluster links.", addresses=addresses))]
+        if links
+        else []
+    )
     return await inspect_links(host, links) or well
 
 
@@ -78,9 +86,14 @@ async def _member(host: Host) -> list[Finding]:
     no_status = "The engine does not run." if engine.stopped else f"The engine is not responding: {engine.unanswered}."
     return [
         _told("engine", engine.running, "The engine runs.", no_status),
-        _told("address", not lost, "All link addresses are configured on this node.", lost),
+        _told("address", not lost, Message("All link addresses are configured on this node."), lost),
         _told("quorum", quorate, "The cluster is quorate.", "The cluster has no quorum."),
-        _told("store", store.writable, "The store can be written.", f"The store is read-only: {store.reason}"),
+        _told(
+            "store",
+            store.writable,
+            "The store can be written.",
+            Message("The store is read-only: {reason}", reason=store.reason),
+        ),
         _told("key", await host.read_local_key() is not None, "The key is there.", "The corosync key is missing."),
         _told(
             "configuration",
@@ -114,13 +127,13 @@ async def _membership(host: Host) -> list[Finding]:
     name = await host.configured_cluster()
     if not name:
         return []
-    return [Finding("in-cluster", "error", f"This node is already a member of the cluster {name}.")]
+    return [Finding("in-cluster", "error", Message("This node is already a member of the cluster {name}.", name=name))]
 
 
 async def _engine(host: Host) -> list[Finding]:
     if not (await host.engine_status()).running or await host.configured_cluster():
         return []
-    sentence = (
+    sentence = Message(
         "corosync is already running on this node with a configuration that Quire does not manage. Stop it "
         "first (systemctl disable --now corosync)."
     )
@@ -130,7 +143,9 @@ async def _engine(host: Host) -> list[Finding]:
 async def _key(host: Host) -> list[Finding]:
     if await host.read_local_key() is None:
         return []
-    sentence = "This node already has a corosync key (authkey), possibly from a previous cluster; remove it first."
+    sentence = Message(
+        "This node already has a corosync key (authkey), possibly from a previous cluster; remove it first."
+    )
     return [Finding("key-present", "error", sentence, fix="remove-leftovers")]
 
 
@@ -143,7 +158,7 @@ async def _old_configuration(host: Host) -> list[Finding]:
     present = await host.read_local_configuration()
     if present is None or is_packaged_sample(present) or await host.configured_cluster():
         return []
-    sentence = "The existing corosync.conf on this node, which Quire does not manage, will be replaced."
+    sentence = Message("The existing corosync.conf on this node, which Quire does not manage, will be replaced.")
     return [Finding("configuration-present", "warning", sentence, fix="remove-leftovers")]
 
 
@@ -154,7 +169,7 @@ async def _content(host: Host) -> list[Finding]:
         sentence = f"This node has guests ({some}) whose IDs could conflict. Import its configuration when joining"
         return [Finding("guests-present", "error", f"{sentence}: guests with a conflicting ID get a new one.")]
     if not await host.store_is_pristine():
-        sentence = "The cluster's configuration will replace this node's; a backup is kept."
+        sentence = Message("The cluster's configuration will replace this node's; a backup is kept.")
         return [Finding("content-replaced", "warning", sentence)]
     return []
 

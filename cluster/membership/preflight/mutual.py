@@ -29,6 +29,7 @@ from cluster.membership.join.token_session import PREFLIGHT, signed_in
 from cluster.membership.preflight import local as preflight
 from cluster.membership.preflight.surveyor import NAMES_MAX, NONCE_BYTES, Exchange, Surveyor
 from cluster.membership.workflow.clock import Clock
+from cluster.message import Message
 from cluster.model import Link
 
 ANSWERS_MAX = 256
@@ -94,13 +95,25 @@ async def check_join(
         cluster = join_answer.read_join_information(information, plan.fingerprint)
         links = plan.links or await chosen_links(host, cluster.links)
     except QuireError as error:
-        tell([finding("peer", "error", error.message, "", "The checks on the cluster's nodes were skipped.")])
+        tell([finding("peer", "error", error.message, "", Message("The checks on the cluster's nodes were skipped."))])
         tell(alone(await surveyor.facts({link.number: link.address for link in plan.links}, [host.name])))
         return
     if not plan.links:
         tell(await preflight.link_rows(host, links))
     members, addresses = _listed(information), {link.number: link.address for link in links}
-    tell([finding("peer", "ok", f"{plan.hostname} is a member of {cluster.name} and accepted the credentials.")])
+    tell(
+        [
+            finding(
+                "peer",
+                "ok",
+                Message(
+                    "{hostname} is a member of {name} and accepted the credentials.",
+                    hostname=plan.hostname,
+                    name=cluster.name,
+                ),
+            )
+        ]
+    )
     tell(_link_numbers(cluster, links))
     tell(judge.about_networks(addresses, await host.local_addresses(), members))
     tell(judge.about_uniqueness(Wanted(host.name, addresses, plan.node_id), members))
@@ -110,15 +123,15 @@ async def check_join(
 
 def _link_numbers(cluster: join_answer.PeerCluster, links: Sequence[Link]) -> list[Finding]:
     if {link.number for link in links} == cluster.links.keys():
-        return [finding("link-numbers", "ok", "This node has an address for every link of the cluster.")]
+        return [finding("link-numbers", "ok", Message("This node has an address for every link of the cluster."))]
     wanted = ", ".join(map(str, sorted(cluster.links)))
     return [
         Finding(
             "link-numbers",
             "error",
-            f"The cluster {cluster.name} uses the links {wanted}.",
+            Message("The cluster {name} uses the links {wanted}.", name=cluster.name, wanted=wanted),
             True,
-            advice="Select an address for each link.",
+            advice=Message("Select an address for each link."),
             fix="choose-address",
         )
     ]
@@ -145,7 +158,12 @@ async def _together(
     measured = [way for each in answers for way in each.ways]
     silent = sorted({member.name for member in members} - {each.facts.name for each in answers})
     tell(judge.about_ways([*measured, *ways]))
-    tell([finding("member", "warning", f"{name} did not respond to the peer node.", name) for name in silent])
+    tell(
+        [
+            finding("member", "warning", Message("{name} did not respond to the peer node.", name=name), name)
+            for name in silent
+        ]
+    )
     tell(judge.about_mtus(everyone))
     tell(judge.about_clocks(apart_s))
     tell([*judge.about_names(everyone), *judge.about_versions(everyone), *judge.about_processors(everyone)])
@@ -190,12 +208,14 @@ async def _asked(
         return finding(
             "peer",
             "warning",
-            f"The checks on the cluster's nodes failed: {error.message}",
+            Message("The checks on the cluster's nodes failed: {message}", message=error.message),
             "",
-            "Upgrade the cluster's nodes to run these checks; you can still join.",
+            Message("Upgrade the cluster's nodes to run these checks; you can still join."),
         )
     except QuireError as error:
-        return finding("peer", "error", f"The checks on the cluster's nodes failed: {error.message}")
+        return finding(
+            "peer", "error", Message("The checks on the cluster's nodes failed: {message}", message=error.message)
+        )
     ended_s = clock.unix_s()
     ahead_s = said.now_s - (ended_s - max(ended_s - begun_s - said.took_s, 0.0) / 2)
     return list(said.nodes), [(each.facts.name, ahead_s + each.apart_s) for each in said.nodes]

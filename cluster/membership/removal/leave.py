@@ -25,6 +25,7 @@ from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.dry_run import Foretold, foretell
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
+from cluster.message import Message
 
 REMOVAL_S = 40.0
 AGAIN = "Run Leave Cluster again to make this node standalone."
@@ -71,8 +72,8 @@ def undo_steps(host: Host, *, at_start: bool = False) -> dict[str, UndoStep]:
 
     local = local_undo_steps(host)
     return {
-        "removal": UndoStep("Add this node back to the cluster configuration", put_back),
-        "engine": UndoStep(f"Start {engine_word(host)} again", start_engine),
+        "removal": UndoStep(Message("Add this node back to the cluster configuration"), put_back),
+        "engine": UndoStep(Message("Start {host} again", host=engine_word(host)), start_engine),
         "backup": local["backup"],
         "configuration": local["configuration"],
     }
@@ -94,14 +95,20 @@ class _Leaving:
         return Workflow(
             "leave",
             [
-                Step("check", "Check that the cluster can continue without this node", self._check, 30.0, looks=True),
-                Step("removal", "Remove this node from the cluster configuration", self._remove, REMOVAL_S),
-                Step("engine", f"Disconnect from the cluster and stop {word}", self._stop, 60.0),
-                Step("backup", "Back up the configuration", self._backup, 60.0),
-                Step("configuration", "Remove the cluster key and corosync.conf", self._clear, 15.0),
+                Step(
+                    "check",
+                    Message("Check that the cluster can continue without this node"),
+                    self._check,
+                    30.0,
+                    looks=True,
+                ),
+                Step("removal", Message("Remove this node from the cluster configuration"), self._remove, REMOVAL_S),
+                Step("engine", Message("Disconnect from the cluster and stop {word}", word=word), self._stop, 60.0),
+                Step("backup", Message("Back up the configuration"), self._backup, 60.0),
+                Step("configuration", Message("Remove the cluster key and corosync.conf"), self._clear, 15.0),
                 Step("store", self._what_becomes_of_the_store, self._separate, 45.0),
             ],
-            [Step("settle", "Clean up", self._settle, 15.0)],
+            [Step("settle", Message("Clean up"), self._settle, 15.0)],
             undo_steps(self._host),
             f"{self._host.name} is now standalone. Sign in again: the cluster's tickets are no longer valid here.",
         )
@@ -109,7 +116,7 @@ class _Leaving:
     async def _check(self, run: Run) -> str:
         stored = await self._host.store_read(CONFIGURATION)
         if stored is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         self._document, self._digest = conf.parse(stored.data), stored.digest
         self._cluster_name = self._document.cluster_name
         if self._document.node(self._host.name) is None or await self._host.told_removed():
@@ -140,10 +147,13 @@ class _Leaving:
         alive = await self._host.answering_nodes()
         silent = [name for name in absent if name not in alive]
         if silent:
-            run.warn(f"No response from {', '.join(silent)}.")
+            run.warn(Message("No response from {names}.", names=", ".join(silent)))
         if not alive:
             return
-        said = "; ".join(f"{name} answers at {', '.join(addresses)}" for name, addresses in sorted(alive.items()))
+        said = "; ".join(
+            Message("{name} answers at {names}", name=name, names=", ".join(addresses))
+            for name, addresses in sorted(alive.items())
+        )
         if not self._even_if_alive:
             raise Conflict(
                 f"{said}, so not all the other nodes are down. Repair the links, or remove this node from another "

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from cluster.errors import Conflict, NoQuorum, NotFound
 from cluster.health.what_if import quorum
 from cluster.membership.references import Reference
+from cluster.message import Message
 from cluster.model import Node
 
 
@@ -53,7 +54,7 @@ def plan_removal(
     nodes = tuple(nodes)
     node = next((one for one in nodes if one.name == name), None)
     if node is None:
-        raise NotFound(f"No node named {name} is part of the cluster.")
+        raise NotFound(Message("No node named {name} is part of the cluster.", name=name))
     rest = tuple(one for one in nodes if one is not node)
     before, after = _standing(nodes, online), _standing(rest, online)
     return RemovalPlan(
@@ -71,19 +72,19 @@ def order_of(plan: RemovalPlan) -> tuple[str, ...]:
     """What to do, and in which order, for this removal to hurt nobody."""
     guests = sum(1 for each in plan.references if each.kind == "guest")
     word = "guest" if guests == 1 else "guests"
-    how = "Maintenance mode migrates them for you."
+    how = Message("Maintenance mode migrates them for you.")
     first = (f"Migrate or stop the {guests} {word} of {plan.node}. {how}",) if guests else ()
     if plan.online:
         return (
             *first,
-            f"Remove {plan.node}: it disconnects cleanly and shows a notice in its web interface.",
-            "On that node, choose Leave Cluster to use it standalone, or power it off.",
+            Message("Remove {node}: it disconnects cleanly and shows a notice in its web interface.", node=plan.node),
+            Message("On that node, choose Leave Cluster to use it standalone, or power it off."),
         )
     return (
         *first,
-        f"Make sure that {plan.node} stays powered off.",
-        f"Remove {plan.node}.",
-        "If it is started again, it detects the removal and stays out of the cluster.",
+        Message("Make sure that {node} stays powered off.", node=plan.node),
+        Message("Remove {node}.", node=plan.node),
+        Message("If it is started again, it detects the removal and stays out of the cluster."),
     )
 
 
@@ -103,24 +104,28 @@ def _standing(nodes: tuple[Node, ...], online: Collection[str]) -> Standing:
 
 def _obstacle(name: str, rest: tuple[Node, ...], before: Standing, after: Standing, writable: bool | None) -> str:
     if not rest:
-        return f"{name} is the last node of the cluster and cannot be removed."
+        return Message("{name} is the last node of the cluster and cannot be removed.", name=name)
     if not (before.quorate if writable is None else writable):
-        return (
-            f"The cluster has no quorum: {before.present_votes} of the {before.needed_votes} votes needed are "
-            "present. Bring more nodes online first."
+        return Message(
+            "The cluster has no quorum: {present_votes} of the {needed_votes} votes needed are present. Bring more"
+            " nodes online first.",
+            present_votes=before.present_votes,
+            needed_votes=before.needed_votes,
         )
     if not after.quorate:
-        return (
-            f"Without {name} the cluster would have no quorum: {after.present_votes} votes would be present "
-            f"and {after.needed_votes} needed. Bring more nodes online, or remove permanently failed nodes "
-            "first."
+        return Message(
+            "Without {name} the cluster would have no quorum: {present_votes} votes would be present and "
+            "{needed_votes} needed. Bring more nodes online, or remove permanently failed nodes first.",
+            name=name,
+            present_votes=after.present_votes,
+            needed_votes=after.needed_votes,
         )
     return ""
 
 
 def _warnings(rest: tuple[Node, ...], after: Standing) -> tuple[str, ...]:
     if len(rest) == 2:
-        return ("Two nodes remain: when either fails, the other has no quorum.",)
+        return (Message("Two nodes remain: when either fails, the other has no quorum."),)
     if after.quorate and len(rest) > 1 and after.present_votes == after.needed_votes:
-        return ("After the removal, losing one vote would break quorum.",)
+        return (Message("After the removal, losing one vote would break quorum."),)
     return ()

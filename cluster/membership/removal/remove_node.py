@@ -26,6 +26,7 @@ from cluster.membership.removal.plan import RemovalPlan, check_plan, order_of, p
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
+from cluster.message import Message
 from cluster.model import Node
 
 GOES_BY_ITSELF_S = 2.0
@@ -37,7 +38,7 @@ async def read_plan(host: Host, node: str) -> RemovalPlan:
     name = names.node_name(node)
     stored = await host.store_read(CONFIGURATION)
     if stored is None:
-        raise NotInCluster("This node is not in a cluster.")
+        raise NotInCluster(Message("This node is not in a cluster."))
     document = conf.parse(stored.data)
     await check_still_there(host, document, name)
     writable = (await host.store_state()).writable
@@ -63,7 +64,7 @@ async def remove_node(
     async with additions.in_turn():
         stored = await host.store_read(CONFIGURATION)
         if stored is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         if name == host.name:
             raise Conflict(f"{name} is the node you are asking. Remove it from another node, or let it leave.")
         document = conf.parse(stored.data)
@@ -105,7 +106,7 @@ async def check_still_there(host: Host, document: conf.Document, name: str) -> N
         return
     if await host.store_read(tombstone.stone_path(name)) is not None:
         raise NotFound(f"{name} is gone already: it is no part of the cluster any more. Nothing has to be done.")
-    raise NotFound(f"No node named {name} is part of the cluster.")
+    raise NotFound(Message("No node named {name} is part of the cluster.", name=name))
 
 
 async def naming_files(host: Host) -> dict[str, bytes]:

@@ -20,6 +20,7 @@ from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.dry_run import Foretold
+from cluster.message import Message
 
 
 async def removed_nodes(host: Host) -> list[tombstone.Stone]:
@@ -39,7 +40,7 @@ async def undo_removal(host: Host, additions: Additions, clock: Clock, node: str
     async with additions.in_turn():
         stored = await host.store_read(CONFIGURATION)
         if stored is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         if conf.parse(stored.data).node(name) is not None:
             await finish_earlier(host)
         changed, tree_change, warnings = await _prepared(host, clock, name, stored.data)
@@ -54,7 +55,7 @@ async def foretell_undo(host: Host, clock: Clock, node: str) -> Foretold:
     name = names.node_name(node)
     stored = await host.store_read(CONFIGURATION)
     if stored is None:
-        raise NotInCluster("This node is not in a cluster.")
+        raise NotInCluster(Message("This node is not in a cluster."))
     try:
         _, tree_change, warnings = await _prepared(host, clock, name, stored.data)
     except (NotFound, Conflict, NoQuorum) as error:

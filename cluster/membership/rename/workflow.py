@@ -22,6 +22,7 @@ from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.dry_run import Foretold, foretell
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
+from cluster.message import Message
 from cluster.replica.machine import CONFIGURATION
 
 
@@ -61,7 +62,7 @@ def undo_steps(host: Host, *, at_start: bool = False) -> dict[str, UndoStep]:
             return f"The rename to {facts['name']} may not have completed. Run it again."
         return await _back(host, Wish(facts["node"], facts["name"]), facts["former"])
 
-    return {"commit": UndoStep("Restore the previous name", name_back)}
+    return {"commit": UndoStep(Message("Restore the previous name"), name_back)}
 
 
 class _Renaming:
@@ -80,18 +81,24 @@ class _Renaming:
         return Workflow(
             "rename",
             [
-                Step("check", "Check that the name is free and all nodes are online", self._check, 30.0, looks=True),
+                Step(
+                    "check",
+                    Message("Check that the name is free and all nodes are online"),
+                    self._check,
+                    30.0,
+                    looks=True,
+                ),
                 Step("commit", title, self._commit, 30.0),
             ],
             [
                 Step(
                     "engine",
-                    f"Reload {word} on all nodes",
+                    Message("Reload {word} on all nodes", word=word),
                     self._activate,
                     15.0,
                     "It is read at the next change as well.",
                 ),
-                Step("folder", "Delete the old node directory", self._tidy, 15.0),
+                Step("folder", Message("Delete the old node directory"), self._tidy, 15.0),
             ],
             undo_steps(self._host),
             f"{what[0].upper()}{what[1:]} is called {wish.name} now.{took} Rename it again to undo this.",
@@ -100,7 +107,7 @@ class _Renaming:
     async def _check(self, run: Run) -> None:
         stored = await self._host.store_read(CONFIGURATION)
         if stored is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         self._document, self._before = conf.parse(stored.data), stored.data
         if self._wish.node:
             await self._check_node()
@@ -113,9 +120,11 @@ class _Renaming:
     async def _check_node(self) -> None:
         node, name = self._wish.node, self._wish.name
         if self._document.node(node) is None:
-            raise NotFound(f"No node named {node} is part of the cluster.")
+            raise NotFound(Message("No node named {node} is part of the cluster.", node=node))
         if node == name:
-            raise InvalidInput(f"The node is called {name} already.", fields={"name": "This is the current name."})
+            raise InvalidInput(
+                f"The node is called {name} already.", fields={"name": Message("This is the current name.")}
+            )
         names.check_distinct(name, (one.name for one in self._document.nodes() if one.name != node), "name")
         conf.rename_node(self._document, node, name)
         stored = await self._host.store_read(tombstone.stone_path(name))
@@ -125,7 +134,7 @@ class _Renaming:
         if any(path.startswith(f"nodes/{name}/") for path in paths):
             raise Conflict(f"The store has a folder nodes/{name} already. Choose another name, or move it away.")
         if node not in await self._host.online_nodes():
-            raise Conflict(f"{node} must be online to be renamed. Start it first.")
+            raise Conflict(Message("{node} must be online to be renamed. Start it first.", node=node))
 
     def _check_cluster(self) -> None:
         if self._document.cluster_name == self._wish.name:
@@ -134,7 +143,7 @@ class _Renaming:
         quorum = self._document.root.only("quorum")
         if quorum is not None and quorum.all("device"):
             raise Conflict(
-                "The QDevice is bound to the cluster name. Remove it, rename the cluster and set it up again."
+                Message("The QDevice is bound to the cluster name. Remove it, rename the cluster and set it up again.")
             )
 
     async def _commit(self, run: Run) -> None:

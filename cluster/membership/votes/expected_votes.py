@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
 from cluster.errors import Conflict, InvalidInput
+from cluster.message import Message
 from cluster.model import Node, Quorum
 
 LASTS_MIN_S, LASTS_MAX_S, LASTS_S = 60, 24 * 3600, 600
@@ -47,7 +48,9 @@ def plan_expected(
     nodes = tuple(nodes)
     configured = sum(node.votes for node in nodes)
     if not 1 <= votes <= max(configured, quorum.total_votes):
-        sentence = f"Expected votes must be from 1 to {configured}, the configured total."
+        sentence = Message(
+            "Expected votes must be from 1 to {configured}, the configured total.", configured=configured
+        )
         raise InvalidInput(sentence, fields={"expected": sentence})
     absent = tuple(
         Absent(node.name, node.votes, answering.get(node.name, ())) for node in nodes if node.node_id not in members
@@ -78,10 +81,13 @@ def _obstacle(votes: int, configured: int, absent: tuple[Absent, ...]) -> str:
     alive = [one for one in absent if one.answers_at]
     if votes >= configured or not alive:
         return ""
-    said = "; ".join(f"{one.node} answers at {', '.join(one.answers_at)}" for one in alive)
-    return (
-        f"{said}. A running node may continue on its own, which causes a split brain. Power it off or repair "
-        "the links, or use force to continue anyway."
+    said = "; ".join(
+        Message("{node} answers at {names}", node=one.node, names=", ".join(one.answers_at)) for one in alive
+    )
+    return Message(
+        "{said}. A running node may continue on its own, which causes a split brain. Power it off or repair the "
+        "links, or use force to continue anyway.",
+        said=said,
     )
 
 
@@ -89,11 +95,18 @@ def _sentences(
     votes: int, configured: int, quorum: Quorum, needed: int, quorate: bool, absent: tuple[Absent, ...]
 ) -> list[str]:
     said = [
-        f"{configured} votes are configured and {quorum.total_votes} present; {quorum.quorum} are needed now.",
+        Message(
+            "{configured} votes are configured and {total_votes} present; {quorum} are needed now.",
+            configured=configured,
+            total_votes=quorum.total_votes,
+            quorum=quorum.quorum,
+        ),
         f"With {votes} expected, {needed} would be needed: this partition would {'' if quorate else 'not '}be quorate.",
     ]
     if quorum.total_votes * 2 <= configured:
-        said.append("The configuration stays read-only, because changes need a majority of the configured votes.")
+        said.append(
+            Message("The configuration stays read-only, because changes need a majority of the configured votes.")
+        )
     if absent:
         names = ", ".join(one.node for one in absent)
         said.append(f"This is only safe if {names} {'is' if len(absent) == 1 else 'are'} powered off.")

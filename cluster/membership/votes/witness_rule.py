@@ -21,6 +21,7 @@ from cluster.corosync.conf.device_edits import device_errors, device_of, with_de
 from cluster.errors import Conflict, InvalidInput, QuireError
 from cluster.formats.pasted import URL_SAFE, is_twice, read_code
 from cluster.membership.host import Host
+from cluster.message import Message
 
 PATH = "priv/witness.json"
 PREFIX = "quire-witness:"
@@ -70,7 +71,7 @@ def read_invitation(text: str) -> WitnessInvitation:
     """Raises InvalidInput for the field `invitation`."""
     code = read_code(text[:PASTED_MAX], URL_SAFE | {":"})
     if is_twice(code):
-        _refuse("This line was pasted twice. Remove the duplicate.")
+        _refuse(Message("This line was pasted twice. Remove the duplicate."))
     _, found, body = code.partition(PREFIX)
     try:
         if not found or len(text) > PASTED_MAX:
@@ -82,7 +83,9 @@ def read_invitation(text: str) -> WitnessInvitation:
         if not (0 < invitation.port < 65536 and whole):
             raise ValueError
     except (ValueError, binascii.Error, msgspec.DecodeError):
-        _refuse(f"This is not the whole line that script/witness printed. It begins with {PREFIX}")
+        _refuse(
+            Message("This is not the whole line that script/witness printed. It begins with {prefix}", prefix=PREFIX)
+        )
     return invitation
 
 
@@ -93,7 +96,7 @@ def _refuse(sentence: str) -> NoReturn:
 def algorithm_for(nodes: int, force: bool) -> str:
     """Raises Conflict where a witness does more harm than good."""
     if nodes < 2:
-        raise Conflict("A QDevice needs at least two nodes.")
+        raise Conflict(Message("A QDevice needs at least two nodes."))
     if nodes % 2 == 0:
         return "ffsplit"
     if not force:
@@ -119,7 +122,10 @@ def rests(record: WitnessRecord | None, count: int) -> str:
     """A sentence where the witness has no vote among so many nodes; else empty."""
     if record is None or count < 2 or record.algorithm != "ffsplit" or count % 2 == 0:
         return ""
-    return f"The QDevice becomes inactive while the node count ({count}) is odd, and is reactivated automatically."
+    return Message(
+        "The QDevice becomes inactive while the node count ({count}) is odd, and is reactivated automatically.",
+        count=count,
+    )
 
 
 async def check_votes(host: Host, document: conf.Document, votes: int) -> None:
@@ -142,9 +148,11 @@ def advice(document: conf.Document, record: WitnessRecord | None) -> str:
     except QuireError:
         return ""
     if has and count % 2:
-        return f"With an odd node count ({count}), the QDevice is a single point of failure. Remove it."
+        return Message(
+            "With an odd node count ({count}), the QDevice is a single point of failure. Remove it.", count=count
+        )
     if has or count % 2 or count == 0:
         return ""
     if count == 2:
-        return "With two nodes, a QDevice keeps one node quorate when the other fails."
-    return f"With {count} nodes, a QDevice keeps one half quorate after an even split."
+        return Message("With two nodes, a QDevice keeps one node quorate when the other fails.")
+    return Message("With {count} nodes, a QDevice keeps one half quorate after an even split.", count=count)

@@ -20,6 +20,7 @@ from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.dry_run import Foretold, foretell
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
+from cluster.message import Message
 from cluster.model import StoreState, WitnessSeen
 
 CONFIGURATION = "corosync.conf"
@@ -107,8 +108,8 @@ def undo_steps(host: WitnessHost) -> dict[str, UndoStep]:
         return None
 
     return {
-        "commit": UndoStep("Remove the QDevice from the configuration", take_out),
-        "enrol": UndoStep("Release the setup token", give_back),
+        "commit": UndoStep(Message("Remove the QDevice from the configuration"), take_out),
+        "enrol": UndoStep(Message("Release the setup token"), give_back),
     }
 
 
@@ -127,14 +128,14 @@ class _SettingUp:
         return Workflow(
             "witness",
             [
-                Step("check", "Check that all nodes are online and have the required packages", self._check, CHECK_S,
+                Step("check", Message("Check that all nodes are online and have the required packages"), self._check, CHECK_S,
                      looks=True),
-                Step("enrol", f"Request the cluster certificate from {where}", self._enroller(text), ENROL_S),
-                Step("commit", "Distribute the certificate and add the QDevice", self._commit, COMMIT_S),
-                Step("connect", "Wait for all nodes to connect to the QDevice", self._connect, CONNECT_S,
+                Step("enrol", Message("Request the cluster certificate from {where}", where=where), self._enroller(text), ENROL_S),
+                Step("commit", Message("Distribute the certificate and add the QDevice"), self._commit, COMMIT_S),
+                Step("connect", Message("Wait for all nodes to connect to the QDevice"), self._connect, CONNECT_S,
                      f"Is port 5403/tcp of {where} open to every node, and does corosync-qnetd offer TLS there?"),
             ],
-            [Step("done", "Finish the setup on the QDevice", self._done, 15.0)],
+            [Step("done", Message("Finish the setup on the QDevice"), self._done, 15.0)],
             undo_steps(self._host),
             f"The QDevice at {where} is set up.",
         )  # fmt: skip
@@ -180,7 +181,7 @@ class _SettingUp:
     async def _commit(self, run: Run) -> None:
         stored = await self._host.store_read(CONFIGURATION)
         if stored is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         document = conf.parse(stored.data)
         if witness_rule.algorithm_for(len(document.nodes()), self._force) != self._algorithm:
             raise Conflict("A node was added or removed meanwhile; try again.")
@@ -222,10 +223,10 @@ class _Removing:
         return Workflow(
             "witness-removal",
             [
-                Step("check", "Check that the QDevice can be removed", self._check, 5.0, looks=True),
-                Step("commit", "Remove the QDevice from the configuration", self._commit, COMMIT_S),
+                Step("check", Message("Check that the QDevice can be removed"), self._check, 5.0, looks=True),
+                Step("commit", Message("Remove the QDevice from the configuration"), self._commit, COMMIT_S),
             ],
-            [Step("gone", "Wait for all nodes to disconnect from the QDevice", self._gone, GONE_S)],
+            [Step("gone", Message("Wait for all nodes to disconnect from the QDevice"), self._gone, GONE_S)],
             {},
             "The QDevice was removed.",
         )
@@ -238,7 +239,7 @@ class _Removing:
     async def _commit(self, run: Run) -> None:
         stored = await self._host.store_read(CONFIGURATION)
         if stored is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         document = conf.parse(stored.data)
         rendered = conf.render(conf.raise_version(without_device(document))).encode()
         await self._host.check_configuration(rendered)
@@ -254,7 +255,7 @@ class _Removing:
 async def _whole(host: WitnessHost, refusal: str) -> conf.Document:
     stored = await host.store_read(CONFIGURATION)
     if stored is None:
-        raise NotInCluster("This node is not in a cluster.")
+        raise NotInCluster(Message("This node is not in a cluster."))
     state = await host.store_state()
     if not state.writable:
         raise NoQuorum(f"{refusal}: {state.reason or 'the cluster has no quorum'}")

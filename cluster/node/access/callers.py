@@ -15,8 +15,9 @@ from typing import Any
 
 from cluster.access.names import is_token
 from cluster.control.access_requests import HeldRights
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import Forbidden, Unauthenticated
+from cluster.message import Message
 from cluster.node.access.rights import Rights
 from cluster.node.access.tickets import TICKET_LIFETIME_S, Ticket
 from cluster.secret import Secret
@@ -65,7 +66,7 @@ class Callers:
         user, until_s = found
         if self._now_s() > until_s or not self._rights.is_active(user):
             del self._kept[key]
-            raise Unauthenticated("The ticket has expired. Sign in again.")
+            raise Unauthenticated(Message("The ticket has expired. Sign in again."))
         return user
 
     def _look(self, text: str) -> Known:

@@ -18,6 +18,7 @@ from cluster.access.tfa import SecondFactors
 from cluster.access.user_cfg import UserConfig
 from cluster.errors import Busy, StoreRefusal
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation, Tree
 
@@ -102,7 +103,7 @@ class Directory:
                     raise
             else:
                 return result
-        raise Busy("The same files are being changed concurrently. Try again.")
+        raise Busy(Message("The same files are being changed concurrently. Try again."))
 
     def _current(self, path: str) -> Any:
         data = self._tree().read(path)

@@ -15,6 +15,7 @@ from cluster.access import totp
 from cluster.access.tfa import DESCRIPTION_LENGTH_MAX, SecondFactors
 from cluster.access.tfa_lines import Entry
 from cluster.errors import Conflict, InvalidInput
+from cluster.message import Message
 from cluster.node.access import second_factor, webauthn
 from cluster.node.access.tickets import TicketKeys
 from cluster.secret import given
@@ -37,26 +38,29 @@ class Enrolment:
     def add(self, factors: SecondFactors, user: str, wanted: Any) -> Answer:
         """`wanted` has the fields of FactorAdd. Raises InvalidInput, Conflict, Unauthenticated."""
         if len(wanted.description) > DESCRIPTION_LENGTH_MAX:
-            raise InvalidInput("The description is too long.", fields={"description": "has more than 255 characters"})
+            raise InvalidInput(
+                Message("The description is too long."), fields={"description": "has more than 255 characters"}
+            )
         if sum(1 for _ in factors.entries(user)) >= ENTRIES_MAX:
             raise Conflict(f"{user} has {ENTRIES_MAX} second factors already.")
         makers = {"totp": self._authenticator, "recovery": self._recovery, "webauthn": self._security_key}
         if wanted.type not in makers:
-            raise InvalidInput("There is no such kind.", fields={"type": "must be totp, recovery or webauthn"})
+            raise InvalidInput("There is no such kind.", fields={"type": Message("must be totp, recovery or webauthn")})
         return makers[wanted.type](factors, user, wanted)
 
     def _authenticator(self, factors: SecondFactors, user: str, wanted: Any) -> Answer:
         entry = {**self._info(wanted.description), "entry": _address(given(wanted.totp))}
         if not second_factor.totp_is_right(entry, given(wanted.value), self._now_s()):
             raise InvalidInput(
-                "The verification code is incorrect.", fields={"value": "the verification code is incorrect"}
+                Message("The verification code is incorrect."),
+                fields={"value": Message("the verification code is incorrect")},
             )
         factors.own(user).setdefault("totp", []).append(entry)
         return {"id": entry["id"]}
 
     def _recovery(self, factors: SecondFactors, user: str, _wanted: Any) -> Answer:
         if second_factor.recovery_left(factors, user):
-            raise Conflict(f"{user} has recovery codes. Remove them first.")
+            raise Conflict(Message("{user} has recovery codes. Remove them first.", user=user))
         secret = secrets.token_hex(8)
         codes = ["-".join(secrets.token_hex(2) for _ in range(4)) for _ in range(RECOVERY_CODES)]
         hashed = [second_factor.recovery_hash(secret, code) for code in codes]
@@ -76,7 +80,7 @@ class Enrolment:
         challenge = webauthn.decoded(said.removeprefix(REGISTER))
         kept = webauthn.registered(given(wanted.value), challenge, rp, wanted.origin)
         if kept["credential"] in known:
-            raise Conflict("This security key is already registered.")
+            raise Conflict(Message("This security key is already registered."))
         entry = {**self._info(wanted.description), "entry": kept}
         factors.own(user).setdefault("webauthn", []).append(entry)
         return {"id": entry["id"]}

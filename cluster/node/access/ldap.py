@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.errors import Unavailable
 from cluster.formats.text import read_text
+from cluster.message import Message
 
 if TYPE_CHECKING:
     import ldap3
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 TIMEOUT_S = 5
 SHARED = "/etc/pve/"  # what lies there all nodes have; it is read from the store, not through the mount
 MODES = ("ldap", "ldaps", "ldap+starttls")
-SILENT = "No directory server of this realm is available. Try again later, or ask an administrator."
+SILENT = Message("No directory server of this realm is available. Try again later, or ask an administrator.")
 
 log = logging.getLogger(__name__)
 

@@ -11,27 +11,36 @@ from typing import Any
 from cluster.access.names import ROOT, clean_path, realm_of, split_token
 from cluster.control import access_requests as ask
 from cluster.control import alert_requests as alert
-from cluster.control import before_join_requests as former
+from cluster.control import (
+    check_requests,
+    host_requests,
+    membership_requests,
+    network_requests,
+    node_requests,
+    realm_requests,
+    session_requests,
+    status_requests,
+    store_requests,
+    task_requests,
+)
 from cluster.control import check_requests as looking
 from cluster.control import console_requests as consoles
 from cluster.control import container_requests as containers
 from cluster.control import event_requests as events
 from cluster.control import firewall_requests as firewalls
 from cluster.control import guest_requests as guests
-from cluster.control import import_requests as importing
 from cluster.control import link_requests as paths
 from cluster.control import migration_requests as moving
 from cluster.control import node_requests as machines
-from cluster.control import plan_requests as planning
-from cluster.control import requests as base
 from cluster.control import storage_requests as storing
 from cluster.control import token_requests as joining
 from cluster.control import what_if_requests as ahead
 from cluster.control import witness_requests as witnessing
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import Forbidden
 from cluster.guests.migration import storage_map
 from cluster.guests.privileges import ROOT_KEYS, privilege_for
+from cluster.message import Message
 from cluster.node.access.demands import Need, audit, known, on_guest, privilege, root
 from cluster.node.access.rights import Rights
 from cluster.node.availability import needs as of_availability
@@ -49,7 +58,7 @@ def check(rights: Rights, request: Request) -> None:
     if need is not None:
         need(rights, request)
     elif type(request) not in OPEN:
-        raise Forbidden("This request is not permitted.")
+        raise Forbidden(Message("This request is not permitted."))
 
 
 # --- kinds of needs ---------------------------------------------------------------------------------------------------
@@ -60,7 +69,7 @@ def store(rights: Rights, request: Any) -> None:
         raise Forbidden(f"Only {ROOT} may change the configuration.")
 
 
-def _store_write(rights: Rights, request: base.StoreWrite) -> None:
+def _store_write(rights: Rights, request: store_requests.StoreWrite) -> None:
     """The options have a privilege of their own, as in Proxmox VE; every other file is power over everything."""
     if request.path == OPTIONS:
         rights.demand(request.user, "/", "Sys.Modify")
@@ -68,7 +77,7 @@ def _store_write(rights: Rights, request: base.StoreWrite) -> None:
         store(rights, request)
 
 
-def _store_read(rights: Rights, request: base.StoreRead) -> None:
+def _store_read(rights: Rights, request: store_requests.StoreRead) -> None:
     """Every file tells of the whole cluster. Of `SIFTED` the site shows each user the rows that are for them."""
     known(rights, request)
     path = "/".join(part for part in request.path.split("/") if part)
@@ -89,7 +98,7 @@ def no_token(rights: Rights, request: Any) -> None:
     """For what would let a token make itself more than it is."""
     known(rights, request)
     if "!" in request.user:
-        raise Forbidden("This action is not available to API tokens; sign in as a user.")
+        raise Forbidden(Message("This action is not available to API tokens; sign in as a user."))
 
 
 def over_user(rights: Rights, caller: str, user: str, *privileges: str) -> None:
@@ -97,7 +106,9 @@ def over_user(rights: Rights, caller: str, user: str, *privileges: str) -> None:
     if user == ROOT and caller != ROOT:
         raise Forbidden(f"Only {ROOT} may do this to {ROOT}.")
     if not has_over(rights, caller, user, *privileges):
-        raise Forbidden(f"Permission check failed ({GROUPS}, {'|'.join(privileges)})")
+        raise Forbidden(
+            Message("Permission check failed ({groups}, {names})", groups=GROUPS, names="|".join(privileges))
+        )
 
 
 def has_over(rights: Rights, caller: str, user: str, *privileges: str) -> bool:
@@ -122,7 +133,7 @@ def _user_groups(rights: Rights, caller: str, groups: list[str]) -> None:
         rights.demand(caller, f"{GROUPS}/{group}", "User.Modify")
 
 
-def _realm_sync(rights: Rights, request: ask.RealmSync) -> None:
+def _realm_sync(rights: Rights, request: realm_requests.RealmSync) -> None:
     rights.demand(request.user, f"/access/realm/{request.realm}", "Realm.AllocateUser")
     rights.demand(request.user, GROUPS, "User.Modify")
 
@@ -132,9 +143,9 @@ def _user_remove(rights: Rights, request: ask.UserRemove) -> None:
     rights.demand(request.user, f"/access/realm/{realm_of(request.userid)}", "Realm.AllocateUser")
 
 
-def _user_show(rights: Rights, request: ask.UserShow | ask.FactorsOf) -> None:
+def _user_show(rights: Rights, request: ask.UserShow | session_requests.FactorsOf) -> None:
     if not _is_self(rights, request) and not has_over(rights, request.user, request.userid, "User.Modify", "Sys.Audit"):
-        raise Forbidden(f"Permission check failed ({GROUPS}, User.Modify|Sys.Audit)")
+        raise Forbidden(Message("Permission check failed ({groups}, User.Modify|Sys.Audit)", groups=GROUPS))
 
 
 def _is_self(rights: Rights, request: Any) -> bool:
@@ -177,7 +188,7 @@ def _acl_change(rights: Rights, request: ask.AclChange) -> None:
     may_all = rights.may(request.user, path, "Permissions.Modify")
     delegated = {"storage": "Datastore.Allocate", "vms": "VM.Allocate", "pool": "Pool.Allocate"}.get(path.split("/")[1])
     if not may_all and not (delegated and path.count("/") > 1 and rights.may(request.user, path, delegated)):
-        raise Forbidden(f"Permission check failed ({path}, Permissions.Modify)")
+        raise Forbidden(Message("Permission check failed ({path}, Permissions.Modify)", path=path))
     if may_all and not rights.is_separated(request.user):
         return
     held = rights.held(request.user, path)
@@ -246,7 +257,7 @@ def _guests_together(needed: str) -> Need:
     def need(rights: Rights, request: Any) -> None:
         known(rights, request)
         if needed not in rights.capabilities(request.user)["vms"]:
-            raise Forbidden(f"Permission check failed (/vms, {needed})")
+            raise Forbidden(Message("Permission check failed (/vms, {needed})", needed=needed))
         for guest_id in request.vmids:
             rights.demand(request.user, f"/vms/{guest_id}", needed)
 
@@ -289,29 +300,29 @@ def _guest_changed(rights: Rights, request: guests.ChangeGuest) -> None:
 # --- the table --------------------------------------------------------------------------------------------------------
 
 NEEDS: dict[type[Request], Need] = {
-    base.CreateCluster: root, base.JoinCluster: root, base.AddNode: root,
-    former.UndoJoin: root,
-    base.LeaveCluster: root, base.RemoveNode: root, base.UndoRemoval: root, base.KeyWrite: root,
-    base.KeyRead: audit, base.StoreRead: _store_read, base.StoreList: audit, base.StoreCheck: audit,
-    base.StoreHistory: audit, base.StoreShow: audit, base.StoreDiff: audit,
-    base.StoreWrite: _store_write, base.StoreRestore: store, base.StoreConflicts: store,
-    base.StoreConflict: store, base.StoreConflictRestore: store,
-    base.StoreExchange: store, base.StoreExport: store, base.StoreImport: store,
+    membership_requests.CreateCluster: root, membership_requests.JoinCluster: root, membership_requests.AddNode: root,
+    membership_requests.UndoJoin: root,
+    membership_requests.LeaveCluster: root, membership_requests.RemoveNode: root, membership_requests.UndoRemoval: root, status_requests.KeyWrite: root,
+    status_requests.KeyRead: audit, store_requests.StoreRead: _store_read, store_requests.StoreList: audit, store_requests.StoreCheck: audit,
+    store_requests.StoreHistory: audit, store_requests.StoreShow: audit, store_requests.StoreDiff: audit,
+    store_requests.StoreWrite: _store_write, store_requests.StoreRestore: store, store_requests.StoreConflicts: store,
+    store_requests.StoreConflict: store, store_requests.StoreConflictRestore: store,
+    store_requests.StoreExchange: store, store_requests.StoreExport: store, store_requests.StoreImport: store,
     events.ClusterEvents: privilege("Sys.Audit", "/"), alert.Alerts: privilege("Sys.Audit", "/"),
     alert.AlertSet: privilege("Sys.Modify", "/"), alert.AlertRemove: privilege("Sys.Modify", "/"),
     alert.AlertTest: privilege("Sys.Modify", "/"),
     paths.ChangeLinks: root, paths.ConfirmLinks: root, paths.RevertLinks: root, paths.SetExpected: root,
-    planning.Plan: root, planning.PlanUndoRemoval: root, planning.RenewCertificate: root, planning.Rename: root,
-    importing.ContentTaken: root, importing.PlanImport: root,
+    membership_requests.Plan: root, membership_requests.PlanUndoRemoval: root, membership_requests.RenewCertificate: root, membership_requests.Rename: root,
+    membership_requests.ContentTaken: root, membership_requests.PlanImport: root,
     witnessing.SetUpWitness: root, witnessing.RemoveWitness: root, witnessing.PlanWitness: root,
     looking.CheckCreate: root, looking.CheckJoin: root, looking.CheckMembers: audit, looking.CheckState: audit,
     looking.RemoveLeftovers: root, looking.MembersPreflight: root,
     joining.TokenCreate: root, joining.TokenRevoke: root,
-    base.TaskStatus: known, base.TaskLog: known, base.TaskStop: known,
-    machines.CustomCertificateSet: _node_change, machines.CustomCertificateRemove: _node_change,
-    machines.BridgeList: known, machines.BridgeMake: known,  # and a privilege on this very node
-    machines.BridgeConfirm: known, machines.BridgeRemove: known,
-    machines.HostJournal: known, machines.RootSession: root, machines.HostShutdown: root,
+    task_requests.TaskStatus: known, task_requests.TaskLog: known, task_requests.TaskStop: known,
+    host_requests.CustomCertificateSet: _node_change, host_requests.CustomCertificateRemove: _node_change,
+    network_requests.BridgeList: known, network_requests.BridgeMake: known,  # and a privilege on this very node
+    network_requests.BridgeConfirm: known, network_requests.BridgeRemove: known,
+    host_requests.HostJournal: known, session_requests.RootSession: root, task_requests.HostShutdown: root,
     storing.Storages: known, storing.StorageStates: known, storing.StorageShow: _storage_show,
     storing.StorageAdd: privilege("Datastore.Allocate", "/storage"),
     storing.StorageChange: privilege("Datastore.Allocate", "/storage"),
@@ -356,9 +367,9 @@ NEEDS: dict[type[Request], Need] = {
     ask.Permissions: _permissions, ask.PermissionReasons: _permissions,
     ask.UserList: known, ask.UserShow: _user_show, ask.UserAdd: _user_add, ask.UserChange: _user_change,
     ask.UserRemove: _user_remove, ask.PasswordChange: _password,
-    ask.SessionList: _sessions, ask.SessionEnd: no_token, ask.SessionEndAll: _sessions,
-    ask.FactorsList: known, ask.FactorsOf: _user_show, ask.FactorAdd: _factor, ask.FactorChange: _factor,
-    ask.FactorRemove: _factor, ask.FactorsUnlock: _factor,
+    session_requests.SessionList: _sessions, session_requests.SessionEnd: no_token, session_requests.SessionEndAll: _sessions,
+    session_requests.FactorsList: known, session_requests.FactorsOf: _user_show, session_requests.FactorAdd: _factor, session_requests.FactorChange: _factor,
+    session_requests.FactorRemove: _factor, session_requests.FactorsUnlock: _factor,
     ask.TokenList: own_or_over, ask.TokenShow: own_or_over, ask.TokenAdd: _token_change,
     ask.TokenChange: _token_change, ask.TokenRemove: _token_change,
     ask.GroupList: known, ask.GroupShow: known,
@@ -367,10 +378,10 @@ NEEDS: dict[type[Request], Need] = {
     ask.RoleList: known, ask.RoleShow: known, ask.RoleAdd: privilege("Sys.Modify"),
     ask.RoleChange: privilege("Sys.Modify"), ask.RoleRemove: privilege("Sys.Modify"),
     ask.AclList: known, ask.AclChange: _acl_change,
-    ask.RealmShow: privilege("Realm.Allocate", "/access/realm"),
-    ask.RealmAdd: privilege("Realm.Allocate", "/access/realm"),
-    ask.RealmChange: privilege("Realm.Allocate", "/access/realm"),
-    ask.RealmRemove: privilege("Realm.Allocate", "/access/realm"), ask.RealmSync: _realm_sync,
+    realm_requests.RealmShow: privilege("Realm.Allocate", "/access/realm"),
+    realm_requests.RealmAdd: privilege("Realm.Allocate", "/access/realm"),
+    realm_requests.RealmChange: privilege("Realm.Allocate", "/access/realm"),
+    realm_requests.RealmRemove: privilege("Realm.Allocate", "/access/realm"), realm_requests.RealmSync: _realm_sync,
     **of_availability.NEEDS, **of_backup.NEEDS, **of_jobs.NEEDS,
 }  # fmt: skip
 
@@ -378,19 +389,19 @@ NEEDS: dict[type[Request], Need] = {
 # endpoints lets the caller see), by other nodes with a proof of their own, or on the command line by root.
 OPEN: frozenset[type[Request]] = frozenset({
     paths.PlanLinks, paths.LinkTrial, paths.PlanExpected, witnessing.WitnessTold,
-    base.Version, base.Status, base.Subscribe, base.ClusterLog, base.EngineReport, base.NodeFacts, base.Interfaces,
-    base.ClusterConfig, base.JoinInfo, base.DecodeInvitation, base.UndoAddNode, base.RemovalPlan, base.CheckNode,
-    base.RemovedNodes, former.FormerStores, looking.CheckHost,
-    base.VerifyCluster, base.TaskList, base.Login, base.CheckTicket,
-    base.CheckCsrf, base.ClusterMark, base.RenewAfterJoin, base.WebFiles, base.StoreVerify, base.StoreHealth,
-    base.StorePoint, base.StoreOutcome,
-    base.PeerHistory, base.PeerStanding, events.PeerEvents, consoles.PeerLine,
+    status_requests.Version, status_requests.Status, status_requests.Subscribe, status_requests.ClusterLog, status_requests.EngineReport, status_requests.NodeFacts, status_requests.Interfaces,
+    membership_requests.ClusterConfig, membership_requests.JoinInfo, membership_requests.DecodeInvitation, membership_requests.UndoAddNode, membership_requests.RemovalPlan, check_requests.CheckNode,
+    membership_requests.RemovedNodes, membership_requests.FormerStores, looking.CheckHost,
+    check_requests.VerifyCluster, task_requests.TaskList, session_requests.Login, session_requests.CheckTicket,
+    session_requests.CheckCsrf, session_requests.ClusterMark, session_requests.RenewAfterJoin, session_requests.WebFiles, store_requests.StoreVerify, store_requests.StoreHealth,
+    store_requests.StorePoint, store_requests.StoreOutcome,
+    node_requests.PeerHistory, membership_requests.PeerStanding, events.PeerEvents, consoles.PeerLine,
     paths.Links, paths.LinkHistory, ahead.WhatIf,
-    ask.CheckToken, ask.HeldRights, ask.RealmList, ask.OpenIdAddress, ask.OpenIdLogin, ask.SignOut,
+    ask.CheckToken, ask.HeldRights, realm_requests.RealmList, realm_requests.OpenIdAddress, realm_requests.OpenIdLogin, session_requests.SignOut,
     joining.TokenRows, joining.TokenOpen, joining.TokenAdd,
     looking.TokenPreflight,  # the last three show their token
-    machines.HostTime, machines.HostDns, machines.HostNames, machines.HostServices, machines.HostUpdates,
-    machines.HostVersions, machines.NodeCertificates,
-    machines.QdeviceStatus, machines.ClusterTasks, machines.NodeCounts,
+    host_requests.HostTime, host_requests.HostDns, host_requests.HostNames, host_requests.HostServices, host_requests.HostUpdates,
+    host_requests.HostVersions, host_requests.NodeCertificates,
+    host_requests.QdeviceStatus, task_requests.ClusterTasks, machines.NodeCounts,
     machines.NodeHistory, machines.LocateNode, machines.ForwardCall,  # the node a call is carried to looks at who asks
 })  # fmt: skip

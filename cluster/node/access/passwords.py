@@ -17,6 +17,7 @@ import argon2
 
 from cluster.deadline import within
 from cluster.errors import Busy, InvalidInput, Unavailable
+from cluster.message import Message
 from cluster.node.access import secret_hashes
 
 PASSWORD_BYTES_MAX = 4096
@@ -96,7 +97,7 @@ class BoundedPool:
 
     async def run(self, check: Callable[..., T], *arguments: object) -> T:
         if self._waiting >= CHECKS_WAITING_MAX:
-            raise Busy("Too many sign-ins are being checked. Try again in a few seconds.")
+            raise Busy(Message("Too many sign-ins are being checked. Try again in a few seconds."))
         future = asyncio.get_running_loop().run_in_executor(self._threads, check, *arguments)
         # Counted until the thread is done, not until the caller gave up: a hung PAM must not pile up work.
         self._waiting += 1
@@ -104,7 +105,7 @@ class BoundedPool:
         try:
             return await within(asyncio.shield(future), CHECK_TIMEOUT_S)
         except TimeoutError:
-            raise Unavailable("The password check timed out. Try again.") from None
+            raise Unavailable(Message("The password check timed out. Try again.")) from None
 
     def _ended(self, future: asyncio.Future[Any]) -> None:
         self._waiting -= 1

@@ -13,6 +13,7 @@ from unicodedata import normalize
 from cluster.access.names import is_user, realm_of
 from cluster.errors import InvalidInput, QuireError
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.node.access import ldap, secret_hashes
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.passwords import HASHES_AT_ONCE, BoundedPool, Passwords, is_acceptable
@@ -48,10 +49,10 @@ class RealmPasswords:
         """What is stored for a new password. Raises InvalidInput, Busy."""
         if realm_of(user) != "pve":
             reason = "is kept by the realm of this user, not here"
-            raise InvalidInput("The password cannot be set here.", fields={"password": reason})
+            raise InvalidInput(Message("The password cannot be set here."), fields={"password": reason})
         password = normalize("NFC", password)
         if not is_acceptable(password) or not PASSWORD_LENGTH_MIN <= len(password) <= PASSWORD_LENGTH_MAX:
-            raise InvalidInput("The password is invalid.", fields={"password": "must be 8 to 64 characters"})
+            raise InvalidInput(Message("The password is invalid."), fields={"password": "must be 8 to 64 characters"})
         return await self._hashing.run(secret_hashes.new, password)
 
     async def _compare(self, user: str, password: str) -> bool:

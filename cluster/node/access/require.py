@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Protocol
 
 from cluster.errors import Forbidden
+from cluster.message import Message
 from cluster.node.access.rights import Rights
 
 
@@ -59,7 +60,7 @@ def on_guests(name: str) -> Callable[[Rights, ForGuests], None]:
     def check(rights: Rights, request: ForGuests) -> None:
         rights.demand_active(request.user)
         if name not in rights.capabilities(request.user)["vms"]:
-            raise Forbidden(f"Permission check failed (/vms, {name})")
+            raise Forbidden(Message("Permission check failed (/vms, {name})", name=name))
         for guest_id in request.vmids:
             rights.demand(request.user, f"/vms/{guest_id}", name)
 

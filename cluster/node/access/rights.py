@@ -14,6 +14,7 @@ from cluster.access.permissions import Held, Permissions, is_active
 from cluster.access.privileges import CAPABILITIES, CAPABILITY_PATHS, LISTED_PATHS
 from cluster.access.user_cfg import UserConfig, kind_of
 from cluster.errors import Forbidden, Unauthenticated
+from cluster.message import Message
 
 
 class Rights:
@@ -52,12 +53,18 @@ class Rights:
         found = [each for each in privileges if each in held]
         if len(found) == len(privileges) or (one_is_enough and found):
             return
-        raise Forbidden(f"Permission check failed ({path}, {('|' if one_is_enough else ', ').join(privileges)})")
+        raise Forbidden(
+            Message(
+                "Permission check failed ({path}, {names})",
+                path=path,
+                names=("|" if one_is_enough else ", ").join(privileges),
+            )
+        )
 
     def demand_root(self, auth_id: str) -> None:
         """root@pam itself: none of its tokens. Raises Forbidden."""
         if auth_id != ROOT:
-            raise Forbidden(f"Permission check failed (user != {ROOT})")
+            raise Forbidden(Message("Permission check failed (user != {root})", root=ROOT))
 
     def demand_active(self, auth_id: str) -> None:
         """Raises Unauthenticated for who is no (longer a) user or token."""

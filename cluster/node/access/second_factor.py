@@ -25,12 +25,13 @@ from cluster.access.tfa import SecondFactors
 from cluster.access.tfa_lines import Entry
 from cluster.access.user_cfg import UserConfig
 from cluster.errors import NoQuorum, SecondFactorMissing, Unauthenticated, Unavailable
+from cluster.message import Message
 from cluster.node.access import webauthn
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.tickets import TicketKeys
 from cluster.replica.tree import Tree
 
-REFUSED = "The code is incorrect or has already been used."
+REFUSED = Message("The code is incorrect or has already been used.")
 LOCKED = "Too many wrong codes: this second factor is locked. Use a recovery code, or ask an administrator."
 CODE_LENGTH_MAX = 8192
 STEPS = (0, -1, 1)
@@ -146,14 +147,27 @@ def _old_keys(users: UserConfig, user: str, demand: Demand | None) -> list[str]:
 
 def _missing(user: str, kinds: list[str], demand: Demand | None, hosts: set[str]) -> str:
     if demand is not None and demand.kind == "oath":
-        return f"Realm {realm_of(user)} requires TOTP, which {user} has not set up. Ask an administrator to add it."
-    if demand is not None:
-        return f"Realm {realm_of(user)} requires an unsupported second factor. An administrator can change the realm."
-    if hosts:
-        return (
-            f"The security keys of {user} work at {', '.join(sorted(hosts))}, and not at this address. Sign in there."
+        return Message(
+            "Realm {user} requires TOTP, which {user2} has not set up. Ask an administrator to add it.",
+            user=realm_of(user),
+            user2=user,
         )
-    return f"The second factor of {user} cannot be used here ({', '.join(kinds)}). An administrator can remove it."
+    if demand is not None:
+        return Message(
+            "Realm {user} requires an unsupported second factor. An administrator can change the realm.",
+            user=realm_of(user),
+        )
+    if hosts:
+        return Message(
+            "The security keys of {user} work at {names}, and not at this address. Sign in there.",
+            user=user,
+            names=", ".join(sorted(hosts)),
+        )
+    return Message(
+        "The second factor of {user} cannot be used here ({names}). An administrator can remove it.",
+        user=user,
+        names=", ".join(kinds),
+    )
 
 
 def recovery_left(factors: SecondFactors, user: str) -> list[int]:

@@ -17,6 +17,7 @@ from typing import Any
 from cluster.access.names import ROOT, split_token
 from cluster.access.sessions import Sessions
 from cluster.errors import NotFound, QuireError, Unauthenticated
+from cluster.message import Message
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.tickets import CLOCK_SKEW_S, TICKET_LIFETIME_S, Ticket
 
@@ -77,7 +78,7 @@ class SessionBook:
         """Raises NotFound."""
         found = self._directory.sessions().of.get(session_id)
         if found is None:
-            raise NotFound("There is no such session, or it has ended.")
+            raise NotFound(Message("There is no such session, or it has ended."))
         return str(found["user"])
 
     async def end(self, session_id: str, by: str) -> None:
@@ -85,7 +86,7 @@ class SessionBook:
 
         def edit(draft: Draft) -> None:
             if not draft.sessions.end(session_id):
-                raise NotFound("There is no such session, or it has ended.")
+                raise NotFound(Message("There is no such session, or it has ended."))
 
         await self._directory.change(edit, user=by)
 

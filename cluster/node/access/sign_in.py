@@ -12,12 +12,13 @@ from typing import Protocol
 
 from cluster.access.names import ROOT, is_user
 from cluster.errors import Unauthenticated
+from cluster.message import Message
 from cluster.node.access.passwords import Passwords
 from cluster.node.access.rights import Rights
 from cluster.node.access.throttle import Throttle
 from cluster.node.access.tickets import Ticket
 
-REFUSED = "Incorrect user name or password."
+REFUSED = Message("Incorrect user name or password.")
 
 
 class Factors(Protocol):

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
 from cluster.errors import Busy
+from cluster.message import Message
 
 FREE_FAILURES = 3
 FLOOR_S = 3.0
@@ -46,7 +47,7 @@ class Throttle:
         if turns[1].count == 0:
             start_s = min(start_s, now_s + FLOOR_S)
         if start_s - now_s > QUEUE_S_MAX:
-            raise Busy("Too many failed sign-ins. Wait half a minute and try again.")
+            raise Busy(Message("Too many failed sign-ins. Wait half a minute and try again."))
         for key, turn in zip(_keys(user, address), turns, strict=True):
             if turn.count >= FREE_FAILURES:
                 turn.next_s = max(turn.next_s, start_s + _delay_s(key, turn.count))

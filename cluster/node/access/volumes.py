@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from cluster.errors import Forbidden
+from cluster.message import Message
 from cluster.node.access.rights import Rights
 from cluster.storage.names import Place, place_of
 
@@ -27,4 +28,4 @@ def demand_read(rights: Rights, user: str, volume: str) -> None:
     """`volume` is its id. Raises Forbidden, InvalidInput for what is no volume."""
     storage, _, name = volume.partition(":")
     if not may_read(rights, user, storage, place_of(name)):
-        raise Forbidden(f"Permission check failed (/storage/{storage}, Datastore.Allocate)")
+        raise Forbidden(Message("Permission check failed (/storage/{storage}, Datastore.Allocate)", storage=storage))

@@ -21,7 +21,7 @@ from cluster.alerts.link_conditions import folded
 from cluster.alerts.message import Message, grouped
 from cluster.alerts.quorum_outage import QuorumOutage
 from cluster.alerts.retries import Retries, Retry
-from cluster.control.requests import as_plain
+from cluster.control.request import as_plain
 from cluster.errors import Forbidden, InvalidInput, NotFound
 from cluster.events.recorded import Recorded
 from cluster.formats.sections import Section, parse, render

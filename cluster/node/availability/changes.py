@@ -11,6 +11,7 @@ from cluster.availability.files import COMMANDS, Files
 from cluster.availability.placing import Blocking
 from cluster.availability.situation import Situation
 from cluster.errors import Busy, Changed, Conflict, NotFound, StoreRefusal, wrong_field
+from cluster.message import Message
 from cluster.node.availability import fence_devices
 from cluster.node.guests.files import TRIES, GuestFiles, Store
 from cluster.replica.operations import AnyOperation, digest_of
@@ -154,7 +155,7 @@ class Changes:
 
     def _check_digest(self, path: str, digest: str) -> None:
         if digest and digest != digest_of(self._read(path)):
-            raise Changed("detected modified configuration - file changed by other user? Try again.")
+            raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
 
     async def _change(self, edit: Callable[[], list[AnyOperation]], user: str) -> None:
         """Again when somebody was quicker."""

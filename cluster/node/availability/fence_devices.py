@@ -15,6 +15,7 @@ from functools import lru_cache
 from cluster.errors import NotFound, TaskFailed, wrong_field
 from cluster.formats import sections
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.storage.subprocesses import Subprocesses
 
 PATH, KIND = "priv/fence.cfg", "fence"
@@ -37,7 +38,7 @@ def changed(data: bytes, node: str, agent: str, options: Mapping[str, str]) -> b
     if not agent:
         return sections.replaced(data, KIND, node, None)
     if not _AGENT.fullmatch(agent) or _program(agent) is None:
-        raise wrong_field("agent", "No such fence agent is installed here. Debian's package is fence-agents.")
+        raise wrong_field("agent", Message("No such fence agent is installed here. Debian's package is fence-agents."))
     for name, value in options.items():
         if not _OPTION.fullmatch(name) or name in _OURS or not value.isprintable():
             raise wrong_field("options", f"{name[:64]} cannot be given, or has a value that is not one line.")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cluster.control import availability_requests as ask
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.node.access.demands import Need, audit, privilege, root
 
 _CHANGE = privilege("Sys.Console", "/")

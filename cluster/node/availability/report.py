@@ -16,6 +16,7 @@ from cluster.availability.foresight import Fate, fates
 from cluster.availability.situation import Situation
 from cluster.availability.status import UNHEARD, Service
 from cluster.availability.timing import certain_after_s
+from cluster.message import Message
 from cluster.model import AvailabilityState
 from cluster.node.availability.driver import Driver
 from cluster.node.availability.membership import Membership
@@ -124,10 +125,20 @@ class Report:
         now = self.situation()
         for sid, service in now.status.service_status.items():
             if is_stuck(now, service):
-                yield Condition(f"ha-failed/{sid}", "ha-failed", self._name, f"{sid} is not running. {service.reason}")
+                yield Condition(
+                    f"ha-failed/{sid}",
+                    "ha-failed",
+                    self._name,
+                    Message("{sid} is not running. {reason}", sid=sid, reason=service.reason),
+                )
         exposed = [each for each in await self._each_alone(now) if each.starts and not each.target]
         if exposed and not now.status.disarm and not now.status.fences:
-            sentence = f"{exposed[0].sid} cannot fail over from {exposed[0].source}. {exposed[0].reason}"
+            sentence = Message(
+                "{sid} cannot fail over from {source}. {reason}",
+                sid=exposed[0].sid,
+                source=exposed[0].source,
+                reason=exposed[0].reason,
+            )
             yield Condition("ha-unprotected/guests", "ha-unprotected", self._name, sentence)
 
     async def _each_alone(self, now: Situation) -> list[Fate]:

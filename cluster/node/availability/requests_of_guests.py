@@ -12,11 +12,12 @@ from cluster.availability.resources import guest_of
 from cluster.availability.status import MOVING, Service
 from cluster.control import guest_requests as ask
 from cluster.control.conversation import Handler
+from cluster.control.membership_requests import RemoveNode, Rename
 from cluster.control.migration_requests import MigrateGuest
-from cluster.control.plan_requests import Rename
-from cluster.control.requests import RemoveNode, Request
+from cluster.control.request import Request
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, TaskFailed
+from cluster.message import Message
 from cluster.node.availability.changes import Changes
 from cluster.node.context import NodeContext
 from cluster.node.guests.holders import Task
@@ -45,7 +46,7 @@ class ProtectedGuests:
 
     def _check_node(self, name: str) -> None:
         if name in self._online() and (agent := self._files.agent(name)) and agent.is_active and agent.guards:
-            raise Conflict(f"{name} runs HA guests. Migrate them or disarm HA first.")
+            raise Conflict(Message("{name} runs HA guests. Migrate them or disarm HA first.", name=name))
 
     async def _of_resource(self, request: Request, sid: str, as_ever: Callable[[], Awaitable[Any]]) -> Any:
         files, user = self._files, getattr(request, "user", "")
@@ -53,12 +54,14 @@ class ProtectedGuests:
         match request:
             case ask.DestroyGuest():
                 if files.resources[sid].state == "started" and is_armed:
-                    raise Conflict(f"{sid} is managed by HA and is running. Shut it down first.")
+                    raise Conflict(Message("{sid} is managed by HA and is running. Shut it down first.", sid=sid))
                 answer = await as_ever()
                 await self._changes.remove_resource(sid, user)
                 return answer
             case ask.MakeTemplate() | ask.SuspendGuest(to_disk=True) if files.is_managed(sid):
-                raise Conflict(f"{sid} is managed by HA and would be restarted. Disable HA for it first.")
+                raise Conflict(
+                    Message("{sid} is managed by HA and would be restarted. Disable HA for it first.", sid=sid)
+                )
             case ask.EndGuest() if not self._node.local_store.replica.writable:
                 pass  # while the lease runs out, somebody may shut it down in good order
             case ask.StartGuest() | ask.EndGuest(how="stop" | "shutdown") if files.is_managed(sid):
@@ -90,9 +93,14 @@ class ProtectedGuests:
         along, blocking = self._changes.blocking(sid, request.target)
         if blocking:
             raise Conflict(
-                f"An HA rule does not allow {sid} on {request.target}."
+                Message("An HA rule does not allow {sid} on {target}.", sid=sid, target=request.target)
                 if blocking[0].sid == sid
-                else f"{sid} has an anti-affinity rule with {blocking[0].sid}, which is on {request.target}."
+                else Message(
+                    "{sid} has an anti-affinity rule with {sid2}, which is on {target}.",
+                    sid=sid,
+                    sid2=blocking[0].sid,
+                    target=request.target,
+                )
             )
         if not along:
             return await as_ever()

@@ -13,6 +13,7 @@ from cluster.guests import adoption
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.keys import Kind
 from cluster.guests.migration import devices_of, is_of_host, storage_of, volumes_of
+from cluster.message import Message
 from cluster.model import MachineState, NodeState
 from cluster.node.guests.files import path_of
 from cluster.node.guests.listing import cores_and_memory
@@ -82,14 +83,19 @@ def _places(
     if local := present_disks(tree, guest_of(sid)):
         copied = copies(tree, guest_of(sid))
         able = [name for name in able if name in copied]
-        tie = f"Disk {local[0].volume} is on {node}, and no other online node has a replica."
+        tie = Message(
+            "Disk {volume} is on {node}, and no other online node has a replica.", volume=local[0].volume, node=node
+        )
     for storage in sorted(its.storages & shared(tree)):
         having = [name for name in able if (state := nodes[name].storage(storage)) and state.active]
         if len(having) < len(able):
-            able, tie = having, tie or f"Storage {storage} is not available on any other online node."
+            able, tie = (
+                having,
+                tie or Message("Storage {storage} is not available on any other online node.", storage=storage),
+            )
     if kind_of(sid) is Kind.MACHINE and any(nodes[name].no_machines for name in able):
         able = [name for name in able if not nodes[name].no_machines]
-        tie = tie or "No other online node can run VMs."
+        tie = tie or Message("No other online node can run VMs.")
     return (tuple(able) if tie else None), tie, copied
 
 
@@ -99,8 +105,8 @@ def _described(data: bytes, kind: Kind) -> Described:
     volumes = volumes_of(GuestConfig(kind, config.main))
     tie = ""
     if adoption.is_adopted(config):
-        tie = "The guest is adopted and uses local files."
+        tie = Message("The guest is adopted and uses local files.")
     elif own := [*devices_of(config), *filter(is_of_host, volumes)]:
-        tie = f"The guest uses the local resource {own[0]}."
+        tie = Message("The guest uses the local resource {own}.", own=own[0])
     storages = frozenset(storage_of(each) for each in volumes if not is_of_host(each))
     return Described("lock" in config.main, start_order(config), *cores_and_memory(config.main), tie, storages)

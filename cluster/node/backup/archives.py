@@ -24,6 +24,7 @@ import psutil
 from cluster.control.failures import from_wire
 from cluster.deadline import within
 from cluster.errors import Busy, InvalidInput, Unavailable
+from cluster.message import Message
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage.definition import Storage
@@ -107,7 +108,9 @@ class Archive:
             if not line:
                 raise Unavailable("The work on the backup was cut off. The daemon's log may say why.")
             return json.loads(line)
-        raise Unavailable(f"{self.storage.name} has not responded for {self.stall_s:g} s.")
+        raise Unavailable(
+            Message("{name} has not responded for {stall_s} s.", name=self.storage.name, stall_s=f"{self.stall_s:g}")
+        )
 
 
 class Archives:
@@ -121,7 +124,7 @@ class Archives:
             return Storage(name, "dir", name, ("backup",), (), False, False, {"content-dirs": "backup=."})
         found = self._storages.here(name)
         if "backup" not in found.content:
-            reason = f"Storage {name} does not allow backups."
+            reason = Message("Storage {name} does not allow backups.", name=name)
             raise InvalidInput(reason, fields={"storage": reason})
         return self._volumes.with_secrets(found)
 
@@ -134,7 +137,7 @@ class Archives:
             if place_of(name).content == "backup":
                 return storage, name
         raise InvalidInput(
-            "This is not a backup.", fields={"volume": "must be like local:backup/vzdump-qemu-100-….disks"}
+            Message("This is not a backup."), fields={"volume": "must be like local:backup/vzdump-qemu-100-….disks"}
         )
 
     @contextlib.contextmanager

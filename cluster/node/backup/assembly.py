@@ -14,6 +14,7 @@ from cluster.errors import InvalidInput, NotFound, QuireError, Unavailable, wron
 from cluster.guests import unfinished
 from cluster.guests.agent import may_freeze
 from cluster.guests.keys import Kind
+from cluster.message import Message
 from cluster.node.access.volumes import demand_read
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.browsing import Browsing
@@ -81,7 +82,7 @@ class Backups:
         self._files.find(request.vmid)
         good = self.records.of(request.vmid).good
         if not (volume := request.volume or (good.volid if good else "")):
-            raise NotFound(f"Guest {request.vmid} has no backup yet.")
+            raise NotFound(Message("Guest {vmid} has no backup yet.", vmid=request.vmid))
         if place_of(self.archives.locate(volume)[1]).guest != request.vmid:
             raise wrong_field("volume", f"must be a backup of guest {request.vmid}")
         if volume.startswith("/"):
@@ -145,4 +146,4 @@ class Backups:
         good = self.records.of(guest_id).good
         if good is None or good.upid != task.upid:
             await self._runs.note_failure(task, guest_id, CUT_OFF)
-        return f"Guest {guest_id} was unlocked."
+        return Message("Guest {guest_id} was unlocked.", guest_id=guest_id)

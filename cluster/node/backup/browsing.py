@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.errors import Busy, InvalidInput
+from cluster.message import Message
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.holding import empty
 
@@ -59,12 +60,12 @@ class Browsing:
         self._asked.set()
         if key not in self._work:
             if sum(not each.done() for each in self._work.values()) >= AT_ONCE:
-                raise Busy("Other backups are being read. Try again in a moment.")
+                raise Busy(Message("Other backups are being read. Try again in a moment."))
             self._forget_oldest()
             self._work[key] = asyncio.create_task(self._do(*key))
         work = self._work[key]
         if not (await asyncio.wait({work}, timeout=WAIT_S))[0]:
-            raise Busy("The backup is still being read. Try again in a moment.")
+            raise Busy(Message("The backup is still being read. Try again in a moment."))
         if act == "files" or work.exception():
             self._work.pop(key, None)
         return work.result()
@@ -79,7 +80,7 @@ class Browsing:
         if not self._cache.exists():
             await empty(self._cache, again=True)
         file, given = self._cache / secrets.token_hex(16), {"name": name, "path": path, "cache": str(self._cache)}
-        filled = {str(self._cache): "This node does not have enough free space for a temporary copy."}
+        filled = {str(self._cache): Message("This node does not have enough free space for a temporary copy.")}
         with self._archives.open(storage) as archive:
             if act == "files":
                 return await archive.do(act, None, filled, **given)

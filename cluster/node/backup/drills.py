@@ -28,6 +28,7 @@ from cluster.guests.domain import domain_xml
 from cluster.guests.keys import Kind
 from cluster.guests.machine import Machine, Node, describe
 from cluster.guests.source import Source
+from cluster.message import Message
 from cluster.node.backup import rights
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.filling import Backup, Filling, backup_of
@@ -56,7 +57,7 @@ class Drills:
         """Raises NotFound."""
         drill, (png, text) = self._records.of(guest_id).drill, self._pictures(guest_id)
         if drill is None or drill.node != self._node.options.name:
-            raise NotFound(f"This node has no restore test screenshot for guest {guest_id}.")
+            raise NotFound(Message("This node has no restore test screenshot for guest {guest_id}.", guest_id=guest_id))
         return {"picture": png.read_bytes() if png.exists() else b"", "text": text.read_text() if text.exists() else ""}
 
     async def run(self, task: Task, request: DrillBackup, volume: str) -> None:
@@ -119,11 +120,13 @@ class Drills:
                 memory_mib = describe(plan.config, DRILL_ID, Node(Source)).memory_mib
                 Room(lambda: int(psutil.virtual_memory().available)).check_memory(memory_mib)
         except QuireError as error:
-            raise Busy(f"The restore test was skipped. {error.message}") from None
+            raise Busy(Message("The restore test was skipped. {message}", message=error.message)) from None
         needed = backup.size * (UNPACKED if plan.config.kind is Kind.CONTAINER else 1)
         for storage in {each.storage for each in plan.wishes}:
             if (room := self._node.storages.room(storage)) is not None and needed > room / 2:
-                raise Busy(f"The restore test was skipped. {storage} does not have enough free space.")
+                raise Busy(
+                    Message("The restore test was skipped. {storage} does not have enough free space.", storage=storage)
+                )
 
     async def _watch_machine(self, request: DrillBackup, still_s: float) -> tuple[str, float]:
         """A screen stands still when it shows nothing new: a cursor may blink."""
@@ -137,7 +140,9 @@ class Drills:
                 except QuireError:
                     if DRILL_ID in await hypervisor.running():
                         raise
-                    raise TaskFailed("The VM stopped unexpectedly. Check that it has a bootable disk.") from None
+                    raise TaskFailed(
+                        Message("The VM stopped unexpectedly. Check that it has a bootable disk.")
+                    ) from None
                 if answers:
                     return ANSWERED, time.monotonic()
                 if (digest := zlib.crc32(screen)) not in seen:
@@ -160,7 +165,7 @@ class Drills:
     async def _watch_container(self, request: DrillBackup) -> tuple[str, float]:
         """It answers when it shows something at its first terminal."""
         host, began_s, text = self._guests.containers.host, time.monotonic(), ""
-        ended = TaskFailed("The container stopped unexpectedly.")
+        ended = TaskFailed(Message("The container stopped unexpectedly."))
         if DRILL_ID not in await host.running():
             raise ended
         line = await host.console(DRILL_ID, "tty")

@@ -13,6 +13,7 @@ from cluster.errors import InvalidInput
 from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.drives import Wish
 from cluster.guests.keys import Kind
+from cluster.message import Message
 from cluster.node.backup.archives import Archive
 from cluster.node.context import NodeContext
 from cluster.node.guests.holders import Task
@@ -68,7 +69,7 @@ class Filling:
         }
         name = wanted or (former if former in fitting else "local")
         if name not in fitting:
-            reason = f"Storage {name} does not allow this type of disk on this node."
+            reason = Message("Storage {name} does not allow this type of disk on this node.", name=name)
             raise InvalidInput(reason, fields={"storage": reason})
         return storages.here(name).name
 
@@ -87,7 +88,9 @@ class Filling:
     ) -> None:  # fmt: skip
         wishes = [each for each in plan.wishes if each.wish is Wish.NEW]
         paths = await self._guests.disks.paths({each.key: volumes[each.key] for each in wishes})
-        filled = {os.path.dirname(paths[each.key]): f"{each.storage} is full." for each in wishes}
+        filled = {
+            os.path.dirname(paths[each.key]): Message("{storage} is full.", storage=each.storage) for each in wishes
+        }
         if plan.config.kind is Kind.CONTAINER:
             task.step("unpacking", 0.2)
             real = paths if self._guests.hypervisor.opens_disks else {}

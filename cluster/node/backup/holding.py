@@ -16,6 +16,7 @@ from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
+from cluster.message import Message
 from cluster.node.backup.archives import Archives
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.hibernation import SUSPENDED
@@ -54,7 +55,9 @@ class Holding:
                     if unfinished.said(self._files.here(guest_id).config, unfinished.BACKUP) != LIVE:
                         await self.release(task, guest_id)
                 except QuireError as error:
-                    task.warn(f"The guest stays locked until the cleanup succeeds. {error.message}")
+                    task.warn(
+                        Message("The guest stays locked until the cleanup succeeds. {message}", message=error.message)
+                    )
 
     async def note(self, task: Task, guest_id: int, values: Values) -> None:
         """An empty value takes its key away."""

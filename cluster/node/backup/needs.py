@@ -6,7 +6,7 @@ from typing import Any
 
 from cluster.backup.options import OF_THE_NODE, ROOT_ONLY
 from cluster.control import backup_requests as ask
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.node.access.demands import Need, known, on_guest
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read

@@ -21,6 +21,7 @@ from cluster.guests.drives import Wish, owner_of
 from cluster.guests.keys import Kind, is_drive
 from cluster.guests.ownership import own_volumes
 from cluster.guests.properties import parse_properties
+from cluster.message import Message
 from cluster.node.backup import rights
 from cluster.node.backup.archives import Archive, Archives
 from cluster.node.backup.filling import Backup, Filling, backup_of
@@ -106,13 +107,13 @@ class Restoring:
         adoption.check_native(found.config)
         check_protected(found.config, f"restore {kind.title} {guest_id}")
         if found.config.main.get("template") == "1":
-            raise Conflict("A template cannot be overwritten. Restore it with another ID.")
+            raise Conflict(Message("A template cannot be overwritten. Restore it with another ID."))
         await self._check_stopped(guest_id)
         return found
 
     async def _check_stopped(self, guest_id: int) -> None:
         if await self._guests.power.is_up(guest_id) or await self._guests.containers.power.is_up(guest_id):
-            raise Conflict(f"Guest {guest_id} is running. Shut it down first.")
+            raise Conflict(Message("Guest {guest_id} is running. Shut it down first.", guest_id=guest_id))
 
     def _keep_uuid_apart(self, plan: Restored, guest_id: int | None) -> None:
         """libvirt runs no two machines of one UUID."""

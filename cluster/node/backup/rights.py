@@ -13,6 +13,7 @@ from cluster.guests.id_maps import id_map
 from cluster.guests.keys import Kind, is_drive, is_mount
 from cluster.guests.privileges import ROOT_KEYS, privilege_for, storage_of_new
 from cluster.guests.properties import parse_properties
+from cluster.message import Message
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.storage.definition import Storage
@@ -26,7 +27,7 @@ def check_protectable(rights: Rights, user: str, storage: Storage, backups: list
     said = storage.properties.get("max-protected-backups", "")
     limit = int(said) if said.removeprefix("-").isdecimal() else usual
     if 0 <= limit <= sum(each["protected"] for each in backups):
-        raise Conflict(f"A guest may have {limit} protected backups on {storage.name}.")
+        raise Conflict(Message("A guest may have {limit} protected backups on {name}.", limit=limit, name=storage.name))
 
 
 def demand_restore(rights: Rights, user: str, guest_id: int | None, given: Values, *, is_there: bool) -> None:
@@ -55,7 +56,7 @@ def sift(rights: Rights, user: str, plan: Restored, given: Values, before: Guest
                 raise Forbidden(f"only root can set '{key}' config")
             del config.main[key]
             refused.append(key)
-    plan.notes += [f"{key} is skipped because you lack the required privileges." for key in refused]
+    plan.notes += [Message("{key} is skipped because you lack the required privileges.", key=key) for key in refused]
 
 
 def _may_set(rights: Rights, user: str, key: str, value: str, is_privileged: bool) -> bool:

@@ -18,6 +18,7 @@ from cluster.deadline import time_limit
 from cluster.errors import Conflict, QuireError, TaskFailed
 from cluster.guests import unfinished
 from cluster.guests.keys import Kind
+from cluster.message import Message
 from cluster.node.backup import pruning
 from cluster.node.backup.archives import Archive, Archives
 from cluster.node.backup.holding import BUFFERS, SAVING, Holding, empty
@@ -92,7 +93,12 @@ class Runs:
             await self._last_hook(whole, options, "job-abort")
             raise
         if failures:
-            raise TaskFailed(" ".join(f"Backup of VM {each} failed - {reason}" for each, reason in failures.items()))
+            raise TaskFailed(
+                " ".join(
+                    Message("Backup of VM {value} failed - {reason}", value=each, reason=reason)
+                    for each, reason in failures.items()
+                )
+            )
 
     async def note_failure(self, task: Task, guest_id: int, reason: str) -> None:
         await self._records.note(task, guest_id, failure=Failure(int(time.time()), self._files.node, reason, task.upid))
@@ -100,12 +106,12 @@ class Runs:
     @contextlib.asynccontextmanager
     async def _in_turn(self, task: Task, options: BackupOptions) -> AsyncIterator[None]:
         if self._turn.locked():
-            task.log("Waiting for another backup on this node.")
+            task.log(Message("Waiting for another backup on this node."))
         try:
             async with time_limit(options.lock_wait_s):
                 await self._turn.acquire()
         except TimeoutError:
-            raise TaskFailed("Timed out waiting for another backup on this node.") from None
+            raise TaskFailed(Message("Timed out waiting for another backup on this node.")) from None
         self.current = task.upid
         try:
             yield
@@ -136,7 +142,7 @@ class Runs:
 
     async def _back_up(self, task: _Part, found: Found, options: BackupOptions, archive: Archive) -> None:
         guest_id, began_s = found.guest_id, time.time()
-        task.log(f"Starting Backup of VM {guest_id} ({found.kind.value})")
+        task.log(Message("Starting Backup of VM {guest_id} ({value})", guest_id=guest_id, value=found.kind.value))
         task.step(f"{found.kind.title} {guest_id}", 0)
         folder = await archive.do("prepare", guest=guest_id)
         before = [each for each in await archive.do("list", guest=guest_id) if each["kind"] == found.kind.value]
@@ -160,7 +166,13 @@ class Runs:
         )
         await self._records.note(task, guest_id, good=good, failure=None)
         task.log(f"{archive.volid(name)}: {written['written'] / (1 << 20):.1f} MiB written")
-        task.log(f"Finished Backup of VM {guest_id} ({time.strftime('%H:%M:%S', time.gmtime(seconds))})")
+        task.log(
+            Message(
+                "Finished Backup of VM {guest_id} ({value})",
+                guest_id=guest_id,
+                value=time.strftime("%H:%M:%S", time.gmtime(seconds)),
+            )
+        )
         state = self._node.state()
         about = {"cluster": state and state.name or "standalone node", "node": found.node, "vmid": guest_id}
         await self._finish(task, options, archive, name, notes_of(options.notes_template, guestname=title, **about))
@@ -174,9 +186,13 @@ class Runs:
         is_suspect = (
             record.drill and record.drill.outcome == FAILED and record.good and record.drill.time >= record.good.time
         )
-        filled = {
-            folder: f"{archive.storage.name} is full. Delete backups there, or reduce the retention.",
-            buffer: f"The buffer in {beside} is full. Use a fleecing storage with more free space.",
+        filled: dict[str, str] = {
+            folder: Message(
+                "{name} is full. Delete backups there, or reduce the retention.", name=archive.storage.name
+            ),
+            buffer: Message(
+                "The buffer in {beside} is full. Use a fleecing storage with more free space.", beside=beside
+            ),
         }
         note = {unfinished.BACKUP: SAVING, unfinished.ARCHIVE: archive.storage.name, unfinished.BUFFER: buffer}
         async with self._holding.locked(task, guest_id, note) as config:
@@ -214,7 +230,11 @@ class Runs:
             check_protectable(self._node.rights, task.user, archive.storage, before)
         limit = sum(retention.read_retention(options.keep).values())
         if not options.remove and not options.protected and 0 < limit <= sum(not each["protected"] for each in before):
-            raise Conflict(f"There is a limit of {limit} backups. Delete one, or enable pruning for this backup.")
+            raise Conflict(
+                Message(
+                    "There is a limit of {limit} backups. Delete one, or enable pruning for this backup.", limit=limit
+                )
+            )
 
     async def _hook(self, task: _Part, options: BackupOptions, phase: str) -> None:
         if not options.script:

@@ -17,6 +17,7 @@ from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.properties import parse_properties
 from cluster.hypervisor.backups import Export
 from cluster.hypervisor.base import Run
+from cluster.message import Message
 from cluster.node.backup.archives import Archive
 from cluster.node.backup.holding import RUNNING, Holding
 from cluster.node.guests.assembly import Guests
@@ -63,7 +64,7 @@ class Saving:
             is_kept = True
         except QuireError:
             if self.guest_id not in await self.guests.hypervisor.running():
-                raise TaskFailed("The VM stopped during the backup.") from None
+                raise TaskFailed(Message("The VM stopped during the backup.")) from None
             raise
         finally:
             await self._forget_marks(is_kept)

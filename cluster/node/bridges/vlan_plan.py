@@ -14,6 +14,7 @@ from typing import Any
 
 from cluster.errors import TaskFailed
 from cluster.guests.vlans import ID_MAX, Vlan
+from cluster.message import Message
 
 GROUP = "8006"  # the device group of Quire's VLAN interfaces; no others are changed or deleted
 # A bridge without an address of its own takes the lowest one of its ports.
@@ -27,19 +28,39 @@ Links = Mapping[str, Link]
 def check(key: str, vlan: Vlan, links: Links) -> None:
     """Raises TaskFailed if the VLAN cannot be provided on this node."""
     if vlan.parent not in links:
-        raise TaskFailed(f"{key}: This node has no bridge {vlan.parent}. Create it under Datacenter → Networks.")
+        raise TaskFailed(
+            Message(
+                "{key}: This node has no bridge {parent}. Create it under Datacenter → Networks.",
+                key=key,
+                parent=vlan.parent,
+            )
+        )
     if kind_of(links[vlan.parent]) != "bridge":
-        raise TaskFailed(f"{key}: {vlan.parent} is not a Linux bridge, so VLANs cannot be applied. Use another bridge.")
+        raise TaskFailed(
+            Message(
+                "{key}: {parent} is not a Linux bridge, so VLANs cannot be applied. Use another bridge.",
+                key=key,
+                parent=vlan.parent,
+            )
+        )
     if vlan.trunks and not filters(links[vlan.parent]):
         raise TaskFailed(
-            f"{key}: trunks needs a VLAN-aware bridge. Enable vlan_filtering on {vlan.parent}, or remove trunks."
+            Message(
+                "{key}: trunks needs a VLAN-aware bridge. Enable vlan_filtering on {parent}, or remove trunks.",
+                key=key,
+                parent=vlan.parent,
+            )
         )
     if interface := _host_vlans(vlan.parent, links).get(vlan.tag):
         raise TaskFailed(f"{key}: {_taken(vlan.tag, interface, vlan.parent, links)}")
     for name in (vlan.bridge, vlan.uplink, vlan.parent_port):
         if name in links and not is_ours(links[name]):
             raise TaskFailed(
-                f"{key}: The interface {name} was not created by Quire. Rename it, or use it without a tag."
+                Message(
+                    "{key}: The interface {name} was not created by Quire. Rename it, or use it without a tag.",
+                    key=key,
+                    name=name,
+                )
             )
 
 
@@ -53,8 +74,14 @@ def warnings(key: str, vlan: Vlan, links: Links, port_vlans: Iterable[Link]) -> 
     is_carried = any(each["vlan"] <= vlan.tag <= each.get("vlanEnd", each["vlan"]) for each in carried)
     if vlan.tag and ports and filters(links[vlan.parent]) and not is_carried:
         yield (
-            f"{key}: No port of {vlan.parent} carries VLAN {vlan.tag}, so the guest cannot reach other hosts. "
-            f"Add it with: bridge vlan add dev {ports[0]} vid {vlan.tag}"
+            Message(
+                "{key}: No port of {parent} carries VLAN {tag}, so the guest cannot reach other hosts. Add it with: "
+                "bridge vlan add dev {ports} vid {tag}",
+                key=key,
+                parent=vlan.parent,
+                tag=vlan.tag,
+                ports=ports[0],
+            )
         )
 
 
@@ -160,6 +187,8 @@ def _host_vlans(bridge: str, links: Links) -> dict[int, str]:
 def _taken(number: int, interface: str, bridge: str, links: Links) -> str:
     other = links[interface].get("master")
     fix = (
-        f"Use the bridge {other} without a tag." if other else f"Add a bridge on {interface} and use it without a tag."
+        Message("Use the bridge {other} without a tag.", other=other)
+        if other
+        else Message("Add a bridge on {interface} and use it without a tag.", interface=interface)
     )
     return f"VLAN {number} does not reach {bridge}, because the host's interface {interface} receives it. {fix}"

@@ -12,6 +12,7 @@ from cluster.errors import QuireError, TaskFailed, Unavailable
 from cluster.guests import adoption
 from cluster.guests.config import GuestConfig
 from cluster.guests.vlans import Vlan, vlans_of
+from cluster.message import Message
 from cluster.node.bridges import iproute, vlan_plan
 from cluster.node.guests.files import GuestFiles
 
@@ -42,8 +43,13 @@ class VlanBridges:
                     await _provide(key, vlan, warn)
                 except (Unavailable, OSError) as error:
                     raise TaskFailed(
-                        f"{key}: The VLAN bridge {vlan.bridge} cannot be set up. Check that the kernel supports "
-                        f"VLAN filtering on bridges. {error}"
+                        Message(
+                            "{key}: The VLAN bridge {bridge} cannot be set up. Check that the kernel supports VLAN "
+                            "filtering on bridges. {error}",
+                            key=key,
+                            bridge=vlan.bridge,
+                            error=error,
+                        )
                     ) from None
 
     async def clean_up(self, files: GuestFiles) -> None:

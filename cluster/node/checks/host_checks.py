@@ -16,6 +16,7 @@ from cluster.health.hosts.checks import check_host, check_simulated, compare_hos
 from cluster.health.hosts.facts import Platform
 from cluster.health.hosts.findings import HostFinding, note
 from cluster.health.releases import is_before
+from cluster.message import Message
 from cluster.model import NodeState
 from cluster.node.checks.host_facts import HostCollector, HostFiles
 from cluster.node.checks.host_messages import HostChecksRequest, HostReport
@@ -76,7 +77,7 @@ class HostChecks:
     async def _collect(self, names: tuple[str, ...]) -> dict[str, HostReport]:
         """The reports of all nodes that respond in time, by name."""
         if len(self._pending) >= RUNNING_MAX:
-            raise Busy("Too many host checks are running. Try again in a few seconds.")
+            raise Busy(Message("Too many host checks are running. Try again in a few seconds."))
         request = HostChecksRequest(secrets.token_hex(8), names)
         if self._options.engine == "simulated":
             return {each.name: _simulated(request, each.name) for each in self._nodes() if not _obstacle(each)}
@@ -130,7 +131,7 @@ def _obstacle(node: NodeState) -> str:
     if node.local:
         return ""
     if not node.online:
-        return "the node is offline."
+        return Message("the node is offline.")
     if is_before(node.version, FIRST_RELEASE):
         return f"the node runs Quire {node.version}. Upgrade it to {FIRST_RELEASE} or later."
     return ""

@@ -16,6 +16,7 @@ from typing import Any
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NotFound, QuireError
 from cluster.health.findings import Finding
+from cluster.message import Message
 
 KEPT_MAX, RUNNING_MAX, FINDINGS_MAX = 8, 3, 400
 CHECK_S, WAIT_S = 60.0, 15.0
@@ -87,7 +88,7 @@ class Checks:
             async with time_limit(CHECK_S):
                 await work(tell)
         except TimeoutError:
-            tell([Finding("check", "error", f"The check timed out after {CHECK_S:g} s.")])
+            tell([Finding("check", "error", Message("The check timed out after {check_s} s.", check_s=f"{CHECK_S:g}"))])
         except QuireError as error:
             tell([Finding("check", "error", error.message)])
         except Exception as error:

@@ -21,6 +21,7 @@ from cluster.errors import Busy, NotInCluster
 from cluster.health.survey import UDP_PORT, Way
 from cluster.membership.preflight.mutual import Joiner, MemberAnswer, MembersAnswer
 from cluster.membership.preflight.surveyor import NAMES_MAX
+from cluster.message import Message
 from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
 from cluster.node.checks.surveyor import NodeSurveyor
 from cluster.node.status.replies import Replies
@@ -46,7 +47,7 @@ class Surveys:
         """What every member says that answers. Raises NotInCluster, Busy, Unavailable."""
         document = self._daemon.document()
         if document is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         if self._id:
             raise Busy("The members are being asked already. Try again in a few seconds.")
         begun_s, self._id, self._heard = time.monotonic(), secrets.token_hex(8), {}

@@ -20,6 +20,7 @@ from cluster.corosync import conf
 from cluster.errors import NotInCluster
 from cluster.health.findings import Finding, Severity, finding
 from cluster.health.preflight import CLOCK_ERROR_S, CLOCK_WARNING_S
+from cluster.message import Message
 from cluster.model import Node
 from cluster.node.certificates import certificate_authority, custom, first_start
 from cluster.node.certificates.own_files import version_of
@@ -174,7 +175,7 @@ def compare(document: conf.Document, heard: Mapping[int, Heard], certified: Mapp
                     "error",
                     f"{node.name} {certified[node.name]}.",
                     node.name,
-                    "Restart quire-node on that node to issue a new one.",
+                    Message("Restart quire-node on that node to issue a new one."),
                 )
             )
         if node.node_id not in heard:
@@ -182,16 +183,22 @@ def compare(document: conf.Document, heard: Mapping[int, Heard], certified: Mapp
                 finding(
                     "offline",
                     "error",
-                    f"{node.name} is not responding.",
+                    Message("{name} is not responding.", name=node.name),
                     node.name,
-                    "Start the node and check its links, or remove it if it has failed permanently.",
+                    Message("Start the node and check its links, or remove it if it has failed permanently."),
                 )
             )
         else:
             found += _compare_one(node, heard[node.node_id], document.config_version, digest, keys)
     if len(versions) > 1:
         found.append(
-            finding("version", "warning", f"Mixed versions: {', '.join(versions)}.", "", "Upgrade the older nodes.")
+            finding(
+                "version",
+                "warning",
+                Message("Mixed versions: {names}.", names=", ".join(versions)),
+                "",
+                Message("Upgrade the older nodes."),
+            )
         )
     engines = sorted({one.said.corosync for one in heard.values() if one.said.corosync})
     if len(engines) > 1:
@@ -199,9 +206,9 @@ def compare(document: conf.Document, heard: Mapping[int, Heard], certified: Mapp
             finding(
                 "corosync",
                 "warning",
-                f"Mixed corosync versions: {', '.join(engines)}.",
+                Message("Mixed corosync versions: {names}.", names=", ".join(engines)),
                 "",
-                "Upgrade the older nodes, one at a time.",
+                Message("Upgrade the older nodes, one at a time."),
             )
         )
     return found + _compare_stores(document.nodes(), heard)
@@ -215,9 +222,11 @@ def compare_certificates(
         finding(
             "certificate-served",
             "warning",
-            f"{node.name} serves a certificate that differs from the one in the cluster configuration.",
+            Message(
+                "{name} serves a certificate that differs from the one in the cluster configuration.", name=node.name
+            ),
             node.name,
-            "Run 'pvecm updatecerts' on that node, or restart quire-node.",
+            Message("Run 'pvecm updatecerts' on that node, or restart quire-node."),
         )
         for node in document.nodes()
         if node.node_id in heard
@@ -235,10 +244,14 @@ def compare_members(document: conf.Document, heard: Mapping[int, Heard]) -> list
         finding(
             "members",
             "error",
-            f"{names[node_id]} sees the nodes "
-            f"{','.join(map(str, one.said.members)) or 'none'}, others see {most or 'none'}.",
+            Message(
+                "{names} sees the nodes {names2}, others see {most}.",
+                names=names[node_id],
+                names2=",".join(map(str, one.said.members)) or "none",
+                most=most or "none",
+            ),
             names[node_id],
-            "Check its links and wait for the membership to settle.",
+            Message("Check its links and wait for the membership to settle."),
         )
         for node_id, one in sorted(heard.items())
         if node_id in names and ",".join(map(str, one.said.members)) != most
@@ -251,9 +264,9 @@ def lagging(document: conf.Document, late: Collection[int]) -> list[Finding]:
         finding(
             "lagging",
             "warning",
-            f"{node.name} has not acknowledged configuration changes for over 10 s.",
+            Message("{name} has not acknowledged configuration changes for over 10 s.", name=node.name),
             node.name,
-            "Check that node's disk and load.",
+            Message("Check that node's disk and load."),
         )
         for node in document.nodes()
         if node.node_id in late
@@ -267,10 +280,15 @@ def _compare_one(node: Node, one: Heard, version_: int, digest: str, key: str) -
             finding(
                 "configuration",
                 "error",
-                f"{node.name} has corosync.conf version {said.config_version} on its disk, not the "
-                f"cluster's version {version_}.",
+                Message(
+                    "{name} has corosync.conf version {config_version} on its disk, not the cluster's version "
+                    "{version}.",
+                    name=node.name,
+                    config_version=said.config_version,
+                    version=version_,
+                ),
                 node.name,
-                "Restart quire-node on that node to update the file.",
+                Message("Restart quire-node on that node to update the file."),
             )
         )
     if said.key_digest != key:
@@ -278,9 +296,9 @@ def _compare_one(node: Node, one: Heard, version_: int, digest: str, key: str) -
             finding(
                 "key",
                 "error",
-                f"{node.name} has a different corosync key.",
+                Message("{name} has a different corosync key.", name=node.name),
                 node.name,
-                "Copy authkey from another node, or remove and rejoin the node.",
+                Message("Copy authkey from another node, or remove and rejoin the node."),
             )
         )
     if not said.writable:
@@ -288,9 +306,9 @@ def _compare_one(node: Node, one: Heard, version_: int, digest: str, key: str) -
             finding(
                 "store",
                 "error",
-                f"{node.name} is read-only.",
+                Message("{name} is read-only.", name=node.name),
                 node.name,
-                "Open that node's web interface for the reason.",
+                Message("Open that node's web interface for the reason."),
             )
         )
     if abs(one.clock_s) > CLOCK_WARNING_S:
@@ -302,7 +320,7 @@ def _compare_one(node: Node, one: Heard, version_: int, digest: str, key: str) -
                 severity,
                 f"The clock of {node.name} is {abs(one.clock_s):.1f} s {way} this node's.",
                 node.name,
-                "Use the same NTP servers on both nodes.",
+                Message("Use the same NTP servers on both nodes."),
             )
         )
     return found
@@ -319,9 +337,16 @@ def _compare_stores(nodes: tuple[Node, ...], heard: Mapping[int, Heard]) -> list
                 finding(
                     "revision",
                     "warning",
-                    f"{name} is at revision {said.epoch}.{said.index}, others at {newest[0]}.{newest[1]}.",
+                    Message(
+                        "{name} is at revision {epoch}.{index}, others at {newest}.{newest2}.",
+                        name=name,
+                        epoch=said.epoch,
+                        index=said.index,
+                        newest=newest[0],
+                        newest2=newest[1],
+                    ),
                     name,
-                    "This is normal during changes; otherwise check the node's log.",
+                    Message("This is normal during changes; otherwise check the node's log."),
                 )
             )
         elif said.store_digest != digests:
@@ -329,9 +354,9 @@ def _compare_stores(nodes: tuple[Node, ...], heard: Mapping[int, Heard]) -> list
                 finding(
                     "digest",
                     "error",
-                    f"The configuration store of {name} differs from the other nodes'.",
+                    Message("The configuration store of {name} differs from the other nodes'.", name=name),
                     name,
-                    "Run 'pvecm store verify' on that node, then remove and rejoin it.",
+                    Message("Run 'pvecm store verify' on that node, then remove and rejoin it."),
                 )
             )
     return found

@@ -12,6 +12,7 @@ from cluster.guests.adoption import is_adopted
 from cluster.guests.keys import Kind
 from cluster.guests.lxc_adoption import config_of
 from cluster.hypervisor.containers.base import ContainerHost
+from cluster.message import Message
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Tasks
 from cluster.node.guests.provisioning import Provisioning
@@ -39,11 +40,13 @@ class ContainerAdoption:
         async with self._turn:
             found = next((each for each in await self._host.foreign() if PREFIX + each.name == uuid), None)
             if found is None:
-                raise NotFound(f"LXC on {self._files.node} has no unmanaged container with this name.")
+                raise NotFound(
+                    Message("LXC on {node} has no unmanaged container with this name.", node=self._files.node)
+                )
             config = config_of(found.name, found.text, psutil.virtual_memory().total)
             return await self._guests.claim(config, guest_id, user)
 
     def give_back(self, guest_id: int, user: str) -> str:
         if not is_adopted(self._files.here(guest_id).config):
-            raise Conflict("This container was not adopted from LXC.")
+            raise Conflict(Message("This container was not adopted from LXC."))
         return self._tasks.start("vzgiveback", str(guest_id), user, lambda task: self._files.remove(guest_id, user))

@@ -9,6 +9,7 @@ from cluster.guests import adoption, changes, container, schema, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import ContainerHost
+from cluster.message import Message
 from cluster.node.bridges.vlans import VlanBridges
 from cluster.node.guests.disks import Disks, Work
 from cluster.node.guests.files import GuestFiles
@@ -29,7 +30,7 @@ class ContainerPower:
     async def start(self, guest_id: int, user: str) -> str:
         self._files.here(guest_id)
         if await self.is_up(guest_id):
-            raise Conflict(f"CT {guest_id} already running")
+            raise Conflict(Message("CT {guest_id} already running", guest_id=guest_id))
         return self._tasks.start("vzstart", str(guest_id), user, lambda task: self.bring_up(task, guest_id))
 
     async def end(
@@ -68,7 +69,7 @@ class ContainerPower:
         def begin(config: GuestConfig) -> None:
             snapshots.check_unlocked(config)
             if config.main.get("template") == "1":
-                raise Conflict("you can't start a CT if it's a template")
+                raise Conflict(Message("you can't start a CT if it's a template"))
             changes.apply_pending(config)
 
         await self.launch(task, guest_id, lambda: self._files.change(guest_id, begin, task.user))
@@ -76,7 +77,7 @@ class ContainerPower:
     async def launch(self, task: Task, guest_id: int, before: Callable[[], Awaitable[None]] | None = None) -> None:
         """As its file stands, whatever lock it has."""
         if guest_id in await self.host.running() or guest_id in self._starting:
-            raise TaskFailed(f"CT {guest_id} already running")
+            raise TaskFailed(Message("CT {guest_id} already running", guest_id=guest_id))
         self._starting.add(guest_id)
         try:
             await self.check_host()
@@ -108,22 +109,29 @@ class ContainerPower:
         if await self.host.ended(guest_id, wait_s):
             return
         if not force:
-            raise TaskFailed(f"CT {guest_id} did not shut down within {wait_s:g} s.")
+            raise TaskFailed(
+                Message("CT {guest_id} did not shut down within {wait_s} s.", guest_id=guest_id, wait_s=f"{wait_s:g}")
+            )
         task.log(f"The container did not end within {wait_s:g} s; it is stopped.")
         await self.pull_plug(guest_id)
 
     async def pull_plug(self, guest_id: int) -> None:
         if guest_id in self._starting:
-            raise Conflict(f"CT {guest_id} is still starting. Try again.")
+            raise Conflict(Message("CT {guest_id} is still starting. Try again.", guest_id=guest_id))
         if guest_id in await self.host.running():
             await self.host.stop(guest_id)
         if not await self.host.ended(guest_id, GONE_S):
-            raise TaskFailed(f"CT {guest_id} has processes that cannot be killed. Check that its storage responds.")
+            raise TaskFailed(
+                Message(
+                    "CT {guest_id} has processes that cannot be killed. Check that its storage responds.",
+                    guest_id=guest_id,
+                )
+            )
 
     async def _of_running(self, type_: str, guest_id: int, user: str, work: Work, skip_lock: bool = False) -> str:
         config = self._files.here(guest_id).config
         if not skip_lock:
             snapshots.check_unlocked(config)
         if guest_id not in await self.host.running():
-            raise Conflict(f"CT {guest_id} not running")
+            raise Conflict(Message("CT {guest_id} not running", guest_id=guest_id))
         return self._tasks.start(type_, str(guest_id), user, work)

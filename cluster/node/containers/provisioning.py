@@ -15,6 +15,7 @@ from cluster.guests.drives import Wish
 from cluster.guests.keys import Kind, is_mount
 from cluster.guests.migration import storage_of
 from cluster.hypervisor.containers.base import Seed
+from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
 from cluster.node.guests.deleted import DeletedGuests
@@ -94,7 +95,11 @@ class ContainerProvisioning:
                 self.files.mac_prefix(),
             )
             if keys := container.reaches_host(values):
-                raise Conflict(f"{keys[0]} is a bind mount or host device and cannot be cloned. Remove it first.")
+                raise Conflict(
+                    Message(
+                        "{keys} is a bind mount or host device and cannot be cloned. Remove it first.", keys=keys[0]
+                    )
+                )
             if target is not None:
                 target.check_shares({storage or storage_of(each) for each in images_of(values).values()})
             values |= container.checked(given, os.urandom, {})
@@ -125,11 +130,11 @@ class ContainerProvisioning:
         def edit(config: GuestConfig) -> None:
             snapshots.check_unlocked(config)
             if config.snapshots:
-                raise Conflict("unable to create template, because CT contains snapshots")
+                raise Conflict(Message("unable to create template, because CT contains snapshots"))
             config.main["template"] = "1"
 
         if await self.power.is_up(guest_id):
-            raise Conflict("you can't convert a CT to template if the CT is running")
+            raise Conflict(Message("you can't convert a CT to template if the CT is running"))
         await self.files.change(guest_id, edit, user)
 
     async def destroy(self, guest_id: int, user: str, *, for_good: bool = False, force: bool = False) -> str:
@@ -139,7 +144,7 @@ class ContainerProvisioning:
             snapshots.check_unlocked(config := self.files.here(guest_id).config)
             check_protected(config, f"remove CT {guest_id}")
             if not force and await self.power.is_up(guest_id):
-                raise Conflict(f"unable to destroy CT {guest_id} - container is running")
+                raise Conflict(Message("unable to destroy CT {guest_id} - container is running", guest_id=guest_id))
 
         async def work(task: Task) -> None:
             await check()

@@ -16,6 +16,7 @@ from cluster.guests.drives import DriveWish, Wish, grown, owner_of
 from cluster.guests.migration import storage_of
 from cluster.guests.properties import parse_properties, render_properties, size_text
 from cluster.hypervisor.base import Run
+from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
@@ -46,7 +47,7 @@ class ContainerVolumes:
 
     def move(self, guest_id: int, disk: str, storage: str, user: str, delete: bool = False, digest: str = "") -> str:
         if storage_of(_volume(self._files.here(guest_id), disk)) == storage:
-            raise Conflict("you can't move to the same storage with same format")
+            raise Conflict(Message("you can't move to the same storage with same format"))
 
         async def work(task: Task) -> None:
             volume = _volume(found := self._files.here(guest_id), disk)
@@ -56,7 +57,7 @@ class ContainerVolumes:
                 self._disks.ownership.check("delete", guest_id, volume, ignoring=only(guest_id, disk))
             async with self.locked(task, guest_id, digest or found.digest, "disk", [volume, copies[volume]]):
                 if await self._power.is_up(guest_id):
-                    raise Conflict("cannot move volumes of a running container")
+                    raise Conflict(Message("cannot move volumes of a running container"))
                 await self.copy_moment(task, guest_id, copies)
                 await self.commit(task, guest_id, with_volumes({disk: found.config.main[disk]}, copies) | kept)
 
@@ -100,7 +101,7 @@ class ContainerVolumes:
         """By volume, what its copy for this guest is to be called."""
         wishes = [DriveWish(each, Wish.COPY, storage or storage_of(each), format="raw") for each in volumes]
         if folder := next((each.key for each in wishes if not each.key.endswith(".raw")), None):
-            raise Conflict(f"{folder} is not a raw image and cannot be copied.")
+            raise Conflict(Message("{folder} is not a raw image and cannot be copied.", folder=folder))
         return await self._disks.planned(guest_id, wishes)
 
     async def copy(self, task: Task, copies: Mapping[str, str]) -> None:

@@ -11,6 +11,7 @@ from collections.abc import Callable
 
 from cluster.corosync import conf
 from cluster.errors import InvalidInput
+from cluster.message import Message
 from cluster.model import Node
 
 log = logging.getLogger(__name__)
@@ -36,13 +37,16 @@ class HeldConfiguration:
         before = self.document or self._own_copy()
         try:
             self.document = members_of(text)
-            self.fault = " ".join(f"corosync.conf: {note}" for note in self.document.notes)
+            self.fault = " ".join(Message("corosync.conf: {note}", note=note) for note in self.document.notes)
         except InvalidInput as error:
             self.document = before
             meanwhile = (
-                f"Version {self.document.config_version} stays in effect until the file is fixed."
+                Message(
+                    "Version {config_version} stays in effect until the file is fixed.",
+                    config_version=self.document.config_version,
+                )
                 if self.document
-                else "The file is ignored until it is fixed."
+                else Message("The file is ignored until it is fixed.")
             )
             self.fault = f"{error.message} {meanwhile}"
         self.own = self._entry(self.document, before)
@@ -71,8 +75,8 @@ class HeldConfiguration:
 def members_of(text: bytes | None) -> conf.Document:
     """A corosync.conf that says whose members who is. Raises `InvalidInput`."""
     if text is None:
-        raise InvalidInput("The cluster's corosync.conf is missing.")
+        raise InvalidInput(Message("The cluster's corosync.conf is missing."))
     document = conf.parse(text)
     if not document.nodes() or not document.cluster_name:
-        raise InvalidInput("corosync.conf has no cluster name or no nodes.")
+        raise InvalidInput(Message("corosync.conf has no cluster name or no nodes."))
     return document

@@ -19,6 +19,7 @@ from cluster import codec
 from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError
 from cluster.events.recorded import Recorded, is_sound
+from cluster.message import Message
 from cluster.model import NodeState
 
 ASK_S = 2.0
@@ -100,7 +101,10 @@ class PeerEvents:
             fellow.answers, fellow.reason = False, error.message
             return
         except TimeoutError:
-            fellow.answers, fellow.reason = False, f"{node.name} did not answer within {ASK_S:g} s."
+            fellow.answers, fellow.reason = (
+                False,
+                Message("{name} did not answer within {ask_s} s.", name=node.name, ask_s=f"{ASK_S:g}"),
+            )
             return
         fellow.events.extend(event for event in answer.events if is_sound(event))
         fellow.newest = fellow.said = answer.newest

@@ -17,6 +17,7 @@ import msgspec
 
 from cluster.events import observe
 from cluster.events.recorded import Recorded
+from cluster.message import Message
 from cluster.model import ClusterState, TaskState
 from cluster.node.events.event_files import EventFile
 from cluster.replica.effects import Committed
@@ -68,10 +69,10 @@ class Recorder:
         last = self.events[-1] if self.events else None
         self._newest = last.number if last is not None else 0
         if last is None or last.code == "stopped":
-            self.record(Recorded("node", "started", self._node, "The Quire service started."))
+            self.record(Recorded("node", "started", self._node, Message("The Quire service started.")))
         else:
             self._newest += NUMBERS_LOST_MAX
-            sentence = "The Quire service started after an unclean shutdown."
+            sentence = Message("The Quire service started after an unclean shutdown.")
             self.record(Recorded("node", "started-unclean", self._node, sentence))
         self._file.append(self._take())  # at once, for the next life to know of this one
 
@@ -84,7 +85,7 @@ class Recorder:
 
     async def close(self) -> None:
         self._fold_now()
-        self.record(Recorded("node", "stopped", self._node, "The Quire service was stopped."))
+        self.record(Recorded("node", "stopped", self._node, Message("The Quire service was stopped.")))
         self._file.append(self._take())
 
     def _take(self) -> list[Recorded]:

@@ -17,6 +17,7 @@ from cluster.firewall.findings import Finding, findings
 from cluster.firewall.options import options_of, unused
 from cluster.firewall.protocols import TCP
 from cluster.firewall.verdicts import Packet, decide
+from cluster.message import Message
 from cluster.node.firewall.files import CLUSTER, FirewallFiles, guest_of, level_of, path_of
 from cluster.node.firewall.surroundings import attached, is_address, own_address_towards
 from cluster.node.guests.files import TRIES
@@ -46,10 +47,11 @@ class FirewallChanges:
         notes = [*file.notes, *unused(file, level)]
         if level == "guest" and options["enable"] == "1":
             if not is_on(self._files.read(CLUSTER), time.time()):
-                notes.append("The datacenter firewall is disabled, so no traffic is filtered.")
+                notes.append(Message("The datacenter firewall is disabled, so no traffic is filtered."))
             cards = (each.key for each in self._files.cards(guest_of(place)) if not each.filtered)
             notes += [
-                f"{key} is not filtered. Connect the NIC to a bridge and enable its Firewall option." for key in cards
+                Message("{key} is not filtered. Connect the NIC to a bridge and enable its Firewall option.", key=key)
+                for key in cards
             ]
         return asdict(file) | {"holds": options, "notes": notes, "digest": digest_of(self._files.text(place))}
 
@@ -66,14 +68,19 @@ class FirewallChanges:
     def _operations(self, place: str, edit: Edit, asker: Asker) -> list[AnyOperation]:
         files, path = self._files, path_of(place)
         if asker.digest and asker.digest != digest_of(files.text(place)):
-            raise Changed("detected modified configuration - file changed by other user? Try again.")
+            raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
         if files.trials.of(path) and not asker.trial_s:
-            raise Conflict("Another firewall change is pending confirmation. Confirm or revert it first.")
+            raise Conflict(Message("Another firewall change is pending confirmation. Confirm or revert it first."))
         file = files.read(place)
         apply(file, level_of(place), edit)
         self._check_rules(place, file, edit)
         if (why := self._shut_out(asker.address, {place: file})) and not self._shut_out(asker.address, {}):
-            reason = f"This change would lock you out: {asker.address} could no longer reach {files.guests.node}. {why}"
+            reason = Message(
+                "This change would lock you out: {address} could no longer reach {node}. {why}",
+                address=asker.address,
+                node=files.guests.node,
+                why=why,
+            )
             raise InvalidInput(reason, fields={"anyway": reason})
         data, stored = render(file), files.store.tree.read(path)
         return [

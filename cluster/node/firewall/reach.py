@@ -15,6 +15,7 @@ from cluster.firewall.filters import is_on
 from cluster.firewall.matches import service
 from cluster.firewall.protocols import MESSAGES, WITH_PORTS
 from cluster.firewall.verdicts import UNFILTERED, Packet, decide
+from cluster.message import Message
 from cluster.model import NodeState
 from cluster.node.firewall.files import CLUSTER, FirewallFiles
 from cluster.node.firewall.surroundings import attached, is_address, services
@@ -56,10 +57,10 @@ class Reach:
             return next((each for each in ends if each.address == name), End(name))
         named = [each for each in ends if name == str(each.guest_id or each.node).lower()]
         if not named:
-            raise wrong_field(field, "must be a node, a guest with a NIC, or an IP address")
+            raise wrong_field(field, Message("must be a node, a guest with a NIC, or an IP address"))
         found = next((each for each in named if each.address and address in ("", each.address)), named[0])
         if not is_address(address or found.address):
-            raise wrong_field(field, f"add its address, like {name} 192.0.2.7")
+            raise wrong_field(field, Message("add its address, like {name} 192.0.2.7", name=name))
         return End(address or found.address, found.node, found.guest_id, found.card)
 
     def explain(self, source: End, dest: End, proto: str, port: str) -> dict[str, Any]:

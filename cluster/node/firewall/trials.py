@@ -15,6 +15,7 @@ from urllib.parse import quote, unquote
 
 from cluster.access.names import ROOT
 from cluster.errors import NotFound, QuireError
+from cluster.message import Message
 from cluster.node.guests.files import Store
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 
@@ -72,7 +73,7 @@ class Trials:
     async def end(self, path: str, user: str, *, keep: bool) -> None:
         trial = self.of(path)
         if trial is None or (keep and self.is_over(path, trial)):
-            raise NotFound("No change is pending confirmation. It was already confirmed or reverted.")
+            raise NotFound(Message("No change is pending confirmation. It was already confirmed or reverted."))
         ending: list[AnyOperation] = [
             Expect(_record(path), trial.record),
             Expect(path, trial.digest),

@@ -23,6 +23,7 @@ from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, Unavailab
 from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
+from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import GuestTasks, Task
@@ -33,7 +34,7 @@ QUORUM_POLL_S, POLL_S = 0.05, 1.0
 ORDER_WAIT_S = 300.0  # for which a waiting guest holds back those that start after it
 HA_WAIT_S = 300.0  # after that, the start fails and HA tries another node
 RETRY_S, ATTEMPTS = 10.0, 10  # an NFS server that has just started opens no file for up to 90 s
-NO_QUORUM = "Waiting for quorum."
+NO_QUORUM = Message("Waiting for quorum.")
 # A task of these types takes the guest's start out of Quire's hands; one in STARTS only if it succeeds.
 STARTS = frozenset({"qmstart", "qmresume", "vzstart"})
 OVERRIDES = frozenset(
@@ -185,8 +186,8 @@ class BootStart:
         if message := await self._missing(config):
             return message
         if self._tasks.is_held(guest_id) or unfinished.noted(config) is not None:
-            return "Waiting for another task on this guest."
-        return "Waiting to retry the start." if time.monotonic() < self._retry_at_s.get(guest_id, 0.0) else ""
+            return Message("Waiting for another task on this guest.")
+        return Message("Waiting to retry the start.") if time.monotonic() < self._retry_at_s.get(guest_id, 0.0) else ""
 
     async def _start(self, task: Task, guest_id: int, config: GuestConfig) -> bool:
         """True if the guest is dealt with, False if the start is retried."""

@@ -20,6 +20,7 @@ from cluster.guests.console import screen_of, serial_of
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
+from cluster.message import Message
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Runner
 from cluster.node.guests.shared_line import SharedLine
@@ -102,13 +103,13 @@ class Consoles:
             if not text:
                 raise Conflict("A container has no screen: open its text console.")
             if guest_id not in await self._containers.running():
-                raise NotRunning(f"CT {guest_id} not running")
+                raise NotRunning(Message("CT {guest_id} not running", guest_id=guest_id))
             mode = found.config.main.get("cmode", "console")
             opening = partial(self._containers.console, guest_id, mode)
             return await (opening() if mode == "shell" else self._share(self._folder / str(guest_id) / mode, opening))
         device = serial_of(found.config.main, device) if text else screen_of(found.config.main)
         if guest_id not in await self._hypervisor.running():
-            raise NotRunning(f"VM {guest_id} not running")
+            raise NotRunning(Message("VM {guest_id} not running", guest_id=guest_id))
         socket = self._folder / str(guest_id) / device
         if not text:
             return await self._hypervisor.console(guest_id, socket)

@@ -17,6 +17,7 @@ from cluster.guests.keys import series_of
 from cluster.guests.ownership import is_disk_image
 from cluster.guests.properties import parse_properties, render_properties
 from cluster.hypervisor.base import Hypervisor, written_to
+from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.firmware import FirmwareState
@@ -49,7 +50,7 @@ class DiskMoves:
         found, volume = self._found(guest_id, disk, digest)
         format = format or self._disks.format_of(storage)
         if volume.startswith(f"{storage}:") and volume.endswith(f".{format}"):
-            raise Conflict("you can't move to the same storage with same format")
+            raise Conflict(Message("you can't move to the same storage with same format"))
         if delete and _is_in_snapshots(found.config, volume):
             raise Conflict("you can't move a disk with snapshots and delete the source")
         if delete and owner_of(volume) == guest_id:
@@ -215,7 +216,7 @@ class DiskMoves:
         found = self._files.here(guest_id)
         snapshots.check_unlocked(found.config)
         if digest and digest != found.digest:
-            raise Changed("detected modified configuration - file changed by other user? Try again.")
+            raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
         volume = _volume_of(found.config, disk)
         if cloud_init.is_disc(volume):
             reason = f"{disk} is a cloud-init drive: remove it, and add it again on the other storage"

@@ -11,6 +11,7 @@ from weakref import WeakValueDictionary
 from cluster.errors import InvalidInput, NotFound, QuireError
 from cluster.guests.drives import DriveWish, Wish, owner_of
 from cluster.guests.source import Source
+from cluster.message import Message
 from cluster.node.guests.holders import Task
 from cluster.node.guests.ownership import Ignored, Ownership, nothing
 from cluster.storage import names
@@ -42,7 +43,7 @@ class Disks:
     def _check_holds_disks(self, storage: str, field: str) -> None:
         """Any other storage does not list its images, so a name that is taken would look free."""
         if not {"images", "rootdir"} & set(self._storage(storage).content):
-            reason = f"storage '{storage}' does not support disk images"
+            reason = Message("storage '{storage}' does not support disk images", storage=storage)
             raise InvalidInput(f"{reason}: add that content type, or choose another storage.", fields={field: reason})
 
     def in_turn(self, guest_id: int, work: Work) -> Work:

@@ -12,6 +12,7 @@ from cluster.guests import adoption, creation
 from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.identifiers import allowed
 from cluster.guests.keys import Kind
+from cluster.message import Message
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write, digest_of
 from cluster.replica.tree import Tree
 
@@ -161,7 +162,7 @@ class GuestFiles:
         for _ in range(TRIES):
             found = [self.here(guest_id) for guest_id in guest_ids]
             if digest and digest != found[0].digest:
-                raise Changed("detected modified configuration - file changed by other user? Try again.")
+                raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
             result = edit([each.config for each in found])
             changed = [(each, data) for each in found if digest_of(data := render(each.config)) != each.digest]
             if not changed:

@@ -11,6 +11,7 @@ from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import memory_volume
 from cluster.hypervisor.base import Hypervisor
+from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Task
@@ -29,7 +30,7 @@ class Hibernation:
 
     async def enter(self, task: Task, guest_id: int, storage: str) -> None:
         if guest_id not in await self._hypervisor.running():
-            raise TaskFailed(f"VM {guest_id} not running")
+            raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id))
         storage = storage or storage_for_memory(self._files.here(guest_id).config)
         volume = memory_volume(storage, guest_id, "suspend")
         await self._disks.free(

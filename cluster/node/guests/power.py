@@ -24,6 +24,7 @@ from cluster.guests.keys import is_drive
 from cluster.guests.machine import describe
 from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Happening, Hypervisor, Run
+from cluster.message import Message
 from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests.cloud_init import write_disc
 from cluster.node.guests.disks import Disks
@@ -213,7 +214,7 @@ class PowerControl:
 
     async def ask_to_end(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
         if guest_id not in await self._hypervisor.running():
-            raise TaskFailed(f"VM {guest_id} not running")
+            raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id))
         with self._waiting(guest_id) as ended:
             try:
                 await self._until_gone(guest_id, ended, wait_s, ask=True)
@@ -239,7 +240,7 @@ class PowerControl:
         self, type_: str, guest_id: int, user: str, work: Callable[[Task], Awaitable[None]], skip_lock: bool = False
     ) -> str:
         if not skip_lock and self._files.settings(guest_id).get("lock") == "migrate":
-            raise Conflict("VM is locked (migrate)")
+            raise Conflict(Message("VM is locked (migrate)"))
         return self._tasks.start(type_, str(guest_id), user, work)
 
     def _simple(self, type_: str, guest_id: int, user: str, act: Callable[[int], Awaitable[None]]) -> str:
@@ -249,7 +250,7 @@ class PowerControl:
             try:
                 await act(guest_id)
             except NotFound:
-                raise TaskFailed(f"VM {guest_id} not running") from None
+                raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id)) from None
 
         return self._begin(type_, guest_id, user, work)
 

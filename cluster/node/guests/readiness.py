@@ -9,6 +9,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.guests.requirements import requirements
 from cluster.hypervisor.base import Hypervisor
+from cluster.message import Message
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage import fstab
 from cluster.storage.subprocesses import Subprocesses
@@ -21,7 +22,7 @@ class Readiness:
     async def missing(self, config: GuestConfig) -> str:
         """The first thing to wait for, as a message, or ""."""
         if config.kind is Kind.MACHINE and (problem := (await self._hypervisor.abilities()).problem):
-            return f"Waiting for libvirt. {problem}"
+            return Message("Waiting for libvirt. {problem}", problem=problem)
         needed = requirements(config)
         for name in needed.storages:
             if message := self._storage(name):
@@ -34,8 +35,11 @@ class Readiness:
             except Unavailable:
                 mount_point = path
             if mount_point:
-                return f"Waiting for the mount at {mount_point}."
-        return next((f"Waiting for bridge {name}." for name in needed.bridges if not _has_interface(name)), "")
+                return Message("Waiting for the mount at {mount_point}.", mount_point=mount_point)
+        return next(
+            (Message("Waiting for bridge {name}.", name=name) for name in needed.bridges if not _has_interface(name)),
+            "",
+        )
 
     def _storage(self, name: str) -> str:
         """A storage that is not configured for this node will not appear by itself: the start reports that."""
@@ -45,7 +49,7 @@ class Readiness:
             return ""
         if storage.disabled or not storage.is_used or not storage.is_for(self._node):
             return ""
-        return f"Waiting for storage {name}." if self._storages.room(name) is None else ""
+        return Message("Waiting for storage {name}.", name=name) if self._storages.room(name) is None else ""
 
 
 def _has_interface(name: str) -> bool:

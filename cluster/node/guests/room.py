@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from cluster.errors import InvalidInput
 from cluster.guests.drives import DriveWish, Wish
+from cluster.message import Message
 
 MIB, GIB = 1 << 20, 1 << 30
 
@@ -26,7 +27,7 @@ class Room:
         if left is not None and mib * MIB > left:
             raise InvalidInput(
                 f"The machine needs {mib} MiB of memory, and this node has {left // MIB} MiB left.",
-                fields={"memory": f"exceeds the {left // MIB} MiB that are free on the node"},
+                fields={"memory": Message("exceeds the {left} MiB that are free on the node", left=left // MIB)},
             )
 
     def check_disks(self, wishes: Iterable[DriveWish]) -> None:

@@ -7,9 +7,20 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from cluster.access import domains
-from cluster.control.access_requests import SessionEnd, SessionEndAll, SessionList, SignOut
 from cluster.control.conversation import Handler
-from cluster.control.requests import CheckCsrf, CheckTicket, ClusterMark, Login, RenewAfterJoin, Request, WebFiles
+from cluster.control.request import Request
+from cluster.control.session_requests import (
+    CheckCsrf,
+    CheckTicket,
+    ClusterMark,
+    Login,
+    RenewAfterJoin,
+    SessionEnd,
+    SessionEndAll,
+    SessionList,
+    SignOut,
+    WebFiles,
+)
 from cluster.errors import Unauthenticated, Unavailable
 from cluster.node.access import needs, tickets
 from cluster.node.access.sign_in import REFUSED

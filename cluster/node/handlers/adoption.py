@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control import guest_requests as ask
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.guests.adoption import CHANGEABLE, check_native
 from cluster.node.containers.adoption import PREFIX
 from cluster.node.guests.files import GuestFiles

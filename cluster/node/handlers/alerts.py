@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control.alert_requests import AlertRemove, Alerts, AlertSet, AlertTest
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.formats.sections import Section
 
 if TYPE_CHECKING:

@@ -9,9 +9,10 @@ from cluster.access.names import ROOT
 from cluster.availability import decisions
 from cluster.control import availability_requests as ask
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import Conflict, NotFound, wrong_field
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.node.availability import fence_devices
 
 if TYPE_CHECKING:
@@ -53,7 +54,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
     async def move(request: ask.MoveResource) -> Any:
         sid = changes.resource(request.sid)
         if files.status.disarm:
-            raise Conflict("High availability is disarmed.")
+            raise Conflict(Message("High availability is disarmed."))
         along, blocking = changes.blocking(sid, member(request.node))
         if not blocking:
             await changes.command(f"{request.how} {sid} {request.node}", request.user)
@@ -75,7 +76,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
             node.cluster_log.write(f"{subject} is confirmed to be off.", user=user, tag="ha")
             subject = f"{subject} {fence.serial}"
         elif name == "disarm-ha" and subject not in ("freeze", "ignore"):
-            raise wrong_field("resource-mode", "Must be freeze or ignore.")
+            raise wrong_field("resource-mode", Message("Must be freeze or ignore."))
         elif name.endswith("-maintenance"):
             member(subject)
         return await changes.command("arm-ha" if name == "arm-ha" else f"{name} {subject}", user)

@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Any
 from cluster.backup import record, retention
 from cluster.control import backup_requests as ask
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import NotFound, wrong_field
+from cluster.message import Message
 from cluster.node.access.volumes import may_read
 from cluster.node.backup import pruning
 from cluster.node.guests.holders import Task
@@ -78,7 +79,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     async def restore(request: ask.RestoreBackup) -> Any:
         if request.type not in ("qemu", "lxc"):
-            raise wrong_field("type", "must be qemu or lxc")
+            raise wrong_field("type", Message("must be qemu or lxc"))
         upid, guest_id = await backups.restoring.guest(request)
         return {"upid": upid, "vmid": guest_id}
 

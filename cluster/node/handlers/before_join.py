@@ -6,9 +6,9 @@ import asyncio
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cluster.control.before_join_requests import FormerStores, UndoJoin
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.membership_requests import FormerStores, UndoJoin
+from cluster.control.request import Request
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

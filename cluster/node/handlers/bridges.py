@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.node_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove
-from cluster.control.requests import Request
+from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove
+from cluster.control.request import Request
 from cluster.node.simulation import hardware
 
 if TYPE_CHECKING:

@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.node_requests import CustomCertificateRemove, CustomCertificateSet
-from cluster.control.requests import Request
+from cluster.control.host_requests import CustomCertificateRemove, CustomCertificateSet
+from cluster.control.request import Request
 from cluster.errors import Conflict, InvalidInput
 from cluster.node.certificates import custom
 from cluster.node.certificates.listing import certificate_row

@@ -9,13 +9,15 @@ from cluster.control.check_requests import (
     CheckHost,
     CheckJoin,
     CheckMembers,
+    CheckNode,
     CheckState,
     MembersPreflight,
     RemoveLeftovers,
     TokenPreflight,
+    VerifyCluster,
 )
 from cluster.control.conversation import Handler
-from cluster.control.requests import CheckNode, Request, VerifyCluster, as_plain
+from cluster.control.request import Request, as_plain
 from cluster.corosync import names
 from cluster.errors import Conflict, InvalidInput, NotInCluster
 from cluster.health.findings import Finding
@@ -23,6 +25,7 @@ from cluster.membership.preflight import mutual as check_together
 from cluster.membership.preflight.mutual import Joiner
 from cluster.membership.preflight.surveyor import NONCE_BYTES
 from cluster.membership.workflow.clock import SystemClock
+from cluster.message import Message
 from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.now import check_now
 from cluster.node.checks.running import Checks, Tell
@@ -62,10 +65,10 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
         async def work(tell: Tell) -> None:
             def answered(name: str, one: Heard) -> None:
-                tell([Finding("answer", "ok", f"{name} responded.", node=name)])
+                tell([Finding("answer", "ok", Message("{name} responded.", name=name), node=name)])
 
             _, findings = await verification.verify(answered)
-            tell(findings or [Finding("alike", "ok", "All nodes are consistent.")])
+            tell(findings or [Finding("alike", "ok", Message("All nodes are consistent."))])
 
         return {"id": checks.start("verify", work)}
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.requests import (
+from cluster.control.membership_requests import (
     AddNode,
     ClusterConfig,
     CreateCluster,
@@ -16,20 +16,20 @@ from cluster.control.requests import (
     RemovalPlan,
     RemovedNodes,
     RemoveNode,
-    Request,
     UndoAddNode,
     UndoRemoval,
-    as_plain,
 )
+from cluster.control.request import Request, as_plain
 from cluster.corosync import conf
 from cluster.errors import Conflict, NotFound, NotInCluster, Unavailable
 from cluster.membership.join import invitation
 from cluster.membership.join.link_choice import likely_addresses
+from cluster.message import Message
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts
 
-NOT_CLUSTERED = "This node is not in a cluster."
+NOT_CLUSTERED = Message("This node is not in a cluster.")
 
 
 def handlers(node: Parts) -> dict[type[Request], Handler]:
@@ -50,7 +50,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
             raise NotInCluster("node is not in a cluster, no join info available!")
         preferred = request.node or node.options.name
         if document.node(preferred) is None:
-            raise NotFound(f"No node named {preferred} is part of the cluster.")
+            raise NotFound(Message("No node named {preferred} is part of the cluster.", preferred=preferred))
         state = node.publisher.state
         nodes = []
         for section in document.node_sections():
@@ -127,8 +127,10 @@ def check_clustered(node: Parts) -> None:
 def check_free(node: Parts) -> None:
     document = node.document()
     if document is not None:
-        raise Conflict(f"This node is already a member of the cluster {document.cluster_name}.")
+        raise Conflict(
+            Message("This node is already a member of the cluster {cluster_name}.", cluster_name=document.cluster_name)
+        )
     if node.local_store.replica.blank:
-        raise Conflict("This node is joining a cluster right now.")
+        raise Conflict(Message("This node is joining a cluster right now."))
     if node.local_store.clustered:
         raise Conflict(f"This node is in a cluster already. {node.local_store.configuration_fault}")

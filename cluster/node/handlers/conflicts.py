@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request, StoreConflict, StoreConflictRestore, StoreConflicts
+from cluster.control.request import Request
+from cluster.control.store_requests import StoreConflict, StoreConflictRestore, StoreConflicts
 from cluster.errors import Conflict as Contradiction
 from cluster.errors import NotFound
 from cluster.node.handlers.history import node_name

@@ -9,8 +9,9 @@ from cluster.control import console_requests as ask
 from cluster.control.conversation import Handler, LineHandler
 from cluster.control.line import Line
 from cluster.control.proof import ReplayCache, check_proof
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import NotInCluster
+from cluster.message import Message
 from cluster.node import peer_lines
 from cluster.node.access.volumes import demand_read
 from cluster.node.replication.messages import CopyCall
@@ -44,7 +45,7 @@ def lines(node: Parts) -> dict[type[Request], LineHandler]:
     async def for_peer(request: ask.PeerLine) -> Line:
         key = node.keys.corosync()
         if not key:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), seen)
         wanted = peer_lines.read(request.body)
         if isinstance(wanted, peer_lines.ImageWanted):

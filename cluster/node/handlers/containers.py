@@ -8,7 +8,7 @@ from cluster.access.names import ROOT
 from cluster.control import guest_requests as ask
 from cluster.control.container_requests import ContainerInterfaces, CreateContainer, GuestKind
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import Conflict, Forbidden, InvalidInput
 from cluster.guests import container, creation, schema
 from cluster.guests.config import Values
@@ -17,6 +17,7 @@ from cluster.guests.keys import Kind
 from cluster.guests.migration import storage_of
 from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.containers.base import Seed
+from cluster.message import Message
 from cluster.node.access.guest_settings import demand_for_values
 from cluster.node.access.volumes import demand_read
 from cluster.node.containers.volumes import images_of
@@ -137,7 +138,7 @@ def _of_guests(node: Parts) -> dict[type[Request], Handler]:
             return {"upid": own.volumes.move(guest_id, disk, request.storage, user, request.delete, request.digest)}
         key = request.other_disk or disk
         if any([await own.power.is_up(each) for each, its in ((guest_id, disk), (request.other, key)) if "mp" in its]):
-            raise Conflict("cannot move volumes of a running container")
+            raise Conflict(Message("cannot move volumes of a running container"))
         if disk.startswith("unused") and not key.startswith("unused"):
             raise InvalidInput("It has no mount point.", fields={"target-volume": "must be like unused0"})
         return {"upid": node.guests.disk_moves.to_guest(guest_id, disk, request.other, key, user, request.digest)}
@@ -193,5 +194,5 @@ def _check(node: Parts, values: Values, user: str, *, privileged: bool) -> None:
 
 def _check_storage(node: Parts, key: str, storage: str) -> None:
     if storage and "rootdir" not in node.storages.one(storage).content:
-        reason = f"Storage {storage} does not allow container volumes."
+        reason = Message("Storage {storage} does not allow container volumes.", storage=storage)
         raise InvalidInput(reason, fields={key: reason})

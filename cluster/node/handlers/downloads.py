@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 from cluster.control.container_requests import PullImage
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.control.storage_requests import Download, LookAtAddress
 from cluster.errors import InvalidInput
 from cluster.node.access.rights import Rights

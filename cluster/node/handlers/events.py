@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
 from cluster.control.event_requests import ClusterEvents
-from cluster.control.requests import Request
+from cluster.control.request import Request
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

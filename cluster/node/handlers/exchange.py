@@ -15,9 +15,11 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
 from cluster.control.job_requests import Rescue
-from cluster.control.requests import Request, StoreExchange, StoreExport, StoreImport
+from cluster.control.request import Request
+from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
 from cluster.errors import Conflict, InvalidInput
 from cluster.membership.removal.rescue import rescued
+from cluster.message import Message
 from cluster.node.handlers.store_access import may_change
 from cluster.replica.tree import Tree
 from cluster.store import exchange
@@ -88,7 +90,7 @@ def _check_alone(node: Parts) -> None:
     if node.local_store.clustered:
         raise Conflict("This node is in a cluster, whose configuration is not one node's to replace.")
     if node.workflows.busy:
-        raise Conflict("This node is joining or creating a cluster right now.")
+        raise Conflict(Message("This node is joining or creating a cluster right now."))
 
 
 def _ready(folder: Path) -> Path:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
 from cluster.control.link_requests import PlanExpected, SetExpected
-from cluster.control.requests import Request, as_plain
+from cluster.control.request import Request, as_plain
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts

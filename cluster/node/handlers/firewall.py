@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control import firewall_requests as ask
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import Conflict, wrong_field
 from cluster.firewall.edits import Edit
 from cluster.firewall.filters import is_on
 from cluster.firewall.protocols import MACROS
 from cluster.guests.keys import Kind
+from cluster.message import Message
 from cluster.node.firewall.changes import Asker
 from cluster.node.firewall.files import CLUSTER, level_of, path_of
 from cluster.node.firewall.reach import connect
@@ -60,7 +61,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
         trial = firewall.trials.of(path := path_of(request.place))
         could_shut_out = request.place in (CLUSTER, own) and is_on(firewall.files.read(CLUSTER), time.time())
         if request.keep and could_shut_out and trial and trial.record not in firewall.loading.tried:
-            raise Conflict(firewall.loading.problem or "The change has not been applied yet. Try again.")
+            raise Conflict(firewall.loading.problem or Message("The change has not been applied yet. Try again."))
         await firewall.trials.end(path, request.user, keep=request.keep)
 
     async def explain(request: ask.ExplainReach) -> Any:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control import guest_requests as ask
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import Conflict, InvalidInput
 from cluster.guests import snapshots
 from cluster.guests.config import Values

@@ -12,13 +12,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from cluster.control.conversation import Handler
-from cluster.control.requests import (
-    Request,
-    StoreDiff,
-    StoreHistory,
-    StoreRestore,
-    StoreShow,
-)
+from cluster.control.request import Request
+from cluster.control.store_requests import StoreDiff, StoreHistory, StoreRestore, StoreShow
 from cluster.corosync import conf
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, NotFound, Unavailable

@@ -6,7 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.node_requests import (
+from cluster.control.host_requests import (
     HostDns,
     HostJournal,
     HostNames,
@@ -17,7 +17,7 @@ from cluster.control.node_requests import (
     NodeCertificates,
     QdeviceStatus,
 )
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.node.certificates.listing import list_certificates
 from cluster.node.host import journal, packages, services, settings
 from cluster.node.membership import qdevice

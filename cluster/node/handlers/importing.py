@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.import_requests import ContentTaken, PlanImport
-from cluster.control.requests import Request, as_plain
+from cluster.control.membership_requests import ContentTaken, PlanImport
+from cluster.control.request import Request, as_plain
 from cluster.membership.join import import_content
 from cluster.membership.join.import_plan import Taken, plan_import
 

@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, Any
 from cluster.backup.calendar import read_event
 from cluster.control import job_requests as ask
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import wrong_field
+from cluster.message import Message
 from cluster.node.backup.jobs import overview
 
 if TYPE_CHECKING:
@@ -88,4 +89,4 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
 def _within(name: str, count: int, count_max: int) -> None:
     if not 1 <= count <= count_max:
-        raise wrong_field(name, f"must be a number from 1 to {count_max}")
+        raise wrong_field(name, Message("must be a number from 1 to {count_max}", count_max=count_max))

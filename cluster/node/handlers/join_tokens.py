@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.requests import JoinInfo, Request, as_plain
+from cluster.control.membership_requests import JoinInfo
+from cluster.control.request import Request, as_plain
 from cluster.control.token_requests import TokenAdd, TokenCreate, TokenOpen, TokenRevoke, TokenRows
 from cluster.errors import NotInCluster
 from cluster.membership.join import invitation

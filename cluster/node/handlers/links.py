@@ -15,10 +15,11 @@ from cluster.control.link_requests import (
     PlanLinks,
     RevertLinks,
 )
-from cluster.control.requests import Request, as_plain
+from cluster.control.request import Request, as_plain
 from cluster.corosync import conf
 from cluster.errors import InvalidInput, NotFound, NotInCluster
 from cluster.membership.links.move_node import Move
+from cluster.message import Message
 from cluster.model import Link, LinkState, Node
 from cluster.node.links.history import FRAMES
 
@@ -32,7 +33,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
     async def links(request: Links) -> Any:
         document = node.document()
         if document is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         told = {one.node_id: node.board.card(one.node_id).link_states for one in document.nodes()}
         if (own := document.node(node.options.name)) is not None:
             told[own.node_id] = (await node.links.measure())[0]
@@ -41,12 +42,12 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
     async def history(request: LinkHistory) -> Any:
         document = node.document()
         if document is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         if request.frame not in FRAMES:
-            raise InvalidInput("not a time", fields={"frame": "must be hour or day"})
+            raise InvalidInput("not a time", fields={"frame": Message("must be hour or day")})
         one, other = document.node(request.node), document.node(request.peer)
         if one is None or other is None or one is other:
-            raise NotFound("Specify two different nodes of the cluster.")
+            raise NotFound(Message("Specify two different nodes of the cluster."))
         rows = node.link_history.rows
         return {
             "step_s": FRAMES[request.frame].step_s,
@@ -68,7 +69,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     async def revert(request: RevertLinks) -> Any:
         if await node.link_changes.host.trial() is None:
-            raise NotFound("No link change is pending.")
+            raise NotFound(Message("No link change is pending."))
         await node.link_changes.host.go_back()
 
     async def trial(request: LinkTrial) -> Any:

@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from cluster.control.conversation import Handler
+from cluster.control.membership_requests import PeerStanding
 from cluster.control.proof import ReplayCache, check_proof
-from cluster.control.requests import PeerStanding, Request
+from cluster.control.request import Request
 from cluster.corosync import names
 from cluster.corosync.conf import Document
 from cluster.errors import InvalidInput, Unauthenticated

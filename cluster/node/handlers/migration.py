@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control import migration_requests as ask
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import InvalidInput
 from cluster.guests.migration import Host, Migrant, Plan, devices_of, is_iso, plan, storage_map
 from cluster.guests.placement import share

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
 from cluster.control.node_requests import ForwardCall, LocateNode, NodeCounts, NodeHistory
-from cluster.control.requests import Request, as_plain
+from cluster.control.request import Request, as_plain
 from cluster.errors import InvalidInput
 from cluster.node.metrics.archive import FRAMES
 from cluster.replica.tree import TREE_SIZE_MAX

@@ -9,7 +9,7 @@ from cluster.access.names import realm_of
 from cluster.access.user_cfg import User
 from cluster.control.conversation import Handler
 from cluster.control.realm_requests import OpenIdAddress, OpenIdLogin
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.node.access.openid import Answer
 from cluster.node.handlers.access import issue
 

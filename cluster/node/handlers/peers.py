@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
 from cluster.control.event_requests import PeerEvents
+from cluster.control.node_requests import PeerHistory
 from cluster.control.proof import ReplayCache, check_proof
-from cluster.control.requests import PeerHistory, Request
+from cluster.control.request import Request
 from cluster.errors import NotInCluster, Unauthenticated
+from cluster.message import Message
 from cluster.node.events import peer_events
 from cluster.node.store import catch_up
 
@@ -27,7 +29,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
     def check(request: PeerHistory | PeerEvents) -> None:
         key = node.keys.corosync()
         if not key:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), seen)
 
     async def events(request: PeerEvents) -> Any:

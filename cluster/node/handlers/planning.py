@@ -6,8 +6,17 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.plan_requests import Plan, PlanUndoRemoval, Rename, RenewCertificate
-from cluster.control.requests import AddNode, CreateCluster, JoinCluster, LeaveCluster, Request, as_plain
+from cluster.control.membership_requests import (
+    AddNode,
+    CreateCluster,
+    JoinCluster,
+    LeaveCluster,
+    Plan,
+    PlanUndoRemoval,
+    Rename,
+    RenewCertificate,
+)
+from cluster.control.request import Request, as_plain
 from cluster.errors import NoQuorum, QuireError
 from cluster.membership.workflow.dry_run import Foretold
 from cluster.node.certificates import first_start

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.access import pools
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.control.storage_requests import PoolAdd, PoolChange, PoolRemove, Pools
 from cluster.node.access.directory import Draft
 

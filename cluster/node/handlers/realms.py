@@ -6,11 +6,12 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 from cluster.access import domains, realm_sync
-from cluster.control.access_requests import RealmAdd, RealmChange, RealmList, RealmRemove, RealmShow, RealmSync
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.realm_requests import RealmAdd, RealmChange, RealmList, RealmRemove, RealmShow, RealmSync
+from cluster.control.request import Request
 from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.node.access import ldap
 from cluster.node.access.directory import Draft
 from cluster.node.access.people import Reader
@@ -53,7 +54,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     async def change(request: RealmChange) -> Any:
         if request.digest is not None and request.digest != directory.digest(domains.PATH):
-            raise Conflict("The realms were changed by someone else. Reload them and try again.")
+            raise Conflict(Message("The realms were changed by someone else. Reload them and try again."))
 
         def edit(draft: Draft) -> None:
             domains.change(draft.realms, request.realm, request.settings, tuple(request.delete))

@@ -10,7 +10,7 @@ from cluster.access.privileges import BUILT_IN
 from cluster.access.user_cfg import kind_of
 from cluster.control import access_requests as ask
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import InvalidInput
 from cluster.node.access.directory import Draft
 from cluster.node.access.needs import GROUPS

@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.node_requests import RootSession
-from cluster.control.requests import Request
+from cluster.control.request import Request
+from cluster.control.session_requests import RootSession
 from cluster.errors import Unavailable
 from cluster.node.access import tickets
 

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.access import edits
 from cluster.access.tfa import LISTED
-from cluster.control import access_requests as ask
+from cluster.control import session_requests
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import InvalidInput
 from cluster.node.access.directory import Draft
 from cluster.node.access.needs import has_over
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 def handlers(node: Parts) -> dict[type[Request], Handler]:
     directory, rights = node.access.directory, node.access.rights
 
-    async def listing(request: ask.FactorsList) -> Any:
+    async def listing(request: session_requests.FactorsList) -> Any:
         factors = directory.factors()
         return [
             {"userid": name, "entries": factors.described(name), **locks(factors.user(name))}
@@ -29,18 +29,18 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
             if name == request.user or has_over(rights, request.user, name, "User.Modify", "Sys.Audit")
         ]
 
-    async def of_user(request: ask.FactorsOf) -> Any:
+    async def of_user(request: session_requests.FactorsOf) -> Any:
         edits.user(directory.users(), request.userid)
         return directory.factors().described(request.userid)
 
-    async def add(request: ask.FactorAdd) -> Any:
+    async def add(request: session_requests.FactorAdd) -> Any:
         edits.user(directory.users(), request.userid)
         await _confirm(request)
         return await directory.change(
             lambda draft: node.access.enrolment.add(draft.factors, request.userid, request), user=request.user
         )
 
-    async def change(request: ask.FactorChange) -> Any:
+    async def change(request: session_requests.FactorChange) -> Any:
         await _confirm(request)
 
         def edit(draft: Draft) -> None:
@@ -52,23 +52,25 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
         await directory.change(edit, user=request.user)
 
-    async def remove(request: ask.FactorRemove) -> Any:
+    async def remove(request: session_requests.FactorRemove) -> Any:
         await _confirm(request)
         await directory.change(lambda draft: draft.factors.remove(request.userid, request.id), user=request.user)
 
-    async def unlock(request: ask.FactorsUnlock) -> Any:
+    async def unlock(request: session_requests.FactorsUnlock) -> Any:
         return int(await directory.change(lambda draft: draft.factors.unlock(request.userid), user=request.user))
 
-    async def _confirm(request: ask.FactorAdd | ask.FactorChange | ask.FactorRemove) -> None:
+    async def _confirm(
+        request: session_requests.FactorAdd | session_requests.FactorChange | session_requests.FactorRemove,
+    ) -> None:
         await node.access.confirmation.of_account(request, request.password, "password")
 
     return {
-        ask.FactorsList: listing,
-        ask.FactorsOf: of_user,
-        ask.FactorAdd: add,
-        ask.FactorChange: change,
-        ask.FactorRemove: remove,
-        ask.FactorsUnlock: unlock,
+        session_requests.FactorsList: listing,
+        session_requests.FactorsOf: of_user,
+        session_requests.FactorAdd: add,
+        session_requests.FactorChange: change,
+        session_requests.FactorRemove: remove,
+        session_requests.FactorsUnlock: unlock,
     }
 
 

@@ -9,18 +9,17 @@ from typing import TYPE_CHECKING, Any
 
 from cluster import version
 from cluster.control.conversation import Handler, StreamHandler
-from cluster.control.requests import (
+from cluster.control.request import Request, as_plain
+from cluster.control.status_requests import (
     ClusterLog,
     EngineReport,
     Interfaces,
     KeyRead,
     KeyWrite,
     NodeFacts,
-    Request,
     Status,
     Subscribe,
     Version,
-    as_plain,
 )
 from cluster.errors import Busy, NotFound
 from cluster.health.advice import advice

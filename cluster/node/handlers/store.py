@@ -7,8 +7,8 @@ import hashlib
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.requests import (
-    Request,
+from cluster.control.request import Request, as_plain
+from cluster.control.store_requests import (
     StoreCheck,
     StoreHealth,
     StoreList,
@@ -17,9 +17,9 @@ from cluster.control.requests import (
     StoreRead,
     StoreVerify,
     StoreWrite,
-    as_plain,
 )
 from cluster.errors import InvalidInput, NotFound, QuireError
+from cluster.message import Message
 from cluster.node.handlers.store_access import checked, clean, may_see, propose, sees
 from cluster.node.store.operations import writes
 from cluster.replica.effects import Done, NotDone, Outcome, Refused, Unknown
@@ -64,7 +64,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
         may_see(request.user, request.path)
         entry = node.local_store.tree.find(request.path)
         if entry is None or entry.data is None:
-            raise NotFound(f"There is no file {request.path} in the store.")
+            raise NotFound(Message("There is no file {path} in the store.", path=request.path))
         return {
             "path": request.path,
             "data": entry.data,
@@ -79,7 +79,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
         may_see(request.user, request.path)
         entries = node.local_store.tree.listing(request.path)
         if entries is None:
-            raise NotFound(f"There is no directory {request.path} in the store.")
+            raise NotFound(Message("There is no directory {path} in the store.", path=request.path))
         return [
             {
                 "name": entry.name,

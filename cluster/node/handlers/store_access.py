@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from cluster.access import user_cfg
-from cluster.control.requests import StoreConflictRestore, StoreRestore, StoreWrite
+from cluster.control.store_requests import StoreConflictRestore, StoreRestore, StoreWrite
 from cluster.errors import Forbidden, InvalidInput
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Remove, Write

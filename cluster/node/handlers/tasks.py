@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from cluster.access.names import split_token
 from cluster.control.conversation import Handler
-from cluster.control.node_requests import ClusterTasks, HostShutdown
-from cluster.control.requests import Request, TaskList, TaskLog, TaskStatus, TaskStop, as_plain
+from cluster.control.request import Request, as_plain
+from cluster.control.task_requests import ClusterTasks, HostShutdown, TaskList, TaskLog, TaskStatus, TaskStop
 from cluster.model import TaskState
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 from cluster.control.conversation import Handler
 from cluster.control.node_requests import ForwardCall
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.control.storage_requests import UploadPart, UploadPlace, UploadTake
 from cluster.errors import PeerError, PeerRefused
 from cluster.node.storage.downloads import store

@@ -8,7 +8,7 @@ from cluster.access import edits
 from cluster.access.user_cfg import Token
 from cluster.control.access_requests import CheckToken, TokenAdd, TokenChange, TokenList, TokenRemove, TokenShow
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import InvalidInput
 from cluster.node.access import secret_hashes, tokens
 from cluster.node.access.directory import Draft

@@ -9,8 +9,9 @@ from cluster.access.names import ROOT, realm_of
 from cluster.access.user_cfg import User
 from cluster.control.access_requests import PasswordChange, UserAdd, UserChange, UserList, UserRemove, UserShow
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.errors import Conflict, InvalidInput
+from cluster.message import Message
 from cluster.node.access.directory import Draft
 from cluster.node.access.needs import has_over
 from cluster.node.access.realms import put_hash
@@ -55,7 +56,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     async def add(request: UserAdd) -> Any:
         if realm_of(request.userid) not in directory.realms():
-            raise InvalidInput("There is no such realm.", fields={"userid": "names a realm that is not there"})
+            raise InvalidInput(Message("There is no such realm."), fields={"userid": "names a realm that is not there"})
         clear = given(request.password)
         stored = await node.access.realms.hashed(request.userid, clear) if clear else None
         first, last, email, comment, keys = (_text(request, name) for name in TEXTS)
@@ -70,7 +71,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
 
     async def change(request: UserChange) -> Any:
         if request.userid == ROOT and (request.enable is False or request.expire):
-            raise Conflict(f"{ROOT} is always enabled and never expires.")
+            raise Conflict(Message("{root} is always enabled and never expires.", root=ROOT))
 
         def edit(draft: Draft) -> None:
             user = edits.user(draft.users, request.userid)
@@ -138,5 +139,7 @@ def _described(user: User) -> dict[str, Any]:
 def _text(request: Any, name: str) -> str:
     text: str = getattr(request, name)
     if len(text) > edits.TEXT_LENGTH_MAX:
-        raise InvalidInput("The text is too long.", fields={name: f"has more than {edits.TEXT_LENGTH_MAX} characters"})
+        raise InvalidInput(
+            Message("The text is too long."), fields={name: f"has more than {edits.TEXT_LENGTH_MAX} characters"}
+        )
     return text

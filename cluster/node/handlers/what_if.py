@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.control.what_if_requests import WhatIf
 from cluster.corosync.conf import Document
 from cluster.engine.quorum_options import quorum_options, witness_of

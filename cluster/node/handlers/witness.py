@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cluster.control.conversation import Handler
-from cluster.control.requests import Request, as_plain
+from cluster.control.request import Request, as_plain
 from cluster.control.witness_requests import PlanWitness, RemoveWitness, SetUpWitness, WitnessTold
 from cluster.errors import NotInCluster
+from cluster.message import Message
 
 if TYPE_CHECKING:
     from cluster.node.parts import Parts
@@ -26,7 +27,7 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
     async def told(request: WitnessTold) -> Any:
         state = node.publisher.state
         if state is None or state.witness is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         return as_plain(state.witness)
 
     return {SetUpWitness: set_up, RemoveWitness: remove, PlanWitness: plan, WitnessTold: told}

@@ -17,6 +17,7 @@ from typing import Any
 
 import psutil
 
+from cluster.message import Message
 from cluster.node.bridges import vlan_plan
 from cluster.node.bridges.nat import is_nat
 from cluster.node.host import ifupdown
@@ -175,31 +176,34 @@ def beneath(name: str) -> set[str]:
 def _advice(name: str, kind: str, active: bool, speed_mbit: int, addresses: list[_Address], traffic: _Traffic) -> str:
     """The one sentence that matters most about a link on this interface, or none."""
     if not active:
-        return f"{name} is down."
+        return Message("{name} is down.", name=name)
     if name.startswith(_INSIDE_ONLY):
-        return f"{name} is a host-only network for guests, which other nodes cannot reach."
+        return Message("{name} is a host-only network for guests, which other nodes cannot reach.", name=name)
     if kind == "wlan":
-        return "Packet loss and latency on a wireless network make the cluster unstable."
+        return Message("Packet loss and latency on a wireless network make the cluster unstable.")
     storage = next((traffic.storage[str(a.ip)] for a in addresses if str(a.ip) in traffic.storage), "")
     if storage:
-        return (
-            f"{storage} storage traffic uses this network and can delay cluster traffic. A dedicated network "
-            "is recommended."
+        return Message(
+            "{storage} storage traffic uses this network and can delay cluster traffic. A dedicated network is "
+            "recommended.",
+            storage=storage,
         )
     if kind == "tunnel":
-        return "A tunnel adds latency; above 5 ms between nodes the cluster becomes unstable."
+        return Message("A tunnel adds latency; above 5 ms between nodes the cluster becomes unstable.")
     shared = sorted(beneath(name) & {port for route in traffic.default_routes for port in beneath(route)})
     if name in traffic.default_routes:
-        return (
+        return Message(
             "This network also carries the default route, so other traffic shares it. A dedicated network is "
             "recommended."
         )
     if shared:
-        return (
-            f"{name} runs over {shared[0]}, which also carries the default route. A dedicated network is recommended."
+        return Message(
+            "{name} runs over {shared}, which also carries the default route. A dedicated network is recommended.",
+            name=name,
+            shared=shared[0],
         )
     if 0 < speed_mbit < 1000:
-        return f"{name} is slow ({speed_mbit} Mbit/s)."
+        return Message("{name} is slow ({speed_mbit} Mbit/s).", name=name, speed_mbit=speed_mbit)
     return ""
 
 

@@ -19,7 +19,7 @@ from typing import Any
 
 import msgspec
 
-from cluster.control.node_requests import HostJournal
+from cluster.control.host_requests import HostJournal
 from cluster.errors import InvalidInput, Unavailable
 from cluster.node.host.services import KNOWN
 

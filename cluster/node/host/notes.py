@@ -10,6 +10,7 @@ import ipaddress
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from cluster.message import Message
 from cluster.model import HostNote
 from cluster.node.host.interfaces import local_addresses
 
@@ -35,7 +36,10 @@ class HostNotes:
             lost = self._lost()
             found = await asyncio.to_thread(self._look)
             if lost:
-                found = (HostNote("link-address", f"The address of {self._name} has changed", lost), *found)
+                found = (
+                    HostNote("link-address", Message("The address of {name} has changed", name=self._name), lost),
+                    *found,
+                )
             if found != self.found:
                 self.found = found
                 self._changed()
@@ -58,16 +62,25 @@ def _is_missing(address: str, here: Sequence[str] | dict[str, str]) -> bool:
 
 
 def no_address(name: str, address: str) -> HostNote:
-    sentence = (
-        f"The address {address} is not configured on {name}, so the node is unreachable there until its network is up."
+    sentence = Message(
+        "The address {address} is not configured on {name}, so the node is unreachable there until its network is up.",
+        address=address,
+        name=name,
     )
-    return HostNote("address", f"Address missing on {name}", sentence)
+    return HostNote("address", Message("Address missing on {name}", name=name), sentence)
 
 
 def below_the_mount(name: str, mount: Path, hidden: Sequence[str]) -> HostNote:
-    names = ", ".join(hidden[:NAMED_MAX]) + (f" and {len(hidden) - NAMED_MAX} more" if len(hidden) > NAMED_MAX else "")
-    sentence = (
-        f"The configuration mount on {name} hides local files in {mount}: {names}. To import them, run "
-        f"mount --bind {mount.parent} /mnt, copy them from /mnt/{mount.name} to {mount}, and delete the originals."
+    names = ", ".join(hidden[:NAMED_MAX]) + (
+        Message(" and {count} more", count=len(hidden) - NAMED_MAX) if len(hidden) > NAMED_MAX else ""
     )
-    return HostNote("hidden-files", f"Hidden files under {mount}", sentence)
+    sentence = Message(
+        "The configuration mount on {name} hides local files in {mount}: {names}. To import them, run mount --bind"
+        " {parent} /mnt, copy them from /mnt/{name2} to {mount}, and delete the originals.",
+        name=name,
+        mount=mount,
+        names=names,
+        parent=mount.parent,
+        name2=mount.name,
+    )
+    return HostNote("hidden-files", Message("Hidden files under {mount}", mount=mount), sentence)

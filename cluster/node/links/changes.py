@@ -24,6 +24,7 @@ from cluster.membership.links.trial import Trial
 from cluster.membership.workflow.clock import SystemClock
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import take_back
+from cluster.message import Message
 from cluster.model import LinkTrialState
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.links.host import NodeLinkHost
@@ -69,7 +70,7 @@ class LinkChanges:
         """Raises InvalidInput, NotInCluster, NotFound, Conflict."""
         document = self._local_store.document()
         if document is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         loopback = self._options.engine != "corosync"
         wanted = [read_wish(number, text, allow_loopback=loopback) for number, text in sorted(wishes.items())]
         online = {node.name for node in document.nodes() if node.node_id in self._board.members}

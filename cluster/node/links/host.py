@@ -12,6 +12,7 @@ from cluster.membership.links import trial as link_trial
 from cluster.membership.links.change import unheard
 from cluster.membership.links.plan import way_back
 from cluster.membership.links.trial import Trial
+from cluster.message import Message
 from cluster.model import LinkState
 from cluster.node.membership.change_host import ChangingHost
 from cluster.node.membership.host import NodeHost
@@ -43,7 +44,7 @@ class NodeLinkHost(ChangingHost):
     async def confirm(self) -> None:
         data = self._local_store.tree.read(link_trial.PATH)
         if data is None:
-            raise NotFound("No link change is pending.")
+            raise NotFound(Message("No link change is pending."))
         if (trial := link_trial.decode(data)) is not None:
             link_trial.check_whole(trial, self._local_store.tree.read(CONFIGURATION) or b"")
         await self._commit([Expect(link_trial.PATH, digest_of(data)), Remove(link_trial.PATH)])

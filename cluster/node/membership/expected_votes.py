@@ -19,6 +19,7 @@ from cluster.control.link_requests import SetExpected
 from cluster.errors import NotInCluster, QuireError, Unavailable
 from cluster.membership.votes import expected_votes
 from cluster.membership.votes.expected_votes import ExpectedPlan, plan_expected
+from cluster.message import Message
 from cluster.model import LoweredVotes
 from cluster.node.engine.backend import Backend
 from cluster.node.engine.corosync_files import write_durably
@@ -52,10 +53,10 @@ class Expected:
         """Raises NotInCluster, InvalidInput, Unavailable."""
         document = self._local_store.document()
         if document is None:
-            raise NotInCluster("This node is not in a cluster.")
+            raise NotInCluster(Message("This node is not in a cluster."))
         status = await self._local_store.connection.engine.status()
         if status.quorum is None:
-            raise Unavailable("The cluster engine is not responding, so its votes are unknown.")
+            raise Unavailable(Message("The cluster engine is not responding, so its votes are unknown."))
         absent = [node for node in document.nodes() if node.node_id not in status.nodes]
         found = await answering(absent, self._board, self._options)
         return plan_expected(document.nodes(), status.quorum, status.nodes, found, votes)

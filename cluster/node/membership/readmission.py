@@ -23,6 +23,7 @@ from cluster.corosync.conf import Document, parse
 from cluster.errors import FingerprintMismatch, QuireError, Unavailable
 from cluster.membership.removal import tombstone
 from cluster.membership.workflow.journal import replace_durably
+from cluster.message import Message
 from cluster.node.certificates import certificate_authority, custom, first_start
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.options import Options
@@ -79,9 +80,10 @@ class Readmission:
         if not self._strangers or not self._local_store.is_open or self._local_store.replica.writable:
             return ""
         said = ", ".join(f"{name} at {address}" for name, address in sorted(self._strangers.items()))
-        return (
-            f"An unknown certificate is presented by {said}: the node has separated from the cluster or was "
-            "reinstalled. Remove it once the cluster has quorum, or leave the cluster with this node too."
+        return Message(
+            "An unknown certificate is presented by {said}: the node has separated from the cluster or was "
+            "reinstalled. Remove it once the cluster has quorum, or leave the cluster with this node too.",
+            said=said,
         )
 
     @property

@@ -16,6 +16,7 @@ from collections.abc import Callable
 from cluster.corosync.conf import Document
 from cluster.engine.base import EngineEvent, EngineLost
 from cluster.membership.removal import tombstone
+from cluster.message import Message
 from cluster.node.membership.readmission import Readmission
 from cluster.node.membership.tombstones import was_removed
 from cluster.node.options import Options
@@ -48,22 +49,27 @@ class Removed:
         if document is None or self._busy() or self._renamed() or self.readmission.admitted:
             return ""
         if original := self._copied_from(document):
-            return (
-                f"This host is named {self._name}, but its configuration belongs to {original}, a member of the "
-                f"cluster {document.cluster_name}. If it is a clone of {original}, run Leave Cluster on it; it can "
-                f"then join as {self._name}. If it is {original} itself, restore that host name."
+            return Message(
+                "This host is named {name}, but its configuration belongs to {original}, a member of the cluster "
+                "{cluster_name}. If it is a clone of {original}, run Leave Cluster on it; it can then join as "
+                "{name}. If it is {original} itself, restore that host name.",
+                name=self._name,
+                original=original,
+                cluster_name=document.cluster_name,
             )
         if self._local_store.is_listed and self.readmission.told is None:
             return ""
         if self.readmission.told is None and not was_removed(self._local_store.tree, self._name):
-            return (
-                f"corosync.conf no longer lists {self._name}, although the node was not removed. The node "
-                "rejoins automatically when its entry is restored."
+            return Message(
+                "corosync.conf no longer lists {name}, although the node was not removed. The node rejoins "
+                "automatically when its entry is restored.",
+                name=self._name,
             )
-        return (
-            f"{self._name} was removed from the cluster {document.cluster_name}. Its copy of the "
-            "configuration is read-only and is not kept up to date. Choose Leave Cluster to make it "
-            "standalone; it can then join again."
+        return Message(
+            "{name} was removed from the cluster {cluster_name}. Its copy of the configuration is read-only and is"
+            " not kept up to date. Choose Leave Cluster to make it standalone; it can then join again.",
+            name=self._name,
+            cluster_name=document.cluster_name,
         )
 
     def _copied_from(self, document: Document) -> str:

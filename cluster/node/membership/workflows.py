@@ -10,20 +10,20 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
-from cluster.control.before_join_requests import UndoJoin
 from cluster.control.check_requests import CheckJoin
-from cluster.control.peer import Peer
-from cluster.control.plan_requests import Rename
-from cluster.control.requests import (
+from cluster.control.membership_requests import (
     AddNode,
     CreateCluster,
     JoinCluster,
     LeaveCluster,
     RemoveNode,
+    Rename,
     UndoAddNode,
+    UndoJoin,
     UndoRemoval,
-    as_plain,
 )
+from cluster.control.peer import Peer
+from cluster.control.request import as_plain
 from cluster.control.token_requests import TokenAdd
 from cluster.errors import Conflict, NoQuorum, NotInCluster, QuireError
 from cluster.membership.create import CreatePlan, create, foretell_create, plan_create

@@ -12,6 +12,7 @@ from cluster.errors import NotFound, TaskFailed
 from cluster.guests.keys import Kind
 from cluster.guests.migration import Host
 from cluster.hypervisor.base import Hypervisor
+from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store
@@ -103,10 +104,16 @@ class Migration:
             await self.leftovers.clear(asked.guest_id)
         host, noted = await self.planning.surveyor.as_target(asked), self.maintenance.noted()
         if asked.guest_id and not host.lacks.get(Kind.MACHINE) and asked.guest_id in await self._hypervisor.running():
-            return replace(host, problem=f"{host.name} already runs a VM with this ID.")  # a failure would end it
+            return replace(
+                host, problem=Message("{name} already runs a VM with this ID.", name=host.name)
+            )  # a failure would end it
         if asked.guest_id in self._files.ids():
             try:
                 await self._vlans.check(self._files.find(asked.guest_id).config)
             except TaskFailed as error:
                 return replace(host, problem=f"{host.name}: {error.message}")
-        return host if noted is None or noted.ending else replace(host, problem=f"{host.name} is in maintenance mode.")
+        return (
+            host
+            if noted is None or noted.ending
+            else replace(host, problem=Message("{name} is in maintenance mode.", name=host.name))
+        )

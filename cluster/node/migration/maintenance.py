@@ -19,6 +19,7 @@ from cluster.errors import Conflict, Forbidden, QuireError, TaskFailed
 from cluster.guests import placement
 from cluster.guests.keys import Kind
 from cluster.guests.migration import Hindrance, Migrant, Plan
+from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.guests.files import GuestFiles, Store
 from cluster.node.guests.holders import Task, Tasks
@@ -34,7 +35,7 @@ from cluster.replica.operations import Mkdir, Remove, Write
 WORKERS = 2
 MOVE_S, STOP_S = 48 * 3600.0, 120.0
 
-NO_RESTART = Hindrance("A running container requires a restart migration.")
+NO_RESTART = Hindrance(Message("A running container requires a restart migration."))
 
 Move = Callable[[], Awaitable[None]]
 
@@ -122,7 +123,7 @@ class Maintenance:
     async def move(self, wish: Wish, user: str) -> None:
         """One migration to its end; it is stopped with whoever waits for it."""
         if not self._may(user, wish.guest_id):
-            raise Forbidden(f"Permission check failed (/vms/{wish.guest_id}, VM.Migrate)")
+            raise Forbidden(Message("Permission check failed (/vms/{guest_id}, VM.Migrate)", guest_id=wish.guest_id))
         upid = await self._departure.begin(wish, user)
         try:
             ended = await self._runner.wait(upid, MOVE_S)

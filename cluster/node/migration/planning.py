@@ -21,6 +21,7 @@ from cluster.guests.migration import LOCAL, Host, Migrant, Plan, is_image, is_of
 from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.containers.base import ContainerHost
+from cluster.message import Message
 from cluster.node.guests.files import OPTIONS, Found, GuestFiles, Store
 from cluster.node.migration.calls import call
 from cluster.node.migration.messages import Probe, Survey
@@ -73,7 +74,7 @@ class Planning:
         if planned.hindrances:
             raise Conflict(" ".join(map(str, planned.hindrances)))
         if now.migrants[0].restarts and not wish.online:
-            raise Conflict("A running container requires a restart migration.")
+            raise Conflict(Message("A running container requires a restart migration."))
         if run is not None and not wish.online:
             raise Conflict("can't migrate running VM without --online")
         return found, planned, run
@@ -141,7 +142,7 @@ class Planning:
             async with time_limit(SURVEY_S):
                 return msgspec.convert(await call(self._open_line, name, asked), Host)
         except (PeerError, TimeoutError):
-            return Host(name, f"{name} does not answer.")
+            return Host(name, Message("{name} does not answer.", name=name))
         except QuireError as error:
             return Host(name, f"{name}: {error.message}")
 
@@ -154,7 +155,7 @@ class Planning:
                     while size < PROBE_BYTES and (piece := await line.read()):
                         size += len(piece)
             if not size:
-                raise PeerError(f"{node} does not answer.")
+                raise PeerError(Message("{node} does not answer.", node=node))
             self._rates[node] = (began_s, size / (time.monotonic() - began_s))
         return self._rates[node][1]
 

@@ -18,6 +18,7 @@ from cluster.errors import Conflict, QuireError
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
+from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.availability.assembly import Availability
 from cluster.node.context import NodeContext
@@ -70,7 +71,11 @@ class HostShutdown:
     def check_start(self) -> None:
         """Raises Conflict once the shutdown has begun."""
         if self.has_begun():
-            raise Conflict(f"{self._node.options.name} is shutting down. Start the guest on another node, or later.")
+            raise Conflict(
+                Message(
+                    "{name} is shutting down. Start the guest on another node, or later.", name=self._node.options.name
+                )
+            )
 
     async def before_exit(self) -> None:
         """The daemon's first step when it exits, for whatever reason."""

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 
 from cluster.errors import Changed, Conflict, InvalidInput
 from cluster.guests.migration import storage_of
+from cluster.message import Message
 from cluster.node.guests.files import Found, GuestFiles, Store
 from cluster.node.replication.changes import propose
 from cluster.node.replication.copies import shared
@@ -36,7 +37,9 @@ class Edits:
                 if other.number == number:
                     raise Conflict(f"replication job '{name}' already exists")
                 if other.target == target:
-                    raise _refused("target", f"already has a replica of this guest, from job {other.name}")
+                    raise _refused(
+                        "target", Message("already has a replica of this guest, from job {name}", name=other.name)
+                    )
             if values.get("source", found.node) != found.node:
                 raise _refused("source", "must be the guest's node")
             self._check_target(found, target)
@@ -49,7 +52,7 @@ class Edits:
     async def change(self, name: str, values: Mapping[str, str], delete: Iterable[str], digest: str, user: str) -> None:
         def changing() -> list[AnyOperation]:
             if digest and digest != self.digest():
-                raise Changed("detected modified configuration - file changed by other user? Try again.")
+                raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
             job = self.find(name)
             if "source" in delete or values.get("source", job.source) != job.source:
                 raise _refused("source", "follows the guest by itself")
@@ -70,9 +73,9 @@ class Edits:
     def _check_target(self, found: Found, target: str) -> None:
         tree = self._store.tree
         if target == found.node:
-            raise _refused("target", "must not be the guest's own node")
+            raise _refused("target", Message("must not be the guest's own node"))
         if target not in self._nodes():
-            raise _refused("target", "is not a node of this cluster")
+            raise _refused("target", Message("is not a node of this cluster"))
         storages = {each.name: each for each in definition.storages(tree.read(definition.PATH) or b"")}
         for disk in volumes.copied_disks(found.config, found.guest_id, shared(tree)):
             name = storage_of(disk.volume)

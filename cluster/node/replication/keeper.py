@@ -13,6 +13,7 @@ from cluster.access.names import ROOT
 from cluster.errors import Changed, Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests.migration import storage_of
 from cluster.hypervisor.base import Run
+from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, written
 from cluster.node.migration.messages import Pull
@@ -99,7 +100,10 @@ class Keeper:
         async with self._turn(asked.guest_id):
             if not is_agreed():
                 raise Conflict(
-                    f"The replication job does not exist on {self._files.node}. Check that the node has quorum."
+                    Message(
+                        "The replication job does not exist on {node}. Check that the node has quorum.",
+                        node=self._files.node,
+                    )
                 )
             if isinstance(asked, messages.ReceiveCopy) and (task := asyncio.current_task()):
                 self._receiving[asked.guest_id] = task
@@ -131,7 +135,13 @@ class Keeper:
                 await propose(self._store, lambda: moves.moved(self._store.tree, guest_id, "", self._files.node))
                 return
             if lacking := sorted(needed - copy.disks.keys()):
-                raise Conflict(f"The replica on {self._files.node} does not include {', '.join(lacking)}.")
+                raise Conflict(
+                    Message(
+                        "The replica on {node} does not include {names}.",
+                        node=self._files.node,
+                        names=", ".join(lacking),
+                    )
+                )
             for moved in await self._place(guest_id, copy, needed):
                 say(f"An image of an earlier time was in the way, and is now {moved}.")
             told: list[str] = []
@@ -152,7 +162,9 @@ class Keeper:
         try:
             moved: list[str] = await process.ask("place", disks=self._kept(guest_id, sizes), generation=copy.generation)
         except QuireError as error:
-            raise TaskFailed(f"The replica on {self._files.node} cannot be used. {error.message}") from None
+            raise TaskFailed(
+                Message("The replica on {node} cannot be used. {message}", node=self._files.node, message=error.message)
+            ) from None
         return moved
 
     def _recovering(self, guest_id: int, copy: Copy, told: list[str]) -> list[AnyOperation]:
@@ -210,7 +222,9 @@ class Keeper:
         left = {volume: 0 for volume in stale.volumes if not self._disks.ownership.obstacle(guest_id, volume)}
         if left and not self._pretend:
             if await self._run_of(guest_id) is not None:
-                raise Conflict(f"Guest {guest_id} still runs on {node}. Stop it there.")
+                raise Conflict(
+                    Message("Guest {guest_id} still runs on {node}. Stop it there.", guest_id=guest_id, node=node)
+                )
             reuse = self._is_target(guest_id) and self._copy(guest_id) is None
             for moved in await process.ask("retire", disks=self._kept(guest_id, left), reuse=reuse):
                 log.info("A stale disk of guest %d is kept as %s.", guest_id, moved)

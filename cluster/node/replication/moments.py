@@ -19,6 +19,7 @@ from cluster.guests.agent import may_freeze
 from cluster.hypervisor.backups import Export
 from cluster.hypervisor.base import Hypervisor, Run, has_disks_open
 from cluster.hypervisor.containers.base import ContainerHost
+from cluster.message import Message
 from cluster.node.containers.volumes import images_of
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, Store
@@ -118,7 +119,10 @@ class Moments:
                     yield serve
             except TimeoutError:
                 raise TaskFailed(
-                    f"The container would be frozen for more than {STILL_S:g} s. Move its volumes to XFS or Btrfs."
+                    Message(
+                        "The container would be frozen for more than {still_s} s. Move its volumes to XFS or Btrfs.",
+                        still_s=f"{STILL_S:g}",
+                    )
                 ) from None
 
     async def _run_of(self, guest_id: int) -> Run | None:

@@ -17,6 +17,7 @@ from cluster.control.line import Line
 from cluster.errors import Changed, Conflict
 from cluster.guests.keys import Kind
 from cluster.hypervisor.backups import Export
+from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store
 from cluster.node.migration.calls import call
@@ -71,7 +72,11 @@ class Run:
         """Raises Changed where the guest was started, stopped or changed in a way that spoils this run."""
         job, source = self._job, self._source
         if job.target == source.files.node:
-            raise Conflict(f"{job.target} is the guest's own node. Remove the job, and add one for another node.")
+            raise Conflict(
+                Message(
+                    "{target} is the guest's own node. Remove the job, and add one for another node.", target=job.target
+                )
+            )
         wanted = volumes.copied_disks(self._found.config, job.guest_id, shared(source.store.tree))
         disks = {}
         for each in wanted:

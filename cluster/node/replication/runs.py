@@ -15,6 +15,7 @@ import msgspec
 
 from cluster.backup.calendar import read_event
 from cluster.errors import Changed, PeerError, QuireError, Unavailable
+from cluster.message import Message
 from cluster.node.guests.holders import Account, Task
 from cluster.node.replication.changes import propose
 from cluster.node.replication.run import Run, Source
@@ -189,7 +190,7 @@ class Runs:
 
         read_event(job.schedule)
         if job.target not in self._online:
-            raise PeerError(f"{job.target} is offline.")
+            raise PeerError(Message("{target} is offline.", target=job.target))
         working = asyncio.ensure_future(self._source.disks.in_turn(job.guest_id, work)(told))
         try:
             is_shown = False

@@ -7,6 +7,7 @@ from typing import cast
 
 from cluster.alerts.condition import Condition
 from cluster.control.replication_requests import JobStatus
+from cluster.message import Message
 from cluster.node.replication.copies import present_disks
 from cluster.replica.tree import Tree
 from cluster.replication import jobs, records, schedule
@@ -46,5 +47,10 @@ def conditions(tree: Tree, node: str) -> Iterator[Condition]:
         if guest is not None and guest.node == node and not job.is_disabled:
             last = records.outcome_of(tree, job)
             if last.failures >= FAILURES_TOLD:
-                sentence = f"Replication of guest {job.guest_id} to {job.target} failed: {last.error}"
+                sentence = Message(
+                    "Replication of guest {guest_id} to {target} failed: {error}",
+                    guest_id=job.guest_id,
+                    target=job.target,
+                    error=last.error,
+                )
                 yield Condition(f"replication-failed/{job.name}", "replication-failed", node, sentence)

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from cluster.corosync.conf import Document
+from cluster.message import Message
 from cluster.model import ClusterState, Node, NodeState, Revision, StoreState, Trends
 from cluster.node.status.board import Board
 from cluster.replica.replica import Replica
@@ -72,7 +73,11 @@ def misnamed(me: Self, document: Document | None, board: Board, renamed: Callabl
             called.setdefault(node.node_id, card.announcement.name)
         name = called.get(node.node_id, node.name)
         if name != node.name and not renamed(node.name):
-            return f"corosync.conf lists {name} under a different name, {node.name}. Correct the name in the file."
+            return Message(
+                "corosync.conf lists {name} under a different name, {name2}. Correct the name in the file.",
+                name=name,
+                name2=node.name,
+            )
     return ""
 
 
@@ -116,7 +121,16 @@ def store_state(replica: Replica, document: Document | None, board: Board, troub
         if missing:
             reason = f"{reason} Missing: {', '.join(node.name for node in missing)}."
         troubled = [(node.name, board.card(node.node_id).trouble) for node in missing]
-        reason = " ".join([reason, *(f"{name} reports: {trouble}" for name, trouble in troubled if trouble)])
+        reason = " ".join(
+            [
+                reason,
+                *(
+                    Message("{name} reports: {trouble}", name=name, trouble=trouble)
+                    for name, trouble in troubled
+                    if trouble
+                ),
+            ]
+        )
     late = {one.node_id for one in replica.behind}
     lagging = tuple(node.name for node in document.nodes() if node.node_id in late) if document is not None else ()
     return StoreState(replica.writable, reason, Revision(point.epoch, point.index), point.hash.hex(), trouble, lagging)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from cluster.control.requests import as_plain
+from cluster.control.request import as_plain
 from cluster.model import Change, ClusterState, NodeState, Trends
 
 Subscriber = Callable[[Change], None]

@@ -15,6 +15,7 @@ from typing import Any, Protocol
 from urllib.parse import urlsplit
 
 from cluster.errors import InvalidInput, Unavailable
+from cluster.message import Message
 from cluster.node.outgoing.web_file import About, WebFiles
 from cluster.node.storage.uploads import Uploads
 from cluster.storage.compression import COMPRESSIONS
@@ -59,7 +60,9 @@ class WebImage:
                 "The checksum has no known algorithm.", fields={"checksum": f"must be of {', '.join(ALGORITHMS)}"}
             )
         if self.compression and self.compression not in COMPRESSIONS:
-            raise InvalidInput("The file cannot be unpacked.", fields={"compression": "must be xz, gz, zst or bz2"})
+            raise InvalidInput(
+                "The file cannot be unpacked.", fields={"compression": Message("must be xz, gz, zst or bz2")}
+            )
 
 
 class Downloads:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
+from cluster.message import Message
 from cluster.model import NodeState
 from cluster.storage.definition import KINDS, Storage
 
@@ -17,7 +18,9 @@ def rows(storages: Iterable[Storage], nodes: Iterable[NodeState]) -> list[dict[s
 
 def _row(storage: Storage, node: NodeState) -> dict[str, Any]:
     state = node.storage(storage.name) if node.online or node.local else None
-    reason = _why_not(storage, node) or (state.reason if state is not None else "The status is not available yet.")
+    reason = _why_not(storage, node) or (
+        state.reason if state is not None else Message("The status is not available yet.")
+    )
     active = state is not None and state.active and not reason
     row: dict[str, Any] = {
         "node": node.name, "storage": storage.name, "type": storage.kind, "content": ",".join(storage.content),
@@ -34,11 +37,11 @@ def _row(storage: Storage, node: NodeState) -> dict[str, Any]:
 
 def _why_not(storage: Storage, node: NodeState) -> str:
     if not storage.is_for(node.name):
-        return "The storage is not enabled on this node."
+        return Message("The storage is not enabled on this node.")
     if storage.disabled:
-        return "The storage is disabled."
+        return Message("The storage is disabled.")
     if not storage.is_used:
-        return f"Storage type {storage.kind} is not supported."
+        return Message("Storage type {kind} is not supported.", kind=storage.kind)
     if node.online is False:
-        return "The node is offline."
+        return Message("The node is offline.")
     return ""

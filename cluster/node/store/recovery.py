@@ -14,6 +14,7 @@ import os
 from collections.abc import Callable
 
 from cluster.errors import QuireError, Unavailable
+from cluster.message import Message
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.replica import Phase
 
@@ -123,11 +124,15 @@ class Recovery:
 
 def advice(number: int, reason: str, folder: str) -> str:
     """What happened to a disk, and what to do."""
-    goes_on = "The node then recovers automatically; until then it is read-only."
+    goes_on = Message("The node then recovers automatically; until then it is read-only.")
     if number == errno.ENOSPC:
-        return f"The disk with {folder} is full. Free up disk space. {goes_on}"
+        return Message("The disk with {folder} is full. Free up disk space. {goes_on}", folder=folder, goes_on=goes_on)
     if number == errno.EROFS:
-        return f"The disk with {folder} is read-only. Check the kernel log, and remount the disk read-write. {goes_on}"
+        return Message(
+            "The disk with {folder} is read-only. Check the kernel log, and remount the disk read-write. {goes_on}",
+            folder=folder,
+            goes_on=goes_on,
+        )
     return f"The store in {folder} failed. {reason} Check the kernel log for disk errors. {goes_on}"
 
 

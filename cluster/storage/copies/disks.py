@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from typing import Protocol
 
 from cluster.errors import Unavailable
+from cluster.message import Message
 from cluster.storage.copies import nbd
 
 RESERVE_BYTES = 64 << 20  # a storage that runs full stops the guests on it
@@ -89,4 +90,4 @@ def stamp_of(path: str) -> str:
 def check_room(folder: str | os.PathLike[str], needed: int = 0) -> None:
     status = os.statvfs(folder)
     if status.f_bavail * status.f_frsize < RESERVE_BYTES + needed:
-        raise Unavailable(f"There is not enough free space in {folder}.")
+        raise Unavailable(Message("There is not enough free space in {folder}.", folder=folder))

@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from cluster.errors import Conflict, NotFound, QuireError
+from cluster.message import Message
 from cluster.storage import durable, images, names
 from cluster.storage.copies import pieces
 from cluster.storage.copies.disks import Disk, check_room, open_image
@@ -200,7 +201,9 @@ def _settle(disk: Kept, generation: str) -> None:
             base.rename(path)
             durable.flush(disk.folder)
     if _size_of(path, disk) != disk.size:
-        raise NotFound(f"The replica of {disk.file} is missing or damaged in {disk.folder}.")
+        raise NotFound(
+            Message("The replica of {file} is missing or damaged in {folder}.", file=disk.file, folder=disk.folder)
+        )
     for other in disk.folder.iterdir():
         if other != path:
             other.unlink()

@@ -9,6 +9,7 @@ from functools import cache
 from typing import Any
 
 from cluster.errors import Unavailable
+from cluster.message import Message
 
 LIBRARY = "libnbd.so.0"
 ALLOCATION, READS_AS_ZEROS = "base:allocation", 2
@@ -44,7 +45,7 @@ def _library() -> ctypes.CDLL:
     try:
         library = ctypes.CDLL(LIBRARY)
     except OSError:
-        raise Unavailable("Replicating VM disks requires the package libnbd0.") from None
+        raise Unavailable(Message("Replicating VM disks requires the package libnbd0.")) from None
     library.nbd_create.restype, library.nbd_get_error.restype = c_void_p, c_char_p
     for name, (result, *given) in _FUNCTIONS.items():
         function = getattr(library, f"nbd_{name}")

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import BinaryIO
 
 from cluster.errors import Unavailable
+from cluster.message import Message
 
 PIECE_BYTES, DIGEST_BYTES = 256 << 10, 16
 NO_DIGEST = bytes(DIGEST_BYTES)  # of zeros, so that a list of digests has holes where its disk has
@@ -86,5 +87,5 @@ def frames(stream: BinaryIO) -> Iterator[Frame]:
 def _exactly(stream: BinaryIO, length: int) -> bytes:
     data = stream.read(min(length, PIECE_BYTES))
     if len(data) != length:
-        raise Cut("The transfer was incomplete.")
+        raise Cut(Message("The transfer was incomplete."))
     return data

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import IO
 
 from cluster.errors import Changed, Conflict
+from cluster.message import Message
 from cluster.storage.copies import keeping, nbd, pieces
 from cluster.storage.copies.disks import Disk, RawFile, Served, check_room, open_image, stamp_of
 from cluster.storage.copies.pieces import DIGEST_BYTES, NO_DIGEST, PIECE_BYTES, Sent
@@ -32,7 +33,9 @@ def send(
     Changed where a file was written while it was read."""
     for path in (Path(disk.path) for disk in disks):
         if keeping.mark_of(str(path.parents[1]), int(path.parent.name), path.name, generation).exists():
-            raise Conflict(f"Both nodes see the same {path.parents[1]}. Mark that storage as shared.")
+            raise Conflict(
+                Message("Both nodes see the same {parents}. Mark that storage as shared.", parents=path.parents[1])
+            )
     with contextlib.ExitStack() as opened:
         readers = [_Reader(number, disk, stream, opened) for number, disk in enumerate(disks)]
         stamps = _of_running(readers, stream, ask, opened) if ask else _of_still(readers, stream)

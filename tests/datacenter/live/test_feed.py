@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from channels.layers import get_channel_layer
 
-from cluster.control import requests as ask
-from cluster.control.requests import as_plain
+from cluster.control import status_requests
+from cluster.control.request import as_plain
 from cluster.errors import Unavailable
 from cluster.model import Change, Sample
 from datacenter.live import batching
@@ -143,7 +143,7 @@ async def test_changes_from_before_the_snapshot_are_passed_over(following: Follo
 
 async def test_a_daemon_that_is_gone_pauses_and_its_return_heals(following: Following) -> None:
     daemon = following.daemon
-    daemon.refusals[ask.Status] = Unavailable("The daemon of this node does not answer.")
+    daemon.refusals[status_requests.Status] = Unavailable("The daemon of this node does not answer.")
     await following.until(lambda: not following.feed.flow.live)
     assert following.feed.flow.reason == "The daemon of this node does not answer."
     paused_since_s = following.feed.flow.since_s

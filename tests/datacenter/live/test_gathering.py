@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control.requests import as_plain
+from cluster.control.request import as_plain
 from cluster.model import Change, ClusterState, Revision, Sample, StoreState
 from datacenter.live.batching import GATHER_S, Batch
 from datacenter.live.picture import Picture, after

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from cluster.control.requests import as_plain
+from cluster.control.request import as_plain
 from cluster.model import Change, ClusterState, NodeState, Revision, Sample, StoreState, TaskState
 from datacenter.live.picture import TASKS_MAX, OutOfStep, Picture, after, picture_of, read_change
 from datacenter.tasks.state import running

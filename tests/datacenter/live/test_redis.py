@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from channels.layers import channel_layers, get_channel_layer
 
-from cluster.control.requests import as_plain
+from cluster.control.request import as_plain
 from datacenter.live import feed as feed_module
 from datacenter.live.feed import Feed
 from datacenter.live.send_queue import Everything

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from django.utils import translation
 
-from cluster.control.requests import as_plain
+from cluster.control.request import as_plain
 from cluster.model import Change, ClusterState, MachineState, Revision, RingId, Sample, StoreState, TaskState
 from datacenter.live import render
 from datacenter.live.feed import Flow

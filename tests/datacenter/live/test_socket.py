@@ -13,8 +13,8 @@ import pytest
 from channels.layers import get_channel_layer
 from channels.testing import WebsocketCommunicator
 
-from cluster.control import requests as ask
-from cluster.control.requests import as_plain
+from cluster.control import session_requests
+from cluster.control.request import as_plain
 from cluster.errors import Unavailable
 from cluster.model import Change
 from datacenter.api.permission import SIGNED_IN
@@ -114,7 +114,7 @@ async def test_a_ticket_that_is_not_good_is_told_so(daemon: FakeDaemon) -> None:
 
 
 async def test_a_daemon_that_does_not_answer_means_try_again_later(daemon: FakeDaemon) -> None:
-    daemon.refusals[ask.CheckTicket] = Unavailable("The daemon of this node does not answer.")
+    daemon.refusals[session_requests.CheckTicket] = Unavailable("The daemon of this node does not answer.")
     assert await closed_with(dial()) == consumers.TRY_AGAIN_LATER
 
 

@@ -10,7 +10,8 @@ import pytest
 import time_machine
 
 from cluster.control import access_requests as ask
-from cluster.control import requests as base
+from cluster.control import session_requests, status_requests, store_requests, task_requests
+from cluster.control.request import Request
 from cluster.errors import Forbidden, NotFound, Unauthenticated
 from cluster.node.tasks.task_runner import TaskContext
 from cluster.secret import Secret
@@ -28,10 +29,10 @@ async def node(tmp_path: Path) -> AsyncIterator[Alone]:
 
 
 async def ticket(node: Alone, user: str = ALICE) -> Secret:
-    return Secret((await node.ask(base.Login(user, PASSWORD)))["ticket"])
+    return Secret((await node.ask(session_requests.Login(user, PASSWORD)))["ticket"])
 
 
-def admit(node: Alone, request: base.Request, by: Secret, trusted: bool = False) -> None:
+def admit(node: Alone, request: Request, by: Secret, trusted: bool = False) -> None:
     node.daemon.access.callers.admit(request, by, trusted)
 
 
@@ -45,8 +46,8 @@ async def test_the_site_asks_for_nobody_but_whose_ticket_it_shows(node: Alone) -
     with pytest.raises(Forbidden):
         admit(node, ask.UserList(ALICE), Secret())
     with pytest.raises(Forbidden):
-        admit(node, base.StoreWrite("datacenter.cfg", b""), Secret())  # root@pam, where nobody is named
-    admit(node, base.Status(), Secret())
+        admit(node, store_requests.StoreWrite("datacenter.cfg", b""), Secret())  # root@pam, where nobody is named
+    admit(node, status_requests.Status(), Secret())
     admit(node, ask.UserList(ROOT), Secret(), trusted=True)
 
 
@@ -92,22 +93,26 @@ async def test_t36_a_task_s_log_is_read_by_who_may_and_by_no_secret_in_a_list(no
         context.log("her line")
 
     upid = node.daemon.tasks.start("aptupdate", "", ALICE, work)
-    assert (await node.ask(base.TaskStatus(upid, ALICE)))["user"] == ALICE
-    for request in (base.TaskStatus(upid, BOB), base.TaskLog(upid, user=BOB), base.TaskStop(upid, BOB)):
+    assert (await node.ask(task_requests.TaskStatus(upid, ALICE)))["user"] == ALICE
+    for request in (
+        task_requests.TaskStatus(upid, BOB),
+        task_requests.TaskLog(upid, user=BOB),
+        task_requests.TaskStop(upid, BOB),
+    ):
         with pytest.raises(Forbidden):
             await node.ask(request)
     await node.ask(ask.AclChange(ROOT, "/nodes", ["PVEAuditor"], users=[BOB]))
-    await node.ask(base.TaskLog(upid, user=BOB))
+    await node.ask(task_requests.TaskLog(upid, user=BOB))
     with pytest.raises(Forbidden):
-        await node.ask(base.TaskStop(upid, BOB))
+        await node.ask(task_requests.TaskStop(upid, BOB))
     with pytest.raises(NotFound):
-        await node.ask(base.TaskLog(upid.replace("alice", "bob"), user=BOB))
-    row = (await node.ask(base.TaskList()))[0]
+        await node.ask(task_requests.TaskLog(upid.replace("alice", "bob"), user=BOB))
+    row = (await node.ask(task_requests.TaskList()))[0]
     assert not {name for name in row if any(word in name for word in ("secret", "ticket", "token", "key", "port"))}
 
 
-def base_sign_out(by: Secret) -> base.Request:
-    return ask.SignOut(by)
+def base_sign_out(by: Secret) -> Request:
+    return session_requests.SignOut(by)
 
 
 async def ticket_of_root(node: Alone) -> Secret:

@@ -20,7 +20,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from cluster.control import access_requests as ask
-from cluster.control.requests import Login
+from cluster.control import realm_requests
+from cluster.control.session_requests import Login
 from cluster.errors import Unauthenticated, Unavailable
 from cluster.node.access import ldap
 from tests.node.alone import Alone, alone
@@ -252,22 +253,22 @@ async def test_the_authority_may_lie_in_the_configuration_which_all_nodes_have(s
         await node.write("office-ca.pem", (server.folder / "ca.pem").read_text())
         await node.write("other-ca.pem", (server.folder / "other.pem").read_text())
         shared = over_tls(server, "ldaps", capath="/etc/pve/office-ca.pem")
-        await node.ask(ask.RealmAdd(ROOT, "office", "ldap", shared, "reading"))
+        await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", shared, "reading"))
         await node.ask(ask.UserAdd(ROOT, "alice@office"))
         assert (await node.ask(Login("alice@office", "correct horse", "")))["ticket"]
         for path in ("/etc/pve/other-ca.pem", "/etc/pve/nothing.pem"):
-            await node.ask(ask.RealmChange(ROOT, "office", {"capath": path}))
+            await node.ask(realm_requests.RealmChange(ROOT, "office", {"capath": path}))
             for name in ("alice@office", "nobody@office"):  # it is not told who there is
                 with pytest.raises(Unavailable):
                     await node.ask(Login(name, "correct horse", ""))
-        await node.ask(ask.RealmChange(ROOT, "office", {"verify": "0"}))
-        assert (await node.ask(ask.RealmShow(ROOT, "office")))["verify"] == 0
+        await node.ask(realm_requests.RealmChange(ROOT, "office", {"verify": "0"}))
+        assert (await node.ask(realm_requests.RealmShow(ROOT, "office")))["verify"] == 0
         assert (await node.ask(Login("alice@office", "correct horse", "")))["ticket"]
 
 
 async def test_a_user_of_the_realm_signs_in(server: Server, tmp_path: Path) -> None:
     async with alone(tmp_path / "alpha") as node:
-        await node.ask(ask.RealmAdd(ROOT, "office", "ldap", server.settings(), "reading"))
+        await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", server.settings(), "reading"))
         await node.ask(ask.UserAdd(ROOT, "alice@office"))
         answer = await node.ask(Login("alice@office", "correct horse", ""))
         assert answer["username"] == "alice@office" and answer["ticket"].startswith("PVE:alice@office:")
@@ -278,7 +279,7 @@ async def test_a_user_of_the_realm_signs_in(server: Server, tmp_path: Path) -> N
         ):
             with pytest.raises(Unauthenticated):
                 await node.ask(Login(name, password, ""))
-        await node.ask(ask.RealmChange(ROOT, "office", {"case-sensitive": "0"}))
+        await node.ask(realm_requests.RealmChange(ROOT, "office", {"case-sensitive": "0"}))
         assert (await node.ask(Login("Alice@office", "correct horse", "")))["username"] == "alice@office"
         await node.ask(ask.UserAdd(ROOT, "ALICE@office"))
         with pytest.raises(Unauthenticated):  # which of the two?
@@ -291,7 +292,7 @@ async def test_a_user_of_the_realm_signs_in(server: Server, tmp_path: Path) -> N
 
 async def sync(node: Alone, trial: bool = False, **options: str) -> tuple[str, list[str]]:
     """→ how the task ended, and its lines but the last."""
-    started = await node.ask(ask.RealmSync(ROOT, "office", {"scope": "both", **options}, trial))
+    started = await node.ask(realm_requests.RealmSync(ROOT, "office", {"scope": "both", **options}, trial))
     ended = await node.daemon.tasks.wait(started["upid"], 30)
     return ended.status, [line for _, line in node.daemon.tasks.log(started["upid"], limit=0)[1]][:-1]
 
@@ -299,7 +300,7 @@ async def sync(node: Alone, trial: bool = False, **options: str) -> tuple[str, l
 async def test_the_directory_s_people_and_groups_are_taken_over(server: Server, tmp_path: Path) -> None:
     async with alone(tmp_path / "alpha") as node:
         mapped = server.settings(sync_attributes="firstname=cn,comment=employeeType", filter="(!(uid=twin))")
-        await node.ask(ask.RealmAdd(ROOT, "office", "ldap", mapped, "reading"))
+        await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", mapped, "reading"))
         await node.ask(ask.UserAdd(ROOT, "gone@office"))
         status, lines = await sync(node, trial=True)
         assert status == "OK" and "add user alice@office" in lines and "nothing was written" in lines[-1]
@@ -317,7 +318,7 @@ async def test_a_directory_that_cannot_be_read_to_the_end_costs_nobody_their_pla
     server: Server, tmp_path: Path, wrong: dict[str, str]
 ) -> None:
     async with alone(tmp_path / "alpha") as node:
-        await node.ask(ask.RealmAdd(ROOT, "office", "ldap", server.settings(**wrong), "reading"))
+        await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", server.settings(**wrong), "reading"))
         await node.ask(ask.UserAdd(ROOT, "alice@office"))
         status, _ = await sync(node, **{"remove-vanished": "acl;entry;properties"})
         assert "No directory server" in status or "names nobody" in status
@@ -328,5 +329,5 @@ async def test_an_active_directory_s_realm_begins_where_the_server_says(server: 
     async with alone(tmp_path / "alpha") as node:
         settings = {**server.settings(user_attr="uid"), "domain": "office.test"}
         del settings["base_dn"]
-        await node.ask(ask.RealmAdd(ROOT, "office", "ad", settings, "reading"))
+        await node.ask(realm_requests.RealmAdd(ROOT, "office", "ad", settings, "reading"))
         assert "add user bob@office" in (await sync(node, scope="users"))[1]

@@ -12,8 +12,9 @@ import pytest
 
 from cluster.access import hashes, user_cfg
 from cluster.control import access_requests as ask
-from cluster.control import requests as base
+from cluster.control import membership_requests, realm_requests, session_requests, store_requests
 from cluster.control.protocol import REQUESTS
+from cluster.control.request import Request
 from cluster.errors import Conflict, Forbidden, InvalidInput, NotFound, QuireError, Unauthenticated
 from cluster.node.access import needs
 from tests.cast import ALICE, BOB, CHARLIE
@@ -37,14 +38,14 @@ async def node(tmp_path: Path) -> AsyncIterator[Alone]:
         yield running
 
 
-async def refused(node: Alone, request: base.Request, error: type[QuireError] = Forbidden) -> str:
+async def refused(node: Alone, request: Request, error: type[QuireError] = Forbidden) -> str:
     with pytest.raises(error) as caught:
         await node.ask(request)
     return caught.value.message
 
 
 async def login(node: Alone, user: str, password: str) -> dict[str, object]:
-    answer: dict[str, object] = await node.ask(base.Login(user, password))
+    answer: dict[str, object] = await node.ask(session_requests.Login(user, password))
     return answer
 
 
@@ -58,27 +59,27 @@ async def test_a_user_of_the_cluster_s_own_realm_signs_in_with_an_argon2_hash(no
     assert "$argon2id$" in text(node, hashes.SHADOW) and PASSWORD not in text(node, hashes.SHADOW)
     assert f"user:{BOB}:1:0:::a%3A 100%25::".replace(":::a", "::::a") in text(node, user_cfg.PATH)
     for user, password in [(ALICE, "wrong"), (BOB, PASSWORD), (BOB, ""), (CHARLIE, PASSWORD), ("alice@nowhere", "x")]:
-        await refused(node, base.Login(user, password), Unauthenticated)
+        await refused(node, session_requests.Login(user, password), Unauthenticated)
 
 
 async def test_t23_disabling_or_removing_a_user_ends_its_ticket(node: Alone) -> None:
     ticket = str((await login(node, ALICE, PASSWORD))["ticket"])
-    assert (await node.ask(base.CheckTicket(ticket)))["username"] == ALICE
+    assert (await node.ask(session_requests.CheckTicket(ticket)))["username"] == ALICE
     await node.ask(ask.UserChange(ROOT, ALICE, enable=False))
-    await refused(node, base.CheckTicket(ticket), Unauthenticated)
-    await refused(node, base.Login(ALICE, PASSWORD), Unauthenticated)
+    await refused(node, session_requests.CheckTicket(ticket), Unauthenticated)
+    await refused(node, session_requests.Login(ALICE, PASSWORD), Unauthenticated)
     await node.ask(ask.UserChange(ROOT, ALICE, enable=True))
-    await refused(node, base.CheckTicket(ticket), Unauthenticated)
+    await refused(node, session_requests.CheckTicket(ticket), Unauthenticated)
     await login(node, ALICE, PASSWORD)
     await node.ask(ask.UserRemove(ROOT, ALICE))
-    await refused(node, base.CheckTicket(ticket), Unauthenticated)
+    await refused(node, session_requests.CheckTicket(ticket), Unauthenticated)
     assert "alice" not in text(node, hashes.SHADOW) + text(node, user_cfg.PATH)
 
 
 @pytest.mark.parametrize("old", OLD_HASHES)
 async def test_an_old_hash_is_verified_and_replaced_at_the_next_sign_in(node: Alone, old: str) -> None:
     await node.write(hashes.SHADOW, f"bob:{old}:\n")
-    await refused(node, base.Login(BOB, "another password"), Unauthenticated)
+    await refused(node, session_requests.Login(BOB, "another password"), Unauthenticated)
     assert old in text(node, hashes.SHADOW)
     await login(node, BOB, "an old password")
     assert "$argon2id$" in text(node, hashes.SHADOW) and old not in text(node, hashes.SHADOW)
@@ -95,13 +96,13 @@ async def test_a_password_is_the_same_whichever_way_a_keyboard_composes_its_lett
         await node.write(hashes.SHADOW, f"alice:{CHEAP.hash(chosen)}:\n")  # as versions before this one kept it
         for typed in (decomposed, composed):
             await login(node, ALICE, typed)
-    await refused(node, base.Login(ALICE, "Gruesse aus Koeln"), Unauthenticated)
+    await refused(node, session_requests.Login(ALICE, "Gruesse aus Koeln"), Unauthenticated)
 
 
 async def test_a_changed_password_is_the_only_one(node: Alone) -> None:
     await refused(node, ask.PasswordChange(ALICE, ALICE, "new password"), InvalidInput)
     await node.ask(ask.PasswordChange(ALICE, ALICE, "new password", PASSWORD))
-    await refused(node, base.Login(ALICE, PASSWORD), Unauthenticated)
+    await refused(node, session_requests.Login(ALICE, PASSWORD), Unauthenticated)
     await login(node, ALICE, "new password")
     await node.ask(ask.PasswordChange(ROOT, ALICE, PASSWORD))
     await login(node, ALICE, PASSWORD)
@@ -173,14 +174,17 @@ async def test_t27_a_token_of_separated_rights_makes_itself_no_more_than_it_is(n
     await node.ask(ask.RoleAdd(ROOT, "Giver", ["Permissions.Modify"]))
     await node.ask(ask.AclChange(ROOT, "/", ["Giver"], tokens=[token]))
     await refused(node, ask.AclChange(token, "/", ["Administrator"], tokens=[token]))
-    await refused(node, base.StoreWrite("x", b"", user=token))
-    await refused(node, base.StoreRead("priv/shadow.cfg", user=token))
+    await refused(node, store_requests.StoreWrite("x", b"", user=token))
+    await refused(node, store_requests.StoreRead("priv/shadow.cfg", user=token))
     await refused(node, ask.PasswordChange(token, ALICE, "new password", PASSWORD))
 
 
 async def test_t27_even_root_s_own_tokens_are_not_root(node: Alone) -> None:
     await node.ask(ask.TokenAdd(ROOT, ROOT, "all", privsep=False))
-    for request in (base.CreateCluster("demo", user="root@pam!all"), base.StoreWrite("x", b"", user="root@pam!all")):
+    for request in (
+        membership_requests.CreateCluster("demo", user="root@pam!all"),
+        store_requests.StoreWrite("x", b"", user="root@pam!all"),
+    ):
         assert "root@pam" in await refused(node, request)
     assert await node.ask(ask.HeldRights("root@pam!all", "/nodes")) == await node.ask(ask.HeldRights(ROOT, "/nodes"))
 
@@ -217,7 +221,7 @@ async def test_an_administrator_of_users_cannot_reach_root_or_beyond_its_realm(n
     await refused(node, ask.PasswordChange(ALICE, ROOT, "a good password", PASSWORD))
     await refused(node, ask.AclChange(ALICE, "/", ["Administrator"], users=[ALICE]))
     await refused(node, ask.RoleAdd(ALICE, "Mine", ["Sys.Modify"]))
-    await refused(node, ask.RealmShow(ALICE, "pve"))
+    await refused(node, realm_requests.RealmShow(ALICE, "pve"))
 
 
 async def test_an_administrator_of_one_group_s_users_is_that_only(node: Alone) -> None:
@@ -242,7 +246,7 @@ async def test_whoever_may_allocate_a_thing_gives_at_most_what_it_has(node: Alon
 
 async def test_who_is_unknown_or_disabled_may_ask_nothing(node: Alone) -> None:
     for user in (CHARLIE, f"{CHARLIE}!t", "", "root@pam!none"):
-        for request in (ask.UserList(user), ask.RoleList(user), base.StoreList("", user=user)):
+        for request in (ask.UserList(user), ask.RoleList(user), store_requests.StoreList("", user=user)):
             await refused(node, request, Unauthenticated)
         assert await node.ask(ask.HeldRights(user, "/")) == {}
 
@@ -268,15 +272,15 @@ def test_every_request_there_is_says_who_may() -> None:
 
 async def test_realms_are_listed_for_everybody_and_changed_with_their_secret(node: Alone) -> None:
     settings = {"server1": "10.0.0.5", "base_dn": "dc=example", "user_attr": "uid", "default": "1"}
-    await node.ask(ask.RealmAdd(ROOT, "office", "ldap", settings, "bind secret"))
-    assert [row["realm"] for row in await node.ask(ask.RealmList())] == ["pam", "pve", "office"]
-    shown = await node.ask(ask.RealmShow(ROOT, "office"))
+    await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", settings, "bind secret"))
+    assert [row["realm"] for row in await node.ask(realm_requests.RealmList())] == ["pam", "pve", "office"]
+    shown = await node.ask(realm_requests.RealmShow(ROOT, "office"))
     assert shown["default"] == 1 and "bind secret" not in str(shown)
     assert text(node, "priv/realm/office.pw") == "bind secret"
-    await refused(node, ask.RealmChange(ROOT, "office", {"port": "636"}, digest="0" * 40), Conflict)
-    await node.ask(ask.RealmChange(ROOT, "office", {"port": "636"}, digest=shown["digest"]))
-    await node.ask(ask.RealmRemove(ROOT, "office"))
-    await refused(node, ask.RealmShow(ROOT, "office"), NotFound)
+    await refused(node, realm_requests.RealmChange(ROOT, "office", {"port": "636"}, digest="0" * 40), Conflict)
+    await node.ask(realm_requests.RealmChange(ROOT, "office", {"port": "636"}, digest=shown["digest"]))
+    await node.ask(realm_requests.RealmRemove(ROOT, "office"))
+    await refused(node, realm_requests.RealmShow(ROOT, "office"), NotFound)
     assert text(node, "priv/realm/office.pw") == ""
 
 
@@ -294,17 +298,17 @@ async def test_changes_that_meet_are_all_made(node: Alone) -> None:
 @pytest.mark.slow
 async def test_a_user_of_the_host_signs_in_only_when_it_is_a_user_here(node: Alone, account: str) -> None:
     user = f"{account}@pam"
-    await refused(node, base.Login(user, HOST_PASSWORD), Unauthenticated)
+    await refused(node, session_requests.Login(user, HOST_PASSWORD), Unauthenticated)
     await node.ask(ask.UserAdd(ROOT, user))
     await login(node, user, HOST_PASSWORD)
     await asyncio.to_thread(subprocess.run, ["chage", "-E", "2000-01-01", account], check=True)
-    await refused(node, base.Login(user, HOST_PASSWORD), Unauthenticated)
+    await refused(node, session_requests.Login(user, HOST_PASSWORD), Unauthenticated)
 
 
 async def test_verifying_begins_no_session_and_a_password_alone_does_not_do_for_who_has_a_second_factor(
     node: Alone,
 ) -> None:
-    answer = await node.ask(base.Login(ALICE, PASSWORD, verify=True))
+    answer = await node.ask(session_requests.Login(ALICE, PASSWORD, verify=True))
     assert answer.keys() == {"username", "cap"}
-    await node.ask(ask.FactorAdd(ALICE, ALICE, "recovery", password=PASSWORD))
-    await refused(node, base.Login(ALICE, PASSWORD, verify=True), Unauthenticated)
+    await node.ask(session_requests.FactorAdd(ALICE, ALICE, "recovery", password=PASSWORD))
+    await refused(node, session_requests.Login(ALICE, PASSWORD, verify=True), Unauthenticated)

@@ -16,7 +16,7 @@ import time_machine
 from cluster.access import domains, tfa
 from cluster.access.totp import Authenticator
 from cluster.control import access_requests as ask
-from cluster.control import requests as base
+from cluster.control import realm_requests, session_requests
 from cluster.errors import InvalidInput, NotFound, SecondFactorMissing, Unauthenticated
 from tests.cast import ALICE, BOB
 from tests.node.access.security_key import SecurityKey
@@ -42,44 +42,44 @@ async def node(tmp_path: Path) -> AsyncIterator[Alone]:
 
 async def with_authenticator(node: Alone) -> str:
     """→ its id. The code it was proved by is of the step before, so that the one of now is still good."""
-    wanted = ask.FactorAdd(ALICE, ALICE, "totp", "phone", totp=ADDRESS, value=code(-1), password=PASSWORD)
+    wanted = session_requests.FactorAdd(ALICE, ALICE, "totp", "phone", totp=ADDRESS, value=code(-1), password=PASSWORD)
     made: str = (await node.ask(wanted))["id"]
     return made
 
 
 async def half(node: Alone, user: str = ALICE) -> str:
-    answer = await node.ask(base.Login(user, PASSWORD))
+    answer = await node.ask(session_requests.Login(user, PASSWORD))
     assert answer["NeedTFA"] == 1 and "cap" not in answer
     return str(answer["ticket"])
 
 
 async def finish(node: Alone, half_ticket: str, answer: str, user: str = ALICE) -> Any:
-    return await node.ask(base.Login(user, answer, "", half_ticket))
+    return await node.ask(session_requests.Login(user, answer, "", half_ticket))
 
 
 async def test_whoever_has_an_authenticator_is_asked_for_its_code(node: Alone) -> None:
     await with_authenticator(node)
     got = await finish(node, await half(node), f"totp:{code()}")
     assert got["username"] == ALICE and got["ticket"].startswith("PVE:alice@pve:") and "cap" in got
-    await node.ask(base.CheckTicket(got["ticket"]))
-    assert "NeedTFA" not in await node.ask(base.Login(BOB, PASSWORD))
+    await node.ask(session_requests.CheckTicket(got["ticket"]))
+    assert "NeedTFA" not in await node.ask(session_requests.Login(BOB, PASSWORD))
 
 
 async def test_t24_half_a_ticket_is_good_for_nothing_else(node: Alone) -> None:
     await with_authenticator(node)
     ticket = await half(node)
-    await refused(node, base.CheckTicket(ticket), Unauthenticated)
-    await refused(node, base.Login(ALICE, ticket), Unauthenticated)
-    await refused(node, base.Login(BOB, f"totp:{code()}", "", ticket), Unauthenticated)
-    await refused(node, base.Login(ALICE, PASSWORD, "", ticket), Unauthenticated)
+    await refused(node, session_requests.CheckTicket(ticket), Unauthenticated)
+    await refused(node, session_requests.Login(ALICE, ticket), Unauthenticated)
+    await refused(node, session_requests.Login(BOB, f"totp:{code()}", "", ticket), Unauthenticated)
+    await refused(node, session_requests.Login(ALICE, PASSWORD, "", ticket), Unauthenticated)
 
 
 async def test_t19_a_used_code_is_refused_and_so_is_an_older_one(node: Alone) -> None:
     await with_authenticator(node)
     used = code()
     await finish(node, await half(node), f"totp:{used}")
-    await refused(node, base.Login(ALICE, f"totp:{used}", "", await half(node)), Unauthenticated)
-    await refused(node, base.Login(ALICE, f"totp:{code(-1)}", "", await half(node)), Unauthenticated)
+    await refused(node, session_requests.Login(ALICE, f"totp:{used}", "", await half(node)), Unauthenticated)
+    await refused(node, session_requests.Login(ALICE, f"totp:{code(-1)}", "", await half(node)), Unauthenticated)
     await finish(node, await half(node), f"totp:{code(1)}")
 
 
@@ -88,45 +88,47 @@ async def test_t19_eight_wrong_codes_lock_the_authenticator_until_it_is_unlocked
     ticket = await half(node)
     wrong = next(f"{guess:06}" for guess in range(10) if f"{guess:06}" not in {code(step) for step in range(-2, 4)})
     for _ in range(8):
-        await refused(node, base.Login(ALICE, f"totp:{wrong}", "", ticket), Unauthenticated)
-    assert "locked" in await refused(node, base.Login(ALICE, f"totp:{code()}", "", ticket), Unauthenticated)
+        await refused(node, session_requests.Login(ALICE, f"totp:{wrong}", "", ticket), Unauthenticated)
+    assert "locked" in await refused(node, session_requests.Login(ALICE, f"totp:{code()}", "", ticket), Unauthenticated)
     index = node.daemon.local_store.replica.machine.log.commit.index
     for _ in range(20):  # guessing on costs the store nothing
-        await refused(node, base.Login(ALICE, f"totp:{wrong}", "", ticket), Unauthenticated)
+        await refused(node, session_requests.Login(ALICE, f"totp:{wrong}", "", ticket), Unauthenticated)
     assert node.daemon.local_store.replica.machine.log.commit.index == index
     rows = await node.ask(ask.UserList(ROOT))
     assert next(row for row in rows if row["userid"] == ALICE)["totp-locked"] == 1
-    assert await node.ask(ask.FactorsUnlock(ROOT, ALICE)) == 1
+    assert await node.ask(session_requests.FactorsUnlock(ROOT, ALICE)) == 1
     await finish(node, ticket, f"totp:{code()}")
 
 
 async def test_recovery_codes_are_shown_once_and_good_once(node: Alone) -> None:
     await with_authenticator(node)
-    made = await node.ask(ask.FactorAdd(ALICE, ALICE, "recovery", password=PASSWORD))
+    made = await node.ask(session_requests.FactorAdd(ALICE, ALICE, "recovery", password=PASSWORD))
     stored = (node.daemon.local_store.tree.read(tfa.PATH) or b"").decode()
     assert len(made["recovery"]) == 10 and not any(each in stored for each in made["recovery"])
     await finish(node, await half(node), f"recovery:{made['recovery'][3]}")
-    await refused(node, base.Login(ALICE, f"recovery:{made['recovery'][3]}", "", await half(node)), Unauthenticated)
+    await refused(
+        node, session_requests.Login(ALICE, f"recovery:{made['recovery'][3]}", "", await half(node)), Unauthenticated
+    )
     asked = node.daemon.keys.tickets().verify_challenge(await half(node), ALICE, time.time())
     assert json.loads(asked) == {"totp": True, "recovery": [0, 1, 2, 4, 5, 6, 7, 8, 9]}
 
 
 async def test_a_factor_is_added_changed_and_removed_with_the_password_only(node: Alone) -> None:
     factor = await with_authenticator(node)
-    await refused(node, ask.FactorAdd(ALICE, ALICE, "recovery"), InvalidInput)
-    await refused(node, ask.FactorRemove(ALICE, ALICE, factor, password="wrong"), InvalidInput)
-    await node.ask(ask.FactorChange(ALICE, ALICE, factor, "old phone", enable=False, password=PASSWORD))
-    assert "NeedTFA" not in await node.ask(base.Login(ALICE, PASSWORD))
-    shown = await node.ask(ask.FactorsOf(ALICE, ALICE))
+    await refused(node, session_requests.FactorAdd(ALICE, ALICE, "recovery"), InvalidInput)
+    await refused(node, session_requests.FactorRemove(ALICE, ALICE, factor, password="wrong"), InvalidInput)
+    await node.ask(session_requests.FactorChange(ALICE, ALICE, factor, "old phone", enable=False, password=PASSWORD))
+    assert "NeedTFA" not in await node.ask(session_requests.Login(ALICE, PASSWORD))
+    shown = await node.ask(session_requests.FactorsOf(ALICE, ALICE))
     assert shown[0]["description"] == "old phone" and SECRET not in str(shown)
-    await node.ask(ask.FactorRemove(ROOT, ALICE, factor))
-    await refused(node, ask.FactorRemove(ROOT, ALICE, factor), NotFound)
-    assert await node.ask(ask.FactorsList(ROOT)) == []
+    await node.ask(session_requests.FactorRemove(ROOT, ALICE, factor))
+    await refused(node, session_requests.FactorRemove(ROOT, ALICE, factor), NotFound)
+    assert await node.ask(session_requests.FactorsList(ROOT)) == []
 
 
 @pytest.mark.parametrize("address", ["", "x", "otpauth://hotp/a?secret=JBSWY3DPEHPK3PXP&counter=1", "otpauth://totp/a"])
 async def test_what_is_no_authenticator_is_refused(node: Alone, address: str) -> None:
-    wanted = ask.FactorAdd(ALICE, ALICE, "totp", totp=address, value="000000", password=PASSWORD)
+    wanted = session_requests.FactorAdd(ALICE, ALICE, "totp", totp=address, value="000000", password=PASSWORD)
     await refused(node, wanted, InvalidInput)
 
 
@@ -134,7 +136,7 @@ async def test_half_a_ticket_lasts_five_minutes(node: Alone) -> None:
     await with_authenticator(node)
     ticket = await half(node)
     with time_machine.travel(time.time() + 301, tick=True):
-        await refused(node, base.Login(ALICE, f"totp:{code()}", "", ticket), Unauthenticated)
+        await refused(node, session_requests.Login(ALICE, f"totp:{code()}", "", ticket), Unauthenticated)
 
 
 # --- what a realm asks of all its users -------------------------------------------------------------------------------
@@ -151,11 +153,11 @@ async def test_a_realm_that_asks_for_an_authenticator_lets_nobody_in_by_the_pass
     await with_authenticator(node)
     await node.write(domains.PATH, DEMANDED)
     await finish(node, await half(node), f"totp:{code()}")
-    said = await refused(node, base.Login(BOB, PASSWORD), SecondFactorMissing)
+    said = await refused(node, session_requests.Login(BOB, PASSWORD), SecondFactorMissing)
     assert said.startswith("Realm pve requires TOTP, which bob@pve has not set up.")
-    assert "authenticator" not in await refused(node, base.Login(BOB, "a guess"), Unauthenticated)
-    await refused(node, base.Login(BOB, PASSWORD, verify=True), SecondFactorMissing)
-    await node.ask(ask.FactorAdd(ROOT, BOB, "recovery"))
+    assert "authenticator" not in await refused(node, session_requests.Login(BOB, "a guess"), Unauthenticated)
+    await refused(node, session_requests.Login(BOB, PASSWORD, verify=True), SecondFactorMissing)
+    await node.ask(session_requests.FactorAdd(ROOT, BOB, "recovery"))
     await half(node, BOB)
 
 
@@ -164,8 +166,10 @@ async def test_what_a_realm_asks_for_and_cannot_be_checked_here_lets_nobody_in_w
     await with_authenticator(node)
     await node.write(domains.PATH, f"pve: pve\n\ttfa {asked}\n")
     for user in (ALICE, BOB):
-        assert "unsupported second factor" in await refused(node, base.Login(user, PASSWORD), SecondFactorMissing)
-    assert "c2VjcmV0" not in str(await node.ask(ask.RealmList()))
+        assert "unsupported second factor" in await refused(
+            node, session_requests.Login(user, PASSWORD), SecondFactorMissing
+        )
+    assert "c2VjcmV0" not in str(await node.ask(realm_requests.RealmList()))
 
 
 async def test_keys_in_user_cfg_are_the_authenticator_such_a_realm_asks_for_and_each_code_is_good_once(
@@ -175,18 +179,18 @@ async def test_keys_in_user_cfg_are_the_authenticator_such_a_realm_asks_for_and_
     await node.ask(ask.UserChange(ROOT, BOB, keys=SHORT))
     right = code_of(b"1234567890", 60)
     await finish(node, await half(node, BOB), f"totp:{right}", BOB)
-    await refused(node, base.Login(BOB, f"totp:{right}", "", await half(node, BOB)), Unauthenticated)
+    await refused(node, session_requests.Login(BOB, f"totp:{right}", "", await half(node, BOB)), Unauthenticated)
     assert (await node.ask(ask.UserShow(ROOT, BOB)))["keys"] == "x"
-    assert [entry["type"] for entry in await node.ask(ask.FactorsOf(ROOT, BOB))] == ["totp"]
+    assert [entry["type"] for entry in await node.ask(session_requests.FactorsOf(ROOT, BOB))] == ["totp"]
 
 
 async def test_an_old_file_of_second_factors_lets_its_users_in_and_asks_them_for_their_codes(node: Alone) -> None:
     said = base64.b64encode(json.dumps({"keys": SHORT, "config": {}}).encode()).decode()
     await node.write(tfa.PATH, f"# old\n{ALICE}:oath:damaged\n{BOB}:oath:{said}\n")
     await finish(node, await half(node, BOB), f"totp:{code_of(b'1234567890')}", BOB)
-    assert "cannot be used here" in await refused(node, base.Login(ALICE, PASSWORD), SecondFactorMissing)
-    await node.ask(ask.FactorRemove(ROOT, ALICE, "unread"))
-    assert "NeedTFA" not in await node.ask(base.Login(ALICE, PASSWORD))
+    assert "cannot be used here" in await refused(node, session_requests.Login(ALICE, PASSWORD), SecondFactorMissing)
+    await node.ask(session_requests.FactorRemove(ROOT, ALICE, "unread"))
+    assert "NeedTFA" not in await node.ask(session_requests.Login(ALICE, PASSWORD))
     await half(node, BOB)
 
 
@@ -197,13 +201,13 @@ HERE, THERE = "https://alpha.test:8006", "https://cluster.example"
 
 async def add_key(node: Alone, key: SecurityKey, origin: str) -> None:
     wanted = {"user": ALICE, "userid": ALICE, "type": "webauthn", "origin": origin, "password": PASSWORD}
-    asked = (await node.ask(ask.FactorAdd(**wanted)))["challenge"]
+    asked = (await node.ask(session_requests.FactorAdd(**wanted)))["challenge"]
     answer = key.register(asked, origin)
-    await node.ask(ask.FactorAdd(**wanted, value=answer, challenge=json.loads(asked)["proof"]))
+    await node.ask(session_requests.FactorAdd(**wanted, value=answer, challenge=json.loads(asked)["proof"]))
 
 
 async def asked_at(node: Alone, origin: str) -> tuple[str, Any]:
-    ticket = str((await node.ask(base.Login(ALICE, PASSWORD, origin=origin)))["ticket"])
+    ticket = str((await node.ask(session_requests.Login(ALICE, PASSWORD, origin=origin)))["ticket"])
     return ticket, json.loads(node.daemon.keys.tickets().verify_challenge(ticket, ALICE, time.time()))["webauthn"]
 
 
@@ -215,7 +219,9 @@ async def test_the_security_keys_of_the_visited_site_are_asked_for(node: Alone) 
         ticket, asked = await asked_at(node, origin)
         answer = key.sign(asked, origin)
         assert answer is not None and (await finish(node, ticket, f"webauthn:{answer}"))["username"] == ALICE
-    said = await refused(node, base.Login(ALICE, PASSWORD, origin="https://10.0.0.1:8006"), SecondFactorMissing)
+    said = await refused(
+        node, session_requests.Login(ALICE, PASSWORD, origin="https://10.0.0.1:8006"), SecondFactorMissing
+    )
     assert "work at alpha.test, cluster.example" in said
 
 
@@ -225,14 +231,14 @@ async def test_an_answer_given_at_another_site_is_refused(node: Alone) -> None:
     ticket, asked = await asked_at(node, HERE)
     asked["publicKey"]["rpId"] = "evil.test"
     answer = key.sign(asked, "https://evil.test")
-    await refused(node, base.Login(ALICE, f"webauthn:{answer}", "", ticket), Unauthenticated)
+    await refused(node, session_requests.Login(ALICE, f"webauthn:{answer}", "", ticket), Unauthenticated)
 
 
 # --- sessions ---------------------------------------------------------------------------------------------------------
 
 
 async def sign_in(node: Alone, user: str = ALICE) -> str:
-    ticket: str = (await node.ask(base.Login(user, PASSWORD, "10.0.0.9")))["ticket"]
+    ticket: str = (await node.ask(session_requests.Login(user, PASSWORD, "10.0.0.9")))["ticket"]
     return ticket
 
 
@@ -246,47 +252,47 @@ async def test_sessions_are_listed_and_ended_one_by_one(node: Alone) -> None:
     first, second = await sign_in(node), await sign_in(node)
     assert first != second
     await written(node)
-    rows = await node.ask(ask.SessionList(ALICE, ticket=first))
+    rows = await node.ask(session_requests.SessionList(ALICE, ticket=first))
     assert [(row["current"], row["address"], row["node"]) for row in sorted(rows, key=lambda row: row["issued"])] == [
         (1, "10.0.0.9", "alpha"), (0, "10.0.0.9", "alpha"),
     ]  # fmt: skip
     other = next(row["id"] for row in rows if not row["current"])
-    await node.ask(ask.SessionEnd(ALICE, other))
-    await refused(node, base.CheckTicket(second), Unauthenticated)
-    await node.ask(base.CheckTicket(first))
-    await refused(node, ask.SessionEnd(ALICE, other), NotFound)
+    await node.ask(session_requests.SessionEnd(ALICE, other))
+    await refused(node, session_requests.CheckTicket(second), Unauthenticated)
+    await node.ask(session_requests.CheckTicket(first))
+    await refused(node, session_requests.SessionEnd(ALICE, other), NotFound)
 
 
 async def test_somebody_else_s_sessions_take_a_privilege(node: Alone) -> None:
     await sign_in(node)
     await written(node)
-    session = (await node.ask(ask.SessionList(ROOT, ALICE)))[0]["id"]
-    await refused(node, ask.SessionEnd(BOB, session))
-    await refused(node, ask.SessionList(BOB, ALICE))
-    await refused(node, ask.SessionEndAll(BOB, ALICE))
-    await node.ask(ask.SessionEnd(ROOT, session))
+    session = (await node.ask(session_requests.SessionList(ROOT, ALICE)))[0]["id"]
+    await refused(node, session_requests.SessionEnd(BOB, session))
+    await refused(node, session_requests.SessionList(BOB, ALICE))
+    await refused(node, session_requests.SessionEndAll(BOB, ALICE))
+    await node.ask(session_requests.SessionEnd(ROOT, session))
 
 
 async def test_ending_all_sessions_spares_the_ones_that_begin_afterwards(node: Alone) -> None:
     tickets = [await sign_in(node) for _ in range(3)]
-    await node.ask(ask.SessionEndAll(ALICE))
+    await node.ask(session_requests.SessionEndAll(ALICE))
     for ticket in tickets[:1]:
-        await refused(node, base.CheckTicket(ticket), Unauthenticated)
-        await refused(node, base.Login(ALICE, ticket), Unauthenticated)
-    await node.ask(base.CheckTicket(await sign_in(node)))
+        await refused(node, session_requests.CheckTicket(ticket), Unauthenticated)
+        await refused(node, session_requests.Login(ALICE, ticket), Unauthenticated)
+    await node.ask(session_requests.CheckTicket(await sign_in(node)))
 
 
 async def test_t23_signing_out_a_new_password_and_removal_end_tickets(node: Alone) -> None:
     ticket = await sign_in(node)
-    await node.ask(ask.SignOut(ticket))
-    await refused(node, base.CheckTicket(ticket), Unauthenticated)
+    await node.ask(session_requests.SignOut(ticket))
+    await refused(node, session_requests.CheckTicket(ticket), Unauthenticated)
     ticket = await sign_in(node)
     await node.ask(ask.PasswordChange(ROOT, ALICE, "another password"))
-    await refused(node, base.CheckTicket(ticket), Unauthenticated)
+    await refused(node, session_requests.CheckTicket(ticket), Unauthenticated)
     ticket = await sign_in(node, BOB)
     await node.ask(ask.UserRemove(ROOT, BOB))
     await node.ask(ask.UserAdd(ROOT, BOB, PASSWORD))
-    await refused(node, base.CheckTicket(ticket), Unauthenticated)
+    await refused(node, session_requests.CheckTicket(ticket), Unauthenticated)
 
 
 async def test_a_page_that_loads_often_keeps_its_ticket_and_writes_nothing(node: Alone) -> None:
@@ -294,7 +300,7 @@ async def test_a_page_that_loads_often_keeps_its_ticket_and_writes_nothing(node:
     await written(node)
     index = node.daemon.local_store.replica.machine.log.commit.index
     for _ in range(20):
-        assert (await node.ask(base.Login(ALICE, ticket)))["ticket"] == ticket
+        assert (await node.ask(session_requests.Login(ALICE, ticket)))["ticket"] == ticket
     await written(node)
     assert node.daemon.local_store.replica.machine.log.commit.index == index
 
@@ -309,14 +315,14 @@ async def test_t25_a_changed_key_leaves_tickets_their_time_and_a_removed_node_s_
     with time_machine.travel(time.time() + 24 * 3600 + 1, tick=True):
         assert rotation.is_due()
     await rotation.rotate()
-    await node.ask(base.CheckTicket(ticket))
+    await node.ask(session_requests.CheckTicket(ticket))
     newer = await sign_in(node)
     await rotation.rotate()
-    await refused(node, base.CheckTicket(ticket), Unauthenticated)
-    await node.ask(base.CheckTicket(newer))
+    await refused(node, session_requests.CheckTicket(ticket), Unauthenticated)
+    await node.ask(session_requests.CheckTicket(newer))
     await rotation.after_removal()
-    await refused(node, base.CheckTicket(newer), Unauthenticated)
-    await node.ask(base.CheckTicket(await sign_in(node)))
+    await refused(node, session_requests.CheckTicket(newer), Unauthenticated)
+    await node.ask(session_requests.CheckTicket(await sign_in(node)))
 
 
 async def test_of_two_that_change_the_key_one_does(node: Alone) -> None:
@@ -328,4 +334,4 @@ async def test_of_two_that_change_the_key_one_does(node: Alone) -> None:
     former = node.daemon.local_store.tree.read("authkey.pub.old")
     assert former is not None and former != node.daemon.local_store.tree.read("authkey.pub")
     assert node.daemon.local_store.replica.machine.log.commit.index <= index + 2
-    await node.ask(base.CheckTicket(await sign_in(node)))
+    await node.ask(session_requests.CheckTicket(await sign_in(node)))

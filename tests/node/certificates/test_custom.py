@@ -12,7 +12,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
-from cluster.control.node_requests import CustomCertificateRemove, CustomCertificateSet, NodeCertificates
+from cluster.control.host_requests import CustomCertificateRemove, CustomCertificateSet, NodeCertificates
 from cluster.errors import Conflict, InvalidInput
 from cluster.node.certificates import custom
 from cluster.node.certificates.certificate_authority import fingerprint

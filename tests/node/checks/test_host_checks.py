@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from cluster.control.requests import CheckNode
+from cluster.control.check_requests import CheckNode
 from cluster.node.checks import host_checks
 from datacenter import gateway
 from datacenter.access import tickets

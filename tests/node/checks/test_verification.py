@@ -3,7 +3,7 @@
 import msgspec
 import pytest
 
-from cluster.control.requests import CheckNode, VerifyCluster
+from cluster.control.check_requests import CheckNode, VerifyCluster
 from cluster.corosync import conf
 from cluster.errors import NotInCluster
 from cluster.model import Link, Node

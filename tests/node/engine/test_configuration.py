@@ -14,15 +14,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control.requests import (
-    ClusterConfig,
-    CreateCluster,
-    Status,
-    StoreCheck,
-    StoreRead,
-    StoreRestore,
-    TaskStatus,
-)
+from cluster.control.membership_requests import ClusterConfig, CreateCluster
+from cluster.control.status_requests import Status
+from cluster.control.store_requests import StoreCheck, StoreRead, StoreRestore
+from cluster.control.task_requests import TaskStatus
 from cluster.engine import wire
 from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError
 from cluster.node.engine.configuration import HeldConfiguration

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.control.requests import ClusterLog, KeyRead, KeyWrite
+from cluster.control.status_requests import ClusterLog, KeyRead, KeyWrite
 from cluster.errors import NotFound
 from tests.membership.test_killed_daemon import (
     READY_S,

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from cluster.control.event_requests import ClusterEvents
-from cluster.control.requests import Status
+from cluster.control.status_requests import Status
 from cluster.engine import wire, wire_frames
 from cluster.errors import QuireError
 from cluster.events.partings import SHORTEST_S

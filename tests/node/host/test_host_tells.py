@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control.node_requests import HostJournal
+from cluster.control.host_requests import HostJournal
 from cluster.errors import InvalidInput, Unavailable
 from cluster.node.host import journal, services, settings
 from cluster.node.membership import qdevice

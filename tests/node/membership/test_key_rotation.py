@@ -9,8 +9,8 @@ from typing import Any
 import msgspec
 import pytest
 
+from cluster.control.membership_requests import PeerStanding
 from cluster.control.proof import proof
-from cluster.control.requests import PeerStanding
 from cluster.corosync import conf
 from cluster.errors import StoreRefusal, Unauthenticated
 from cluster.membership.removal import tombstone

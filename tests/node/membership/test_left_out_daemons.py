@@ -10,7 +10,8 @@ from typing import Any
 
 import pytest
 
-from cluster.control.requests import Status, StoreWrite
+from cluster.control.status_requests import Status
+from cluster.control.store_requests import StoreWrite
 from cluster.corosync import conf
 from tests.membership.test_killed_daemon import Node, wait_until
 from tests.node.trio import SOON_S, make_trio, one_store, read, trio

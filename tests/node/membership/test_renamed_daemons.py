@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from cluster.control.plan_requests import Plan, Rename
-from cluster.control.requests import JoinInfo, Status, TaskList, TaskStatus
+from cluster.control.membership_requests import JoinInfo, Plan, Rename
+from cluster.control.status_requests import Status
+from cluster.control.task_requests import TaskList, TaskStatus
 from cluster.errors import QuireError
 from cluster.node.certificates.certificate_authority import fingerprint
 from demo.visitor import eventually

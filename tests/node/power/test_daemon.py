@@ -9,7 +9,7 @@ import pytest
 from cluster.control import availability_requests as ha
 from cluster.control import guest_requests as guests
 from cluster.control import job_requests as jobs
-from cluster.control.node_requests import HostShutdown
+from cluster.control.task_requests import HostShutdown
 from cluster.errors import Conflict
 from cluster.hypervisor.base import Run
 from cluster.node.polling import until

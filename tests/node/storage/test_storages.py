@@ -12,7 +12,6 @@ from typing import Any
 import pytest
 
 from cluster.control.access_requests import AclChange, UserAdd
-from cluster.control.requests import StoreRead
 from cluster.control.storage_requests import (
     PoolAdd,
     PoolChange,
@@ -27,6 +26,7 @@ from cluster.control.storage_requests import (
     VolumeRemove,
     VolumeShow,
 )
+from cluster.control.store_requests import StoreRead
 from cluster.errors import Changed, Conflict, Forbidden, NotFound, Unavailable
 from cluster.node.polling import until
 from cluster.node.status.schedule import BEAT_S

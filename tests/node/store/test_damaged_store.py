@@ -15,7 +15,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from cluster.control.requests import CheckNode, StoreConflicts, StoreHealth
+from cluster.control.check_requests import CheckNode
+from cluster.control.store_requests import StoreConflicts, StoreHealth
 from cluster.store import quarantine, schema
 from cluster.store.load import load
 from tests.membership.test_killed_daemon import Node, wait_until

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control.requests import StorePoint
+from cluster.control.store_requests import StorePoint
 from cluster.errors import NoQuorum, Unavailable
 from cluster.node.handlers import store
 from cluster.node.store import driver as drivers

@@ -16,7 +16,7 @@ import pyotp
 import pytest
 
 from cluster.control.access_requests import UserShow
-from cluster.control.requests import Login
+from cluster.control.session_requests import Login
 from cluster.errors import InvalidInput
 from cluster.replica.operations import Mkdir, Remove, Rename, Touch, Write
 from cluster.store.dump import DATABASE, unpack

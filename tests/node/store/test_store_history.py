@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from cluster.control.access_requests import AclChange, UserAdd
-from cluster.control.requests import (
+from cluster.control.store_requests import (
     StoreCheck,
     StoreConflict,
     StoreConflictRestore,

@@ -17,6 +17,7 @@ from cluster.control.backup_requests import DrillBackup
 from cluster.control.line import Line
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, NoQuorum, NotFound, QuireError
+from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.jobs.changes import JobChanges
@@ -102,9 +103,9 @@ class Jobs:
 
     async def _run_here(self, job_id: str, user: str) -> str:
         if not self._is_writable():
-            raise NoQuorum(f"The configuration on {self._node.options.name} is read-only.")
+            raise NoQuorum(Message("The configuration on {name} is read-only.", name=self._node.options.name))
         if self._is_shutting_down():
-            raise Conflict(f"{self._node.options.name} is shutting down.")
+            raise Conflict(Message("{name} is shutting down.", name=self._node.options.name))
         self.look_soon()
         return self._scheduler.run(self.files.job(job_id), user)
 

@@ -9,6 +9,7 @@ from cluster.access.names import ROOT
 from cluster.backup import coverage, job_file, options
 from cluster.backup.job_file import DRILL, DRILL_DEFAULTS, JOB, JOBS_MAX, NIGHTLY, OF_SCHEDULER, STORE, Job
 from cluster.errors import Changed, Conflict, Forbidden, wrong_field
+from cluster.message import Message
 from cluster.node.access.rights import Rights
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.storage.watch import StorageWatch
@@ -28,7 +29,7 @@ class JobChanges:
         def edit(data: bytes) -> bytes:
             jobs = job_file.read(data).jobs
             if job_id in jobs:
-                raise wrong_field("id", "is already used by another job")
+                raise wrong_field("id", Message("is already used by another job"))
             if len(jobs) >= JOBS_MAX:
                 raise Conflict(f"There are {JOBS_MAX} backup jobs, and no room for more.")
             return job_file.written(data, JOB, job_id, self._after({}, {"enabled": "1", **given}, (), user))
@@ -41,7 +42,7 @@ class JobChanges:
     ) -> None:
         def edit(data: bytes) -> bytes:
             if digest and digest != digest_of(data):
-                raise Changed("detected modified configuration - file changed by other user? Try again.")
+                raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
             self._demand_target(job := self._files.job(job_id), user)
             return job_file.written(data, JOB, job_id, self._after(job.values, given, delete, user))
 
@@ -92,7 +93,9 @@ class JobChanges:
         if different.intersection(options.ROOT_ONLY):
             self._rights.demand_root(user)
         if user != ROOT and (job.is_on(STORE) != former.is_on(STORE) or (job.is_on(STORE) and "storage" in different)):
-            raise Forbidden("The cluster configuration contains secrets, so only root@pam can configure its backup.")
+            raise Forbidden(
+                Message("The cluster configuration contains secrets, so only root@pam can configure its backup.")
+            )
         if "storage" in different and "storage" in after:
             self._check_storage(after["storage"])
         return after
@@ -100,4 +103,4 @@ class JobChanges:
     def _check_storage(self, name: str) -> None:
         storage = next((each for each in self._storages.all() if each.name == name), None)
         if storage is None or "backup" not in storage.content:
-            raise wrong_field("storage", "must be a storage that holds backups")
+            raise wrong_field("storage", Message("must be a storage that holds backups"))

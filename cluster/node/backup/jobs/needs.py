@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cluster.control import job_requests as ask
-from cluster.control.requests import Request
+from cluster.control.request import Request
 from cluster.node.access.demands import Need, audit, known, privilege, root
 
 _CHANGES = (ask.AddBackupJob, ask.ChangeBackupJob, ask.RemoveBackupJob, ask.RunBackupJob, ask.ChangeDrill)

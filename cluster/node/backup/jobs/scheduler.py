@@ -23,6 +23,7 @@ from cluster.backup.coverage import Guest
 from cluster.backup.job_file import DRILL_DEFAULTS, Job, JobFile
 from cluster.backup.job_runs import Outcome, Turn
 from cluster.errors import Conflict, NotFound, QuireError
+from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.engine.corosync_files import write_durably
@@ -108,7 +109,7 @@ class Scheduler:
         now_s, file, every = int(self._now_s()), self._files.read(), self._files.guests()
         self._settle(file, now_s)
         if job.name in self._memory.running:
-            raise Conflict(f"The job {job.name} is already running on {self._node}.")
+            raise Conflict(Message("The job {name} is already running on {node}.", name=job.name, node=self._node))
         own = [each.guest_id for each in coverage.selected(job, every, file.excuses) if each.node == self._node]
         gone = job.ids("vmid") - {each.guest_id for each in every}
         upids = self._work.back_up(job, sorted({*own, *gone}), user) if job.is_for(self._node) else []
@@ -167,7 +168,7 @@ class Scheduler:
         return [
             Condition(
                 f"backup-failed/{self._node}/{name}", "backup-failed", self._node,
-                f"The backup job {name} failed on {self._node}: {outcome.status}",
+                Message("The backup job {name} failed on {node}: {status}", name=name, node=self._node, status=outcome.status),
             )
             for name, outcome in self._memory.outcomes.items()
             if outcome.failed and file.jobs[name].enabled
@@ -179,8 +180,13 @@ class Scheduler:
         since_s = {one: before.get(one, now_s) for one, standing in stands.items() if standing not in coverage.SOUND}
         self._memory.wanting_since_s = since_s
         late = [str(one) for one in since_s if stands[one] == "drill-failed" or now_s - since_s[one] >= GRACE_S]
-        more = f" and {len(late) - NAMED_MAX} more" if len(late) > NAMED_MAX else ""
-        sentence = f"Guests on {self._node} without a verified backup: {', '.join(late[:NAMED_MAX])}{more}."
+        more = Message(" and {count} more", count=len(late) - NAMED_MAX) if len(late) > NAMED_MAX else ""
+        sentence = Message(
+            "Guests on {node} without a verified backup: {names}{more}.",
+            node=self._node,
+            names=", ".join(late[:NAMED_MAX]),
+            more=more,
+        )
         return [Condition(f"backup-unproven/{self._node}", "backup-unproven", self._node, sentence)] if late else []
 
     def _keep(self) -> None:

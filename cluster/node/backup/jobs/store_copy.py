@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster.backup.retention import read_retention
 from cluster.errors import Unavailable
+from cluster.message import Message
 from cluster.node.context import NodeContext
 from cluster.node.tasks.task_runner import TaskContext
 from cluster.replica.tree import Tree
@@ -33,7 +34,7 @@ class StoreCopies:
         folder = values.get("dumpdir") or folder_of(self._node.storages.here(values["storage"]), "backup")
         retention = read_retention(values["prune-backups"]) if values["remove"] == "1" else {}
         if self._node.options.engine == "simulated":
-            task.log("The cluster is simulated: nothing is written.")
+            task.log(Message("The cluster is simulated: nothing is written."))
             return
         tree = self._node.local_store.tree
         root = tree.entries[0]
@@ -46,14 +47,17 @@ class StoreCopies:
         )  # fmt: skip
         told = json.loads(ran.output) if ran.status == 0 else {"error": ran.trouble.rpartition("\n")[2]}
         if "error" in told:
-            raise Unavailable(f"The cluster configuration was not backed up. {told['error']}")
+            raise Unavailable(Message("The cluster configuration was not backed up. {error}", error=told["error"]))
         if not told["private"]:
             raise Unavailable(
-                f"The cluster configuration contains secrets, and {folder} cannot restrict a file to root."
+                Message(
+                    "The cluster configuration contains secrets, and {folder} cannot restrict a file to root.",
+                    folder=folder,
+                )
             )
-        task.log(f"The cluster configuration was backed up to {told['file']}.")
+        task.log(Message("The cluster configuration was backed up to {file}.", file=told["file"]))
         for name in told["removed"]:
-            task.log(f"Retention removes {name}.")
+            task.log(Message("Retention removes {name}.", name=name))
 
     async def close(self) -> None:
         await asyncio.gather(*(each.close() for each in self._apart.values()))
@@ -67,4 +71,10 @@ def _packed(tree: Tree, state_dir: Path) -> bytes:
             exchange.write(path := Path(folder, "config.db"), tree)
             return gzip.compress(path.read_bytes(), 6)
     except OSError as error:
-        raise Unavailable(f"The cluster configuration was not backed up. {state_dir}: {error.strerror}.") from None
+        raise Unavailable(
+            Message(
+                "The cluster configuration was not backed up. {state_dir}: {strerror}.",
+                state_dir=state_dir,
+                strerror=error.strerror,
+            )
+        ) from None
