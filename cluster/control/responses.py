@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import is_dataclass
 from functools import cache
-from typing import Any, TypedDict, TypeVar, get_args, get_type_hints, is_typeddict
+from typing import Any, TypedDict, TypeVar, get_args, get_origin, get_type_hints, is_typeddict
 
 import msgspec
 
@@ -20,9 +20,8 @@ class TaskStarted(TypedDict):
 @cache
 def response_type(kind: type[Request]) -> Any:
     """The `R` of `class Kind(Request[R])`; Any if it declares none."""
-    declared = (get_args(base) for each in kind.__mro__ for base in vars(each).get("__orig_bases__", ()))
-    found = next(declared)[0]
-    return Any if isinstance(found, TypeVar) else found
+    bases = (base for each in kind.__mro__ for base in vars(each).get("__orig_bases__", ()))
+    return next((get_args(base)[0] for base in bases if get_origin(base) is Request), Any)
 
 
 def decode(request: Request[R], result: Any) -> R:
