@@ -15,7 +15,7 @@ from cluster.control.server import ControlServer
 from cluster.node import dispatch, handlers
 from cluster.node.options import Options
 from cluster.node.parts import Parts
-from cluster.node.wiring import access, guests, membership, status, storage
+from cluster.node.wiring import access, events, guests, membership, status, storage
 
 __all__ = ["Daemon", "Options"]
 
@@ -24,7 +24,9 @@ class Daemon(Parts):
     async def start(self) -> None:
         """Raises QuireError if, for example, another daemon is running or the store is damaged."""
         await super().start()
-        subjects = [each for group in (access, guests, membership, status, storage) for each in group.handlers(self)]
+        subjects = [
+            each for group in (access, events, guests, membership, status, storage) for each in group.handlers(self)
+        ]
         self.handlers = handlers.table(self)
         self.handlers |= dispatch.table(subjects, self.access.rights, self.availability.protected.before)
         calls, streams, lines = {}, {}, {}
