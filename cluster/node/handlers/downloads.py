@@ -10,7 +10,7 @@ from cluster.control.conversation import Handler
 from cluster.control.request import Request
 from cluster.control.storage_requests import Download, LookAtAddress
 from cluster.errors import InvalidInput
-from cluster.node.access.rights import Rights
+from cluster.node.outgoing.permission import demand_network
 from cluster.node.storage.downloads import WebImage
 from cluster.node.storage.registries import Registries, named
 from cluster.node.tasks.task_runner import TaskContext
@@ -55,10 +55,3 @@ def handlers(node: Parts) -> dict[type[Request], Handler]:
         return {"upid": node.tasks.start("ociregistrypull", quote(file, safe=""), request.user, work)}
 
     return {LookAtAddress: look, Download: fetch, PullImage: pull}
-
-
-def demand_network(rights: Rights, user: str, node: str) -> None:
-    """Whoever has a node fetch something sees what the node can reach."""
-    if not rights.may(user, f"/nodes/{node}", "Sys.AccessNetwork"):
-        rights.demand(user, "/", "Sys.Audit")
-        rights.demand(user, "/", "Sys.Modify")
