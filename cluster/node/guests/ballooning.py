@@ -53,7 +53,8 @@ class Ballooning:
         responsive = [each for each in usages if each.run is Run.RUNNING and each.memory_guest and each.balloon_size]
         if not responsive:
             return []
-        managed = set(self._files.own_ids()) - set(self._files.adopted())
+        managed = {each.guest_id for each in responsive if self._files.is_here(each.guest_id)}
+        managed.difference_update(self._files.adopted())
         return [
             balloon_of(each.guest_id, values, each.balloon_size, each.balloon_max)
             for each in responsive

@@ -47,6 +47,7 @@ class DeletedGuests:
         self, files: GuestFiles, store: Store, tasks: Tasks, disks: Disks, now_s: Callable[[], float] = time.time
     ) -> None:
         self._files, self._store, self._tasks, self._disks, self._now_s = files, store, tasks, disks, now_s
+        self._entries = files.cached(self._scan)
 
     async def delete(self, guest_id: int, user: str) -> Deleted:
         """Of a guest that does not run. Raises Changed when its file is another by now."""
@@ -76,12 +77,15 @@ class DeletedGuests:
 
     def all(self) -> list[Deleted]:
         """The newest first."""
-        tree = self._store.tree
-        found = [
-            Deleted(each.guest_id, each.deleted_s, each.path, parse(tree.read(each.path) or b"", each.kind))
-            for each in trash.entries(tree, self._files.node)
-        ]
-        return sorted(found, key=lambda each: (-each.deleted_s, each.guest_id))
+        return list(map(self._load, self._entries()))
+
+    def _scan(self) -> list[trash.Entry]:
+        entries = trash.entries(self._store.tree, self._files.node)
+        return sorted(entries, key=lambda each: (-each.deleted_s, each.guest_id))
+
+    def _load(self, entry: trash.Entry) -> Deleted:
+        config = parse(self._store.tree.read(entry.path) or b"", entry.kind)
+        return Deleted(entry.guest_id, entry.deleted_s, entry.path, config)
 
     def one(self, guest_id: int) -> Deleted:
         """The one of this id that was deleted last. Raises NotFound."""
@@ -154,9 +158,9 @@ class DeletedGuests:
             self.purge_expired()
 
     def purge_expired(self) -> None:
-        for each in self.all():
+        for each in self._entries():
             if self._now_s() - each.deleted_s >= KEPT_S:
                 try:
-                    self._purge(each, "root@pam")
+                    self._purge(self._load(each), "root@pam")
                 except QuireError as error:
                     log.warning("the deleted VM %d stays for now: %s", each.guest_id, error.message)

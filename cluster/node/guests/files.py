@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import errno
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
@@ -46,14 +46,31 @@ class GuestFiles:
     def __init__(self, node: str, store: Store) -> None:
         self._node, self._store = node, store
         self._listed: dict[int, tuple[bytes, Values]] = {}
-        self._adopted: tuple[tuple[int, int], dict[Kind, dict[int, str]]] = ((0, 0), {})
+        self._ids, self._own_ids = self.cached(self._scan_ids), self.cached(self._scan_own_ids)
+        self._adopted = self.cached(self._scan_adopted)
 
     @property
     def node(self) -> str:
         return self._node
 
-    def ids(self) -> dict[int, tuple[str, Kind]]:
-        """Every guest of the cluster: on which node, and of which kind."""
+    def cached(self, compute: Callable[[], T]) -> Callable[[], T]:
+        """Wrap `compute` so that it runs again only after the store has changed. Periodic loops must use this."""
+        last: tuple[Tree, int, T] | None = None
+
+        def current() -> T:
+            nonlocal last
+            tree = self._store.tree
+            if last is None or last[0] is not tree or last[1] != tree.version:
+                last = (tree, tree.version, compute())
+            return last[2]
+
+        return current
+
+    def ids(self) -> Mapping[int, tuple[str, Kind]]:
+        """The node and kind of every guest in the cluster, in ID order."""
+        return self._ids()
+
+    def _scan_ids(self) -> dict[int, tuple[str, Kind]]:
         return {
             guest_id: (guest.node, KINDS[guest.kind])
             for guest_id, guest in sorted(self._store.tree.guests.items())
@@ -61,22 +78,31 @@ class GuestFiles:
         }
 
     def own_ids(self) -> list[int]:
-        return [guest_id for guest_id, (node, _) in self.ids().items() if node == self._node]
+        return list(self._own_ids())
+
+    def _scan_own_ids(self) -> list[int]:
+        return sorted(filter(self.is_here, self._store.tree.guests))
 
     def is_here(self, guest_id: int) -> bool:
         guest = self._store.tree.guests.get(guest_id)
         return guest is not None and guest.node == self._node and guest.kind in KINDS
 
+    def containing(self, text: str, *, own_only: bool = True) -> list[int]:
+        """The guests whose config file contains the lower-case `text` in any case. No file is parsed."""
+        tree, wanted = self._store.tree, text.encode()
+        ids = self._own_ids() if own_only else self.ids()
+        return [each for each in ids if wanted in (tree.entries[tree.guests[each].inode].data or b"").lower()]
+
     def adopted(self, kind: Kind = Kind.MACHINE) -> dict[int, str]:
-        """libvirt's UUID of each adopted machine of the cluster, or LXC's name. Asked with every call of either."""
-        tree, head = self._store.tree, f"[special:{adoption.SECTION}]".encode()
-        if self._adopted[0] != (id(tree), tree.version):
-            self._adopted = ((id(tree), tree.version), {each: {} for each in Kind})
-            for found in (self.find(guest_id) for guest_id in self.ids() if head in self._read(guest_id)[3]):
-                if note := found.config.special.get(adoption.SECTION):
-                    name = note.get(adoption.UUID) or note.get(adoption.LXC_NAME, "")
-                    self._adopted[1][found.kind][found.guest_id] = name
-        return self._adopted[1][kind]
+        """The libvirt UUID or LXC name of each adopted guest in the cluster."""
+        return self._adopted()[kind]
+
+    def _scan_adopted(self) -> dict[Kind, dict[int, str]]:
+        adopted: dict[Kind, dict[int, str]] = {kind: {} for kind in Kind}
+        for found in map(self.find, self.containing(f"[special:{adoption.SECTION}]", own_only=False)):
+            if note := found.config.special.get(adoption.SECTION):
+                adopted[found.kind][found.guest_id] = note.get(adoption.UUID) or note.get(adoption.LXC_NAME, "")
+        return adopted
 
     def all_adopted(self) -> set[int]:
         return {guest_id for kind in Kind for guest_id in self.adopted(kind)}

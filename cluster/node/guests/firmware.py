@@ -63,6 +63,8 @@ class FirmwareState:
         self._copies = WorkingCopies(files, disks, self._local)
         self._locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self._failures: dict[int, str] = {}
+        self._with_state = files.cached(lambda: {*files.containing(EFI_DISK), *files.containing(TPM_DISK)})
+        self._checked: set[int] | None = None  # the result of `_with_state` at the last full check
 
     async def load(self, task: Task, guest_id: int, firmware: Firmware) -> Firmware:
         """Prepare the files that a stopped VM starts with. Returns `firmware` completed with them."""
@@ -118,20 +120,30 @@ class FirmwareState:
         changed = asyncio.Event()
         self._hypervisor.subscribe(lambda happening: changed.set())
         while True:
+            had_event = changed.is_set()
             changed.clear()
             with contextlib.suppress(QuireError):  # the node's status reports a hypervisor that does not answer
-                await self.save_all()
+                await (self.save_all() if had_event else self.save_changed())
             with contextlib.suppress(TimeoutError):
                 async with time_limit(SAVE_EVERY_S):
                     await changed.wait()
 
     async def save_all(self) -> None:
+        self._checked = None
+        await self.save_changed()
+
+    async def save_changed(self) -> None:
+        """Stopped VMs without a working copy are checked only once after each change of the store."""
         if not self._hypervisor.opens_disks or not self._files.ids():  # the store may not be loaded yet
             return
-        own = {each: self._files.settings(each) for each in self._files.own_ids()}
-        guests = {each for each, values in own.items() if EFI_DISK in values or TPM_DISK in values}
-        guests |= self._local.recorded_guests()
-        running = await self._hypervisor.running() if guests else {}
+        with_state, guests = self._with_state(), {*self._local.recorded_guests(), *self._failures}
+        if with_state is not self._checked:
+            guests |= with_state
+        elif with_state:
+            guests |= with_state.intersection(await self._hypervisor.running())
+        own = {each: self._files.settings(each) for each in guests if self._files.is_here(each)}
+        running = await self._hypervisor.running() if guests else {}  # after the configs: a migration may end between
+        self._checked = with_state
         # During a migration, neither node can tell from a stopped domain that the VM has stopped.
         settled = (each for each in guests if own.get(each, {}).get("lock") != "migrate")
         await asyncio.gather(*(self._save_if_changed(each, own.get(each, {}), running.get(each)) for each in settled))

@@ -59,6 +59,7 @@ class Recovery:
         self._is_held, self._is_ready = is_held, is_ready
         self._settle_migration, self._settle_container = settle_migration, settle_container
         self.settle_backup: Callable[[Task, int], Awaitable[str]] | None = None  # of `cluster/node/backup/`
+        self._unfinished = files.cached(lambda: files.containing(f"special:{unfinished.SECTION}"))
         runner.spare(TYPES)
 
     async def watch(self) -> None:
@@ -70,8 +71,8 @@ class Recovery:
 
     async def look(self) -> None:
         is_whole = True
-        for guest_id, (node, _) in self._files.ids().items():
-            if node != self._files.node or self._is_held(guest_id):
+        for guest_id in self._unfinished():
+            if self._is_held(guest_id):
                 continue
             try:
                 found = self._files.here(guest_id)  # it may have gone while another was settled
@@ -127,12 +128,11 @@ class Recovery:
 
     def _conclude_the_rest(self) -> None:
         """Those that had nothing unfinished had not begun, or were done but for saying so."""
-        ids = self._files.ids()
         for upid in self._runner.interrupted:
             task = parse_upid(upid)
             if task.type not in TYPES:
                 continue
-            is_there = task.id.isdecimal() and int(task.id) in ids
+            is_there = task.id.isdecimal() and self._files.kind(int(task.id)) is not None
             if (task.type[2:], is_there) in (("create", True), ("destroy", False)):
                 self._runner.conclude(
                     upid,

@@ -25,13 +25,16 @@ class UsageHistory:
         self._archive = Archive(folder, lambda _number: None, now_s, COLUMNS)
         self._files, self._now_s = files, now_s
         self._before: dict[int, tuple[float, MachineState]] = {}
+        self._prune = files.cached(self._forget_deleted)
 
     def hear(self, states: Iterable[MachineState]) -> None:
         """How those that run stand now."""
-        now_s, every = self._now_s(), self._files.ids()
+        now_s = self._now_s()
         for state in states:
             if state.guest_id in self._before and self._before[state.guest_id][1] is state:
                 continue  # told again beside news of another, and not measured again
+            if self._files.kind(state.guest_id) is None:
+                continue
             values = {"cpu": state.cpu_cores, "mem": float(state.memory), "memhost": float(state.memory_host)}
             before_s, before = self._before.get(state.guest_id, (now_s, state))
             if (passed_s := now_s - before_s) > 0:
@@ -39,8 +42,11 @@ class UsageHistory:
                 values |= {name: count / passed_s for name, count in counted.items() if count >= 0}
             self._before[state.guest_id] = now_s, state
             self._archive.add(str(state.guest_id), now_s, values)
+        self._prune()
+
+    def _forget_deleted(self) -> None:
         for name in self._archive.known():
-            if int(name) not in every:
+            if self._files.kind(int(name)) is None:
                 self._archive.forget(name)
                 self._before.pop(int(name), None)
 

@@ -20,6 +20,7 @@ class HostPower:
         self, node: NodeContext, availability: Availability, cluster_tasks: Callable[[], Sequence[TaskState]]
     ) -> None:
         self._node = node
+        self._guest_paths = node.guests.files.cached(self._scan_guest_paths)
         self._has_systemd = node.options.engine == "corosync" and systemd.is_running()
         self.shutdown = HostShutdown(node, availability, cluster_tasks, self._host_action)
 
@@ -35,10 +36,10 @@ class HostPower:
         return [each for each in storages if each.path and not each.disabled and each.is_for(self._node.options.name)]
 
     def _paths(self) -> set[str]:
+        of_guests = self._guest_paths() if self._node.local_store.is_open else ()
+        return {*(each.path for each in self._storages()), *of_guests}
+
+    def _scan_guest_paths(self) -> set[str]:
         files = self._node.guests.files
-        own = files.own_ids() if self._node.local_store.is_open else ()
-        of_guests = (path for each in own for path in requirements(GuestConfig(main=files.settings(each))).paths)
-        return {
-            *(each.path for each in self._storages()),
-            *(each for each in of_guests if not each.startswith("/dev/")),
-        }
+        configs = (GuestConfig(main=files.settings(each)) for each in files.own_ids())
+        return {path for config in configs for path in requirements(config).paths if not path.startswith("/dev/")}
