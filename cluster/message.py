@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
+
+PLACEHOLDER = re.compile(r"\{\{|\}\}|\{(\w+)\}")
 
 
 class Message(str):
@@ -21,6 +24,20 @@ class Message(str):
 
     def __str__(self) -> str:
         return self
+
+    @classmethod
+    def untrusted(cls, template: str, params: Mapping[str, str]) -> Message:
+        """A message whose template comes from a file or another process."""
+        message = super().__new__(cls, fill(template, params))
+        message.template, message.params = template, params
+        return message
+
+
+def fill(template: str, params: Mapping[str, str]) -> str:
+    """Like `format_map`, but only for plain `{name}` placeholders, and it never raises."""
+    if not params:
+        return template
+    return PLACEHOLDER.sub(lambda found: params.get(found[1], found[0]) if found[1] else found[0][0], template)
 
 
 def joined(parts: Iterable[str], separator: str = " ") -> str:

@@ -10,6 +10,7 @@ import errno
 from collections.abc import Iterator
 from typing import Any
 
+from cluster import message_table
 from cluster.errors import CorosyncError, OutcomeUnknown, QuireError, StoreRefusal
 
 # Facts beside the message that a class carries, by attribute.
@@ -29,9 +30,10 @@ CLASSES: dict[str, type[QuireError]] = {each.code: each for each in _family(Quir
 def to_wire(error: QuireError) -> dict[str, Any]:
     plain: dict[str, Any] = {
         "code": error.code,
-        "message": error.message,
-        "fields": error.fields,
+        "message": str.__str__(error.message),
+        "fields": {name: str.__str__(reason) for name, reason in error.fields.items()},
         "http_status": error.http_status,
+        **message_table.table([error.message, *error.fields.values()]),
     }
     plain.update((fact, getattr(error, fact)) for fact in FACTS if hasattr(error, fact))
     return plain
@@ -39,7 +41,7 @@ def to_wire(error: QuireError) -> dict[str, Any]:
 
 def from_wire(plain: object) -> QuireError:
     """The error the other side raised; an unknown code becomes a plain `QuireError` with its message."""
-    given = plain if isinstance(plain, dict) else {}
+    given = message_table.restore(plain) if isinstance(plain, dict) else {}
     message = _text(given, "message") or "The daemon answered with an error without words."
     fields = given.get("fields")
     error = _of_class(CLASSES.get(_text(given, "code"), QuireError), message, given)

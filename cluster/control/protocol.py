@@ -18,7 +18,7 @@ import msgspec
 
 from cluster import codec, control
 from cluster.control import failures
-from cluster.control.framing import frame
+from cluster.control.framing import FRAME_SIZE_MAX, frame
 from cluster.control.request import Request
 from cluster.errors import InvalidInput, QuireError
 from cluster.secret import Secret, hidden, revealed
@@ -66,7 +66,7 @@ REQUESTS: dict[str, type[Request]] = {str(each.__struct_config__.tag): each for 
 _asked = msgspec.msgpack.Decoder(Asked, dec_hook=hidden)
 _told = msgspec.msgpack.Decoder(Told)
 _plain = msgspec.msgpack.Decoder()
-_encode = msgspec.msgpack.Encoder(enc_hook=codec.english).encode
+_encode = codec.to_msgpack
 _encode_request = msgspec.msgpack.Encoder(enc_hook=revealed).encode  # answers hold no secrets that are still hidden
 
 
@@ -91,7 +91,7 @@ def cancel_frame(number: int) -> bytes:
 
 def read_told(payload: bytes) -> Told:
     try:
-        return _told.decode(payload)
+        return codec.unpack_msgpack(payload, _told)
     except UNREADABLE:
         raise InvalidInput("The daemon sent a message that cannot be read.") from None
 
@@ -123,11 +123,11 @@ def read_request(raw: msgspec.Raw) -> Request:
 
 
 def result_frame(number: int, result: Any) -> bytes:
-    return frame(_encode({"id": number, "result": result}))
+    return _with_messages({"id": number, "result": result})
 
 
 def item_frame(number: int, item: Any) -> bytes:
-    return frame(_encode({"id": number, "item": item}))
+    return _with_messages({"id": number, "item": item})
 
 
 def end_frame(number: int) -> bytes:
@@ -136,6 +136,12 @@ def end_frame(number: int) -> bytes:
 
 def error_frame(number: int, error: QuireError) -> bytes:
     return frame(_encode({"id": number, "error": failures.to_wire(error)}))
+
+
+def _with_messages(response: dict[str, object]) -> bytes:
+    """A response that fits in a frame only without its templates is sent in English."""
+    payload = codec.pack_msgpack(response)
+    return frame(payload if len(payload) <= FRAME_SIZE_MAX else _encode(response))
 
 
 def _kind(plain: object) -> type[Request]:

@@ -16,8 +16,8 @@ from tests.releases.before import release_before
 
 # What it is: where it is today, and where it was. What lies in the log is read by every node for as long as it is kept.
 SENT = {
-    "replicas": ("cluster.replica.messages:AnyMessage", "cluster.replica.messages:AnyMessage"),
-    "log": ("cluster.replica.operations:AnyBody", "cluster.replica.operations:AnyBody"),
+    "replicas": ("cluster.replica.messages:AnyMessage", "cluster.core.messages:AnyMessage"),
+    "log": ("cluster.replica.operations:AnyBody", "cluster.core.operations:AnyBody"),
     "status": ("cluster.node.status.messages:AnyMessage", "cluster.node.status.messages:AnyMessage"),
     "asked": ("cluster.node.store.catch_up:Wanted", "cluster.node.store.catch_up:Wanted"),
     "history": ("cluster.node.store.catch_up:History", "cluster.node.store.catch_up:History"),

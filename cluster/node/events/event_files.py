@@ -19,7 +19,6 @@ from cluster.events.recorded import Recorded, is_sound
 FILE_BYTES_MAX = 384 << 10  # of each of the two
 
 log = logging.getLogger(__name__)
-_encoder, _decoder = msgspec.json.Encoder(enc_hook=codec.english), msgspec.json.Decoder(Recorded)
 
 
 class EventFile:
@@ -38,7 +37,7 @@ class EventFile:
             self._folder.mkdir(mode=0o750, parents=True, exist_ok=True)
             descriptor = os.open(self._newer, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW, 0o640)
             with os.fdopen(descriptor, "wb") as file:
-                file.write(b"".join(b"\n" + _encoder.encode(event) for event in events))
+                file.write(b"".join(b"\n" + codec.pack_json(event) for event in events))
                 size = file.tell()
             if size > FILE_BYTES_MAX:
                 self._newer.replace(self._older)
@@ -54,7 +53,7 @@ def _read(path: Path) -> list[Recorded]:
     found = []
     for line in lines:
         try:
-            event = _decoder.decode(line)
+            event = codec.unpack_json(line, Recorded)
         except (msgspec.DecodeError, ValueError):
             continue  # half a line, from when the power went
         if is_sound(event):

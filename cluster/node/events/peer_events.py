@@ -41,6 +41,7 @@ class Answer(msgspec.Struct, array_like=True, frozen=True):
     events: tuple[Recorded, ...]
 
 
+_answers = msgspec.msgpack.Decoder(Answer)
 Ask = Callable[[int, bytes], Awaitable[bytes]]
 
 
@@ -113,7 +114,7 @@ class PeerEvents:
     async def _get(self, node_id: int, after: int) -> Answer:
         body = codec.to_msgpack(Asked(after))
         try:
-            return msgspec.msgpack.decode(await self._ask(node_id, body), type=Answer)
+            return codec.unpack_msgpack(await self._ask(node_id, body), _answers)
         except (msgspec.DecodeError, ValueError):
             raise InvalidInput("It answered with something that is no list of events.") from None
 
@@ -124,4 +125,4 @@ def answer(body: bytes, since: Callable[[int], tuple[Recorded, ...]], newest: in
         asked = msgspec.msgpack.decode(body, type=Asked)
     except (msgspec.DecodeError, ValueError):
         raise InvalidInput("The question for events is malformed.") from None
-    return codec.to_msgpack(Answer(newest, since(asked.after)))
+    return codec.pack_msgpack(Answer(newest, since(asked.after)))

@@ -196,12 +196,11 @@ AnyMessage = (
     | Together
 )
 
-_encoder = msgspec.msgpack.Encoder(enc_hook=codec.english)
 _decoder: msgspec.msgpack.Decoder[AnyMessage] = msgspec.msgpack.Decoder(AnyMessage)
 
 
 def encode(message: AnyMessage) -> bytes:
-    return _encoder.encode(message)
+    return codec.pack_msgpack(message)
 
 
 def messages(payload: bytes) -> Iterator[AnyMessage]:
@@ -216,6 +215,6 @@ def messages(payload: bytes) -> Iterator[AnyMessage]:
 def decode(payload: bytes) -> AnyMessage | None:
     """None for a newer node's message, or nonsense: a status board can do without it."""
     try:
-        return _decoder.decode(payload)
+        return codec.unpack_msgpack(payload, _decoder)
     except (msgspec.DecodeError, ValueError):
         return None
