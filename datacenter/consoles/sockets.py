@@ -24,7 +24,7 @@ from datacenter import gateway
 from datacenter.consoles.socket_line import Receive, Send, SocketLine
 from datacenter.consoles.viewer import let_in, until_not_allowed
 from datacenter.language.middleware import known
-from datacenter.language.sentences import said
+from datacenter.language.translation import translate
 
 PROGRAMS_PATH = re.compile(r"/api2/(?:json|extjs)/nodes/[^/]+/(?:qemu|lxc)/([1-9][0-9]{2,8})/vncwebsocket/?")
 PAGES_PATH = re.compile(r"/consoles/([1-9][0-9]{2,8})/(screen|text)")
@@ -78,7 +78,7 @@ async def for_page(scope: Scope, receive: Receive, send: Send, guest_id: int, *,
         user = await let_in(scope["headers"], guest_id, programs=False)
         line = await gateway.line(OpenConsole(guest_id, text=text, user=user))
     except QuireError as error:
-        await _refuse(send, error, f"{said(error.message).rstrip('.')}.")
+        await _refuse(send, error, f"{translate(error.message).rstrip('.')}.")
         return
     await _open(send)
     await _carry_while_allowed(scope, receive, send, line, guest_id, programs=False)

@@ -13,7 +13,7 @@ from typing import Any
 from django.utils.translation import gettext
 
 from cluster.model import TaskState
-from datacenter.language.sentences import said as translate
+from datacenter.language.translation import translate
 from datacenter.tasks import state as task_state
 
 TOGETHER_S = 4.0

@@ -8,7 +8,7 @@ from itertools import accumulate
 from django.utils.translation import gettext, ngettext
 
 from cluster.model import ClusterState
-from datacenter.language.sentences import said
+from datacenter.language.translation import translate
 from datacenter.membership.link_cells import LATENCY_WARM_US, milliseconds
 from datacenter.membership.witness_words import standing
 
@@ -29,7 +29,7 @@ def tiles(cluster: ClusterState) -> list[Tile]:
 def quorum_tile(cluster: ClusterState) -> Tile:
     label, quorum = gettext("Quorum"), cluster.quorum
     if quorum is None:
-        problem = said(cluster.problem) or gettext("The cluster engine is not responding.")
+        problem = translate(cluster.problem) or gettext("The cluster engine is not responding.")
         return Tile(label, gettext("Unknown"), problem, "warning")
     note = ngettext(
         "{present} of {expected} vote, {needed} needed",

@@ -8,7 +8,7 @@ from django.utils.translation import gettext, ngettext
 
 from cluster.health.summary import names, votes
 from cluster.model import ClusterState, NodeState, Quorum
-from datacenter.language.sentences import said
+from datacenter.language.translation import translate
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,20 +30,20 @@ def read_only(cluster: ClusterState) -> ReadOnly | None:
     if cluster.store.trouble:
         headline = gettext("Configuration store error: this node is read-only.")
         step = gettext("Fix the cause. The node then recovers automatically within 30 seconds.")
-        return ReadOnly("bad", headline, said(cluster.store.trouble), missing, step)
+        return ReadOnly("bad", headline, translate(cluster.store.trouble), missing, step)
     if not cluster.in_cluster:
         step = gettext("Check this node's log and disk, then restart quire-node.")
-        return ReadOnly("bad", gettext("This node is read-only."), said(cluster.store.reason), (), step)
+        return ReadOnly("bad", gettext("This node is read-only."), translate(cluster.store.reason), (), step)
     if cluster.quorum is None:
         headline = gettext("No cluster connection: this node is read-only.")
-        problem = said(cluster.problem) or gettext("The cluster engine is not responding.")
+        problem = translate(cluster.problem) or gettext("The cluster engine is not responding.")
         step = gettext("Check that corosync is running on this node. The node then reconnects automatically.")
         return ReadOnly("bad", headline, problem, missing, step)
-    return _without_majority(cluster, cluster.quorum, said(cluster.store.reason), missing)
+    return _without_majority(cluster, cluster.quorum, translate(cluster.store.reason), missing)
 
 
 def _without_majority(cluster: ClusterState, quorum: Quorum, reason: str, missing: tuple[NodeState, ...]) -> ReadOnly:
-    configured, count = sum(node.votes for node in cluster.nodes), said(votes(quorum))
+    configured, count = sum(node.votes for node in cluster.nodes), translate(votes(quorum))
     present = sum(node.votes for node in cluster.nodes if node.online)
     if not quorum.quorate:
         headline, reason = gettext("No quorum: this node is read-only."), count
@@ -68,7 +68,7 @@ def _without_majority(cluster: ClusterState, quorum: Quorum, reason: str, missin
 def _repair(missing: tuple[NodeState, ...]) -> str:
     if not missing:
         return gettext("Repair the links between the nodes.")
-    return gettext("Start {names}, or repair the links.").format(names=said(names(missing)))
+    return gettext("Start {names}, or repair the links.").format(names=translate(names(missing)))
 
 
 def _missing_votes(count: int) -> str:
@@ -90,4 +90,4 @@ def _if_lost(missing: tuple[NodeState, ...], *, has_half: bool) -> str:
         advice = gettext("If {names} is permanently lost, remove it on the Cluster page.")
     else:
         advice = gettext("If one of {names} is permanently lost, remove it on the Cluster page.")
-    return advice.format(names=said(names(missing)))
+    return advice.format(names=translate(names(missing)))

@@ -16,7 +16,7 @@ from cluster.model import LINKS_MAX
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.permission import AUDIT, ROOT, permitted
-from datacenter.language.sentences import said
+from datacenter.language.translation import translate
 from datacenter.membership import dialogs
 from datacenter.membership.addresses import choices
 from datacenter.membership.forms import read_create, read_join
@@ -101,7 +101,7 @@ async def decode(request: Any) -> HttpResponse:
             invitation = await _decoded(request)
             found |= {"invitation": invitation, "changes_password": True, **await _link_choices()}
     except InvalidInput as error:
-        found["problem"] = said(error.fields.get("invitation", error.message))
+        found["problem"] = translate(error.fields.get("invitation", error.message))
     return fragment(request, "membership/_invitation.html", **found)
 
 

@@ -6,7 +6,7 @@ from django.utils.translation import gettext, gettext_noop, ngettext
 
 from cluster.health.summary import Health
 from cluster.model import ClusterState, WitnessState
-from datacenter.language.sentences import said
+from datacenter.language.translation import translate
 
 ALGORITHMS = {
     "ffsplit": gettext_noop("Fifty-fifty split (ffsplit)"),
@@ -26,7 +26,7 @@ def standing(cluster: ClusterState) -> Health:
     """The one thing to know about the witness."""
     witness = cluster.witness
     if witness is None or not witness.host:
-        return Health("plain", gettext("Not configured"), said(witness.advice) if witness is not None else "")
+        return Health("plain", gettext("Not configured"), translate(witness.advice) if witness is not None else "")
     host = witness.host
     if witness.resting:
         sentence = gettext("{host} has no vote while the node count is odd.")
@@ -41,7 +41,7 @@ def standing(cluster: ClusterState) -> Health:
     if plain := [name for name, seen in witness.seen if seen.tls is False]:
         sentence = gettext("The connection from {nodes} to {host} does not use TLS and could be intercepted.")
         return Health("warning", gettext("Not encrypted"), sentence.format(nodes=", ".join(plain), host=host))
-    return Health("good", gettext("Connected"), f"{_votes(witness)} {said(witness.advice)}".strip())
+    return Health("good", gettext("Connected"), f"{_votes(witness)} {translate(witness.advice)}".strip())
 
 
 def tls_active(witness: WitnessState) -> bool | None:

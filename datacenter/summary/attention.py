@@ -11,7 +11,7 @@ from django.utils.translation import gettext, gettext_noop, ngettext
 from cluster.health.advice import advice
 from cluster.health.summary import health
 from cluster.model import AlertState, ClusterState
-from datacenter.language.sentences import said
+from datacenter.language.translation import translate
 from datacenter.machines.inventory import Guest
 from datacenter.summary import figures
 from datacenter.templatetags.widgets import BAD_FROM, WARNING_FROM
@@ -83,7 +83,7 @@ def _of_health(cluster: ClusterState, guests: Sequence[Guest], now_s: float) -> 
             key, label, url = f"node/{node}", _("Show node"), reverse("node", args=[node])
         elif reason.kind in host_notes:
             label, url = _("Show node"), reverse("node", args=[cluster.local_node])
-        yield Item(key, reason.level, said(reason.sentence), gettext(label), url, since_s=reason.since_s)
+        yield Item(key, reason.level, translate(reason.sentence), gettext(label), url, since_s=reason.since_s)
 
 
 def _is_listed_by_guest(alert: AlertState, guests: Sequence[Guest]) -> bool:
@@ -111,7 +111,7 @@ def _of_storages(cluster: ClusterState, visible: Mapping[tuple[str, str], bool])
             reasons[state.name] = state.reason
     for name, nodes in inactive.items():
         text = gettext("Storage {storage} is not available on {nodes}.").format(storage=name, nodes=_listed(nodes))
-        yield Item(f"inactive/{name}", "warning", text, fix, url, said(reasons[name]))
+        yield Item(f"inactive/{name}", "warning", text, fix, url, translate(reasons[name]))
     for usage in sorted(figures.storage_usage(cluster.nodes, visible), key=lambda one: -one.fraction):
         if usage.fraction >= WARNING_FROM:
             on_node = gettext("Storage {storage} on {node} is {percent} % full.")
@@ -155,7 +155,12 @@ def _of_advice(cluster: ClusterState, now_s: float) -> Iterator[Item]:
     for piece in advice(cluster, now_s):
         label, view = CLUSTER
         yield Item(
-            f"advice/{piece.code}", "info", said(piece.sentence), gettext(label), reverse(view), said(piece.step)
+            f"advice/{piece.code}",
+            "info",
+            translate(piece.sentence),
+            gettext(label),
+            reverse(view),
+            translate(piece.step),
         )
 
 

@@ -13,7 +13,7 @@ from typing import Any, Literal
 from django.utils.translation import gettext
 
 from cluster.model import NodeState
-from datacenter.language.sentences import said
+from datacenter.language.translation import translate
 from datacenter.machines.inventory import Guest
 
 BLOCKS_MAX = 24  # in a row; the smallest guests beyond that share one block
@@ -72,7 +72,7 @@ def failure(node: str, guests: Iterable[Guest], fates: Iterable[Mapping[str, Any
         if fate is None:
             down.setdefault(gettext("Not managed by HA."), []).append(guest)
         elif not fate["target"]:
-            down.setdefault(said(fate["reason"]), []).append(guest)
+            down.setdefault(translate(fate["reason"]), []).append(guest)
         elif not fate["starts"]:
             down.setdefault(gettext("The requested HA state is stopped."), []).append(guest)
         else:

@@ -15,12 +15,13 @@ from django import template
 from django.utils.translation import gettext, gettext_noop, pgettext
 
 from cluster.model import ClusterState, NodeState, Quorum, RingId, TaskState
-from datacenter.language.sentences import said as say
+from datacenter.language.translation import translate
 from datacenter.membership import link_cells, words
 from datacenter.nodes import readings
 from datacenter.tasks import state as task_state
 
 register = template.Library()
+register.filter(translate)
 register.filter("description", task_state.description)
 register.filter("subject", task_state.subject)
 register.filter("task_level", task_state.level)
@@ -121,12 +122,6 @@ def translated(value: Any) -> Any:
 def choice_label(label: Any, value: Any) -> Any:
     """A label that equals its value is an object's name, such as the storage `local`, and is not translated."""
     return label if label == value else translated(label)
-
-
-@register.filter
-def said(sentence: Any) -> Any:
-    """What the daemon says, in the page's language."""
-    return say(sentence) if isinstance(sentence, str) else sentence
 
 
 @register.filter

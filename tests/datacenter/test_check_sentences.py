@@ -10,7 +10,7 @@ from django.utils import translation
 from cluster.health import preflight as judge
 from cluster.health.findings import WHY, Finding
 from cluster.health.survey import LinkFacts, Listed, NodeFacts, Wanted, Way
-from datacenter.language.sentences import is_known, said
+from datacenter.language.translation import is_known, translate
 
 ALPHA = NodeFacts(
     "alpha", 1.0, "chrony", True, "0.1.0", "3.1.7", "GenuineIntel", "A Processor (R) @ 2", 9 << 30, True,
@@ -61,5 +61,5 @@ def test_every_sentence_of_a_finding_has_a_pattern() -> None:
 def test_values_are_kept_and_the_rest_is_german() -> None:
     (closed,) = judge.about_ways([replace(TCP, passed=False)])
     with translation.override("de"):
-        assert said(closed.sentence) == "TCP-Port 8006 von alpha ist von beta aus unter 10.0.0.1 nicht erreichbar."
-        assert said(closed.why).startswith("Knoten verwenden HTTPS")
+        assert translate(closed.sentence) == "TCP-Port 8006 von alpha ist von beta aus unter 10.0.0.1 nicht erreichbar."
+        assert translate(closed.why).startswith("Knoten verwenden HTTPS")

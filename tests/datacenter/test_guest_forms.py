@@ -12,7 +12,7 @@ from cluster.guests import schema
 from cluster.guests.keys import Kind
 from datacenter.guest_forms import container, vm_devices, vm_drives
 from datacenter.guest_forms.sections import ADDITIONS, FORMS
-from datacenter.language.sentences import is_known
+from datacenter.language.translation import is_known
 from datacenter.templatetags.quire import sentence
 from tests.datacenter.guest_form_checks import check_round_trip, dialogs
 

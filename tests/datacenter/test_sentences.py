@@ -39,7 +39,7 @@ from cluster.model import (
 from cluster.node.engine.configuration import HeldConfiguration
 from datacenter.language.patterns import PATTERNS
 from datacenter.language.patterns_of_refusals import REFUSALS
-from datacenter.language.sentences import HOLE, is_known, read, said
+from datacenter.language.translation import HOLE, is_known, read, translate
 from datacenter.templatetags.quire import choice_label
 from tests.corosync.test_conf import EDITS, GOLDEN
 from tests.node.engine.test_configuration import DAMAGES
@@ -229,36 +229,36 @@ def test_the_kinds_of_alerts_have_a_pattern() -> None:
 def test_a_sentence_is_said_with_its_values_in_the_language_of_the_page() -> None:
     told = health(state(node(1), node(2), replace(node(3), online=False)), NOW_S)
     with translation.override("de"):
-        assert said(told.word) == "gamma ist offline"
-        assert said(told.sentence) == (
+        assert translate(told.word) == "gamma ist offline"
+        assert translate(told.sentence) == (
             "gamma ist offline. 2 von 3 Stimmen vorhanden, 2 erforderlich. Beim Verlust einer Stimme geht das Quorum "
             "verloren."
         )
     with translation.override("en"):
-        assert said(told.sentence) == told.sentence
+        assert translate(told.sentence) == told.sentence
 
 
 def test_lists_and_sentences_within_a_sentence_are_said_too() -> None:
     with translation.override("de"):
-        assert said("alpha, beta, gamma and 4 more are offline").startswith("alpha, beta, gamma und 4 weitere")
-        assert said("Down: link 0 between alpha and beta and 2 more.") == (
+        assert translate("alpha, beta, gamma and 4 more are offline").startswith("alpha, beta, gamma und 4 weitere")
+        assert translate("Down: link 0 between alpha and beta and 2 more.") == (
             "Ausgefallen: Link 0 zwischen alpha und beta und 2 weitere."
         )
-        assert said("Resolved: Node offline: Node beta is offline. (sent to 1 of 2 targets)") == (
+        assert translate("Resolved: Node offline: Node beta is offline. (sent to 1 of 2 targets)") == (
             "Behoben: Knoten offline: Knoten beta ist offline. (an 1 von 2 Zielen gesendet)"
         )
 
 
 def test_what_no_pattern_fits_stays_and_what_follows_it_is_said() -> None:
     with translation.override("de"):
-        assert said("Something else happened. beta is gone.") == "Something else happened. beta ist offline."
-        assert said("") == "" and said("x " * 2000) == "x " * 2000
+        assert translate("Something else happened. beta is gone.") == "Something else happened. beta ist offline."
+        assert translate("") == "" and translate("x " * 2000) == "x " * 2000
 
 
 def test_no_sentence_can_smuggle_a_hole_or_markup_into_another() -> None:
     with translation.override("de"):
-        assert said("{0.__class__} is gone.") == "{0.__class__} ist offline."
-        assert "<b>" in said("<b>x</b> is gone.")  # the template escapes it, as it does the English one
+        assert translate("{0.__class__} is gone.") == "{0.__class__} ist offline."
+        assert "<b>" in translate("<b>x</b> is gone.")  # the template escapes it, as it does the English one
 
 
 @pytest.mark.parametrize("pattern", PATTERNS)
@@ -270,15 +270,15 @@ def test_an_alert_of_another_node_is_one_too() -> None:
     alert = AlertState("disk/beta", "disk", "beta", "The disk of beta is 97 % full.", 1.0)
     told = health(state(node(1), node(2), node(3), alerts=(alert,)), NOW_S)
     with translation.override("de"):
-        assert said(told.sentence).startswith("Die Disk von beta ist zu 97 % belegt.")
+        assert translate(told.sentence).startswith("Die Disk von beta ist zu 97 % belegt.")
 
 
 def test_an_alert_is_translated_as_a_headline_and_in_the_history() -> None:
     alert = "High latency on link 0 from alpha to beta (over 10 ms)"
     with translation.override("de"):
-        assert said(alert) == said(f"{alert}.").removesuffix(".") != alert
-        assert said(f"High link latency: {alert}. (no notification targets)") == (
-            f"Hohe Link-Latenz: {said(alert)}. (keine Benachrichtigungsziele)"
+        assert translate(alert) == translate(f"{alert}.").removesuffix(".") != alert
+        assert translate(f"High link latency: {alert}. (no notification targets)") == (
+            f"Hohe Link-Latenz: {translate(alert)}. (keine Benachrichtigungsziele)"
         )
 
 

@@ -17,7 +17,7 @@ from django.test import AsyncClient
 from django.utils import translation
 
 from datacenter import gateway
-from datacenter.language import sentences
+from datacenter.language import translation as sentences
 from tests.browser.services import Services
 from tests.datacenter.conftest import ORIGIN, Visitor, text
 from tests.datacenter.fake_daemon import PASSWORD

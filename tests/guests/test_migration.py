@@ -11,7 +11,7 @@ from cluster.guests.forecast import SWITCH_S, forecast
 from cluster.guests.migration import Host, Image, Migrant, Plan, Space, plan, storage_map, volumes_of
 from cluster.guests.placement import emptying
 from cluster.guests.processors import Processor, common_model, read_processor
-from datacenter.language.sentences import read
+from datacenter.language.translation import read
 
 MIB = 1 << 20
 DISK = "local:100/vm-100-disk-0.qcow2"

@@ -8,7 +8,7 @@ from cluster.control.check_requests import CheckNode
 from cluster.node.checks import host_checks
 from datacenter import gateway
 from datacenter.access import tickets
-from datacenter.language.sentences import is_known
+from datacenter.language.translation import is_known
 from tests.datacenter.reader import Reader
 from tests.node.alone import alone
 from tests.node.simulation.test_simulated_cluster import shows, simulated

@@ -11,7 +11,7 @@ from cluster.health.summary import health
 from cluster.model import ClusterState
 from cluster.node.host import notes as host_notes
 from cluster.node.host.notes import HostNotes
-from datacenter.language.sentences import read
+from datacenter.language.translation import read
 
 MOUNT = Path("/etc/pve")
 

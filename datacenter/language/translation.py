@@ -37,10 +37,15 @@ FITS = {
 }
 
 
-def said(text: str) -> str:
+def translate(text: str) -> str:
     """A sentence, or several in a row."""
     language = get_language()
-    if not text or language in (None, settings.LANGUAGE_CODE) or len(text) > CHARACTERS_MAX:
+    if (
+        not text
+        or not isinstance(text, str)
+        or language in (None, settings.LANGUAGE_CODE)
+        or len(text) > CHARACTERS_MAX
+    ):
         return text
     return _in(str(language), text)
 
@@ -137,6 +142,6 @@ def _paths(value: str) -> str:
 
 
 _CHANGES: dict[str, Callable[[str], str]] = {
-    "who": _listed, "links": _links, "held": _held, "paths": _paths, "text": said, "engine": gettext, "kind": said,
-    "delivery": said,
+    "who": _listed, "links": _links, "held": _held, "paths": _paths, "text": translate, "engine": gettext, "kind": translate,
+    "delivery": translate,
 }  # fmt: skip
