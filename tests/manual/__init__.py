@@ -1,1 +1,1 @@
-"""The commands on the pages of the manual, and that they do what the pages say."""
+"""The manual: its commands work as described, and it builds as a site."""

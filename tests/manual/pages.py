@@ -1,6 +1,6 @@
-"""Reads the pages: their fenced blocks, and the commands in those of the kind `console`, each behind its prompt.
+"""Parses the manual's fenced code blocks, and the commands in its `console` blocks.
 
-A block that opens with ```console example is typed by nobody here; every other one is (`test_commands.py`).
+Tests run every command, except in blocks that open with ```console example.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ PROMPTS = ("$ ", "# ")
 
 @dataclass(frozen=True)
 class Block:
-    """`info` is what stands behind the opening fence; `line` is where that is on its page."""
+    """`info` has the words after the opening fence, and `line` is that fence's line number."""
 
     page: str
     line: int

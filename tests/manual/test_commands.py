@@ -1,4 +1,4 @@
-"""Every command of README.md and docs/ is typed as it stands there, or another test runs it. About 30 s."""
+"""Runs the commands in README.md and docs/ as written, or names the test that does. The tutorial has its own tests."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ import pytest
 
 from demo.visitor import Visit, Visited
 from tests.manual.pages import MANUAL, ROOT, blocks
+from tests.manual.tutorial import PAGE as TUTORIAL
 from tests.scenarios.conftest import demo_of
 
 KINDS = {"console", "text", "yaml", "nginx", "caddy", "haproxy"}
@@ -21,6 +22,7 @@ ELSEWHERE = {
     "script/setup": ".ci/run",
     "script/test": ".ci/run",
     "script/demo": "demo/visitor.py",
+    "script/docs": "tests/manual/test_site.py",
     "script/witness": "tests/scenarios/test_witness.py",
     "pvecm qdevice setup": "tests/scenarios/test_witness.py",
     ".venv/bin/python manage.py runnode": "demo/nodes.py",
@@ -41,7 +43,7 @@ def commands(page: Path) -> list[str]:
     return [line for line in found if not line.startswith(tuple(ELSEWHERE))]
 
 
-PAGES = {page.relative_to(ROOT).as_posix(): page for page in MANUAL if commands(page)}
+PAGES = {page.relative_to(ROOT).as_posix(): page for page in MANUAL if commands(page) and page != TUTORIAL}
 
 
 def test_every_command_is_run_by_a_test_or_marked_as_an_example() -> None:
