@@ -1,4 +1,4 @@
-"""The manual is of today's product: its links lead somewhere, its commands can be typed, its options exist."""
+"""The manual matches the product: its links resolve, its commands parse, and its options exist."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.manual.pages import blocks
 
 ROOT = Path(__file__).resolve().parent.parent
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "SECURITY.md", *sorted((ROOT / "docs").rglob("*.md"))]
-README_LINES_MAX = 120
+README_LINES_MAX = 100
 LINK = re.compile(r"\]\((?!https?://)([^)#\s]+)")
 OPTION = re.compile(r"^\| `--([\w-]+)`(?:, `--no-[\w-]+`)?( ●)? \| `(QUIRE_\w+)` \|", re.MULTILINE)
 

@@ -1,5 +1,4 @@
-"""`docs/internals/walks.md` names a walk on real corosync for all that can be done with a member, in each of three
-ways."""
+"""`docs/internals/walks.md` names a test on real corosync for each membership operation and each interface."""
 
 from __future__ import annotations
 
@@ -14,7 +13,7 @@ NAMED = re.compile(r"`([\w./]+\.py)::(\w+)`")
 
 
 def rows() -> list[list[str]]:
-    lines = (TESTS.parent / "docs" / "walks.md").read_text(encoding="utf-8").splitlines()
+    lines = (TESTS.parent / "docs/internals/walks.md").read_text(encoding="utf-8").splitlines()
     return [line.strip("| ").split(" | ") for line in lines if line.startswith("| ") and "::" in line]
 
 
