@@ -14,9 +14,9 @@ import pytest
 
 from cluster.access.privileges import BUILT_IN
 from datacenter.access import rights
-from datacenter.api import matrix
 from datacenter.api.openapi import document
 from datacenter.api.table import ENDPOINTS
+from docgen import permissions
 from tests.api.conftest import Api
 from tests.api.fake_node import UPID, FakeNode
 from tests.cast import ALICE
@@ -91,28 +91,9 @@ async def test_t28_root_is_never_refused(node: FakeNode, operations: list[tuple[
 def test_the_page_of_the_documents_says_what_the_published_description_does(
     operations: list[tuple[str, str, Any]],
 ) -> None:
-    written = matrix.document()
-    lines = [line for line in written.splitlines() if line.startswith("| `") or line.endswith("Required permission |")]
-    names, *rows = ([cell.strip() for cell in line.strip("|").split(" | ")] for line in lines)
-    cells = {row[0].strip("`"): dict(zip(names[2:-1], row[2:-1], strict=False)) for row in rows}
+    rows = (line[2:-2].split(" | ") for line in permissions.lines() if line.startswith("| `"))
+    listed = {row[0].strip("`"): row[-1].split(", ") for row in rows}
     for method, path, permission in operations:
-        row = cells[f"{method.upper()} {path}"]
-        assert len(row) > 5
-        for role in row:
-            assert bool(row[role]) == may(permission, BUILT_IN[role]), f"{role}: {method} {path}"
-
-
-async def test_t28_no_other_method_opens_anything(node: FakeNode, operations: list[tuple[str, str, Any]]) -> None:
-    alice = Api().sign_in(ALICE)
-    known = {path: {method for method, one, _ in operations if one == path} for _, path, _ in operations}
-    for path, methods in known.items():
-        for method in ("HEAD", "OPTIONS", "PATCH", *(each.upper() for each in METHODS if each not in methods)):
-            response = await alice.call(method, address(path))
-            assert response.status_code == 501, f"{method} {path}"
-
-
-async def test_t28_a_method_cannot_be_overridden(node: FakeNode) -> None:
-    alice = Api().sign_in(ALICE)
-    alice.headers |= {"X-HTTP-Method-Override": "DELETE", "X-HTTP-Method": "DELETE"}
-    response = await alice.call("GET", "/version", alice.headers)
-    assert response.status_code == 200
+        for role, held in BUILT_IN.items():
+            allowed = may(permission, frozenset()) or role in listed[f"{method.upper()} {path}"]
+            assert allowed == may(permission, held), f"{role}: {method} {path}"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import runpy
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -21,6 +20,7 @@ from cluster.guests.migration import volumes_of
 from cluster.guests.schema import Setting, Support, formats
 from cluster.guests.source import Source
 from cluster.replication.volumes import local_disks
+from docgen import guest_settings
 
 ROOT = Path(__file__).resolve().parents[2]
 UUID = "0a212e2f-0d9a-4006-971e-17be9fcf3efe"
@@ -200,5 +200,7 @@ def test_warnings_name_the_key_and_the_option() -> None:
 
 
 def test_the_reference_page_matches_the_schema() -> None:
-    script = runpy.run_path(str(ROOT / "script/settings-reference"))
-    assert script["PAGE"].read_text(encoding="utf-8") == script["page"](), "run script/settings-reference"
+    for kind in Kind:
+        page = "\n".join(guest_settings.reference(kind))
+        public = (name for name, setting in schema.declared(kind) if setting.support is not Support.INTERNAL)
+        assert [name for name in public if f"| `{name}`" not in page and f"| `{name}0`" not in page] == []

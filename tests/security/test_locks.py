@@ -35,6 +35,11 @@ def test_t65_tests_run_with_what_a_node_runs_with() -> None:
     assert locked("requirements.lock").items() <= locked("requirements-dev.lock").items()
 
 
+def test_t65_the_manual_needs_no_other_version_of_what_the_tests_run_with() -> None:
+    tests, manual = locked("requirements-dev.lock"), locked("requirements-docs.lock")
+    assert [name for name in tests.keys() & manual.keys() if tests[name].version != manual[name].version] == []
+
+
 def test_t65_what_runs_is_what_is_locked_and_needs_nothing_that_is_not() -> None:
     lock = locked("requirements-dev.lock")
     runs = {each: metadata.version(each) for each, one in lock.items() if one.here}
@@ -48,7 +53,7 @@ def test_t65_set_up_installs_from_locks_alone() -> None:
     assert re.findall(r"\bpip\b.*\binstall\b.*", SET_UP) == [
         'pip --disable-pip-version-check --quiet install --require-hashes --only-binary :all: -r "$1" >&2'
     ]
-    assert set(re.findall(r"install_locked (\S+)", SET_UP)) == {"requirements.lock", "requirements-dev.lock"}
+    assert set(re.findall(r"install_locked (\S+)", SET_UP)) == set(LOCKS.values()) - {"requirements-ansible.lock"}
 
 
 @pytest.mark.parametrize("name", (*LOCKS, *LOCKS.values()))

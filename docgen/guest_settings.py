@@ -1,21 +1,17 @@
-#!/usr/bin/env python3
-"""Writes the reference tables of docs/reference/guest-settings.md from the schema in cluster/guests/schema/."""
+"""Every guest setting and option, from the schema in cluster/guests/schema/."""
 
-import sys
+from __future__ import annotations
+
 from collections.abc import Iterator, Mapping
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(ROOT))
+from cluster.guests import schema
+from cluster.guests.keys import Kind
+from cluster.guests.schema import Setting, Support
+from cluster.guests.schema.setting import Options
+from docgen.tables import code_list, table
 
-from cluster.guests import schema  # noqa: E402
-from cluster.guests.keys import Kind  # noqa: E402
-from cluster.guests.schema import Setting, Support  # noqa: E402
-from cluster.guests.schema.setting import Options  # noqa: E402
-
-PAGE = ROOT / "docs/reference/guest-settings.md"
-MARK = "<!-- script/settings-reference writes everything below this line. -->\n"
 TITLES = {Kind.MACHINE: "VM", Kind.CONTAINER: "Container"}
+COLUMNS = ("Value", "Default", "Description")
 BUSES = ("ide", "sata", "scsi", "virtio")
 
 
@@ -25,28 +21,24 @@ def label(name: str, setting: Setting) -> str:
     return f"`{name}0`" if setting.count else f"`{name}`"
 
 
-def row(name: str, setting: Setting, remark: str = "") -> str:
+def row(name: str, setting: Setting, remark: str = "") -> tuple[str, ...]:
     if setting.support is Support.UNSUPPORTED:
         remark = "**Not supported.**"
     elif setting.unsupported_values:
-        remark = f"**Not supported:** {', '.join(f'`{value}`' for value in setting.unsupported_values)}."
+        remark = f"**Not supported:** {code_list(setting.unsupported_values)}."
     value = "options, see below" if setting.options else setting.format.expected
     if setting.options and setting.support is Support.UNSUPPORTED:
-        value = f"options: {', '.join(f'`{option}`' for option in setting.options)}"
+        value = f"options: {code_list(setting.options)}"
     default = "required" if setting.required else f"`{setting.default}`" if setting.default else ""
-    return f"| {label(name, setting)} | {value} | {default} | {f'{setting.description} {remark}'.strip()} |"
-
-
-def table(title: str, settings: Mapping[str, Setting], remarks: Mapping[str, str]) -> Iterator[str]:
-    yield f"\n| {title} | Value | Default | Description |\n|---|---|---|---|"
-    yield from (row(name, setting, remarks.get(name, "")) for name, setting in settings.items())
+    return label(name, setting), value, default, f"{setting.description} {remark}".strip()
 
 
 def options(heading: str, format: Options, remarks: Mapping[str, str]) -> Iterator[str]:
     yield f"\n### {heading}"
     if format.default:
         yield f"\n`{format.default}=` can be omitted."
-    yield from table("Option", format.options, remarks)
+    rows = (row(name, setting, remarks.get(name, "")) for name, setting in format.options.items())
+    yield from table(("Option", *COLUMNS), rows)
 
 
 def drive_options() -> Iterator[str]:
@@ -64,8 +56,7 @@ def reference(kind: Kind) -> Iterator[str]:
     settings = [(name, each) for name, each in schema.declared(kind) if each.support is not Support.INTERNAL]
     settings.sort(key=lambda entry: entry[0])
     yield f"\n## {TITLES[kind]} settings"
-    yield from table("Key", {}, {})
-    yield from (row(name, setting) for name, setting in settings)
+    yield from table(("Key", *COLUMNS), (row(name, setting) for name, setting in settings))
     if kind is Kind.MACHINE:
         yield from drive_options()
     for name, setting in settings:
@@ -74,10 +65,6 @@ def reference(kind: Kind) -> Iterator[str]:
             yield from options(f"{TITLES[kind]}: `{name}{number}`", setting.format, {})
 
 
-def page() -> str:
-    introduction = PAGE.read_text(encoding="utf-8").partition(MARK)[0]
-    return introduction + MARK + "".join(f"{line}\n" for kind in Kind for line in reference(kind))
-
-
-if __name__ == "__main__":
-    PAGE.write_text(page(), encoding="utf-8")
+def lines() -> Iterator[str]:
+    for kind in Kind:
+        yield from reference(kind)

@@ -1,0 +1,94 @@
+# The manual as a site. script/docs builds and serves it.
+site_name: Quire
+site_dir: build/manual
+use_directory_urls: false
+hooks:
+  - docgen/hooks.py
+not_in_nav: |
+  /decisions/0*
+validation:
+  omitted_files: warn
+  anchors: warn
+  unrecognized_links: warn
+
+theme:
+  name: readthedocs
+  highlightjs: false  # it would be loaded from another host
+  navigation_depth: 3
+extra_css:
+  - site.css
+
+markdown_extensions:
+  - sane_lists
+  - pymdownx.highlight:
+      use_pygments: false
+  - pymdownx.superfences
+
+nav:
+  - Home: index.md
+  - Tutorial: tutorial.md
+  - Tasks:
+      - Cluster:
+          - tasks/installation.md
+          - tasks/cluster.md
+          - tasks/quorum.md
+          - tasks/cluster-links.md
+          - tasks/host-checks.md
+          - tasks/boot-and-shutdown.md
+          - tasks/upgrades.md
+      - Guests:
+          - tasks/guests.md
+          - tasks/guest-configuration.md
+          - tasks/virtual-machines.md
+          - tasks/containers.md
+          - tasks/disks.md
+          - tasks/uefi-and-tpm.md
+          - tasks/migration.md
+      - Storage and network:
+          - tasks/storage.md
+          - tasks/networks.md
+          - tasks/firewall.md
+      - Backup and availability:
+          - tasks/backups.md
+          - tasks/backup-jobs.md
+          - tasks/replication.md
+          - tasks/high-availability.md
+          - tasks/rescue.md
+      - Administration:
+          - tasks/web-ui.md
+          - tasks/users.md
+          - tasks/certificates.md
+          - tasks/reverse-proxies.md
+          - tasks/config-files.md
+      - Monitoring:
+          - tasks/summary.md
+          - tasks/alerts.md
+          - tasks/metrics.md
+  - Reference:
+      - Interfaces:
+          - reference/command-line.md
+          - reference/commands.md
+          - reference/api.md
+          - reference/api-endpoints.md
+          - reference/permissions.md
+      - Configuration:
+          - reference/guest-settings.md
+          - reference/node-options.md
+          - reference/files.md
+      - About Quire:
+          - reference/limits.md
+          - reference/tested-platforms.md
+          - reference/figures.md
+          - reference/comparison.md
+          - reference/demo.md
+          - Changelog: CHANGELOG.md
+          - Security policy: SECURITY.md
+  - Troubleshooting:
+      - By symptom: troubleshooting.md
+  - Internals:
+      - Contributing: CONTRIBUTING.md
+      - internals/contract.md
+      - internals/threat-model.md
+      - internals/attacks.md
+      - internals/ui-components.md
+      - internals/walks.md
