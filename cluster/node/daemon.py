@@ -21,9 +21,14 @@ __all__ = ["Daemon", "Options"]
 
 
 class Daemon(Parts):
+    """`start`, then `wait` until the node should exit, then `stop`."""
+
+    control: ControlServer | None = None
+
     async def start(self) -> None:
-        """Raises QuireError if, for example, another daemon is running or the store is damaged."""
-        await super().start()
+        """Raises QuireError if, for example, the store is damaged."""
+        await self.background.start(self.in_start_order())
+        self.cluster_log.write("this node has started")
         subjects = [
             each for group in (access, events, guests, membership, status, storage) for each in group.handlers(self)
         ]
@@ -38,7 +43,7 @@ class Daemon(Parts):
             else:
                 calls[kind] = handler
         web = self.options.web_user
-        self.control = ControlServer(
+        control = ControlServer(
             self.options.socket,
             calls,
             streams,
@@ -47,8 +52,19 @@ class Daemon(Parts):
             admit=self.access.callers.admit,
             lines=lines,
         )
-        await self.control.start()
-        self._closers.append(self.control.stop)
+        await control.start()
+        self.control = control
+
+    async def wait(self) -> None:
+        await self.background.ended.wait()
+
+    async def stop(self) -> None:
+        """Finishes or rolls back running operations; corosync and guests keep running. Safe after a failed start."""
+        if self.control is not None:
+            await self.control.stop()
+            self.control = None
+        await self.background.stop()
+        self.claim.close()
 
 
 async def _stream(handler: Handler, request: Request) -> AsyncIterator[Any]:

@@ -23,13 +23,16 @@ from cluster.node.access.sign_in import SignIn
 from cluster.node.access.throttle import Throttle
 from cluster.node.access.tickets import Ticket
 from cluster.node.access.tokens import Tokens
+from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.messages import SignInFailed, encode
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.tree import AnyOperation
 
+FAILED_KEYS_MAX = 2
 
-class Access:
+
+class Access(NodeService):
     """Attributes are its parts. `say` tells the other nodes something."""
 
     def __init__(self, options: Options, local_store: LocalStore, keys: Keys, say: Callable[[bytes], None]) -> None:
@@ -55,8 +58,10 @@ class Access:
         self.confirmation = Confirmation(self.sign_in, self.directory.realms)
 
     async def watch(self) -> None:
-        """For ever."""
         await self.rotation.watch()
+
+    async def close(self) -> None:
+        await self.sessions.close()
 
     def verify(self, text: str) -> Ticket:
         """Who a ticket is for, if the user may still sign in and has not ended the session. Raises Unauthenticated."""
@@ -69,7 +74,7 @@ class Access:
         directory = self.directory
         return self._keys.tickets(), directory.users(), directory.sessions(), directory.tokens()
 
-    def hear_failure(self, node_id: int, keys: tuple[str, ...]) -> None:
+    def hear_failure(self, node_id: int, failed: SignInFailed) -> None:
         """A failed sign-in, told by a node; this node's own were counted when they happened."""
         if node_id != self._local_store.replica.node_id:
-            self.throttle.heard(keys)
+            self.throttle.heard(failed.keys[:FAILED_KEYS_MAX])

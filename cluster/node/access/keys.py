@@ -42,8 +42,12 @@ class Keys:
         return key
 
     def corosync(self) -> bytes:
-        """What every member has and nobody else; empty on a stand-alone node."""
-        try:
-            return self._authkey.read_bytes()
-        except OSError:
-            return b""
+        return corosync_key(self._authkey)
+
+
+def corosync_key(path: Path) -> bytes:
+    """The secret that all members share; empty on a standalone node."""
+    try:
+        return path.read_bytes()
+    except OSError:
+        return b""

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import shutil
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Any
@@ -27,6 +27,7 @@ from cluster.events.recorded import Recorded
 from cluster.formats.sections import Section, parse, render
 from cluster.model import AlertState, ClusterState, TaskState
 from cluster.node.alerts.delivery import Told, deliver
+from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.status.messages import AlertsSaid, encode
@@ -50,7 +51,7 @@ class Passing:
     until_s: float
 
 
-class Alerting:
+class Alerting(NodeService):
     """`state` is what pages see now; `news` is called when `current` has changed. `certificate_ends_s` is when the
     served certificate does, in unix time. Each of `sources` is asked with every look what its service finds wrong: it
     answers from memory, with kinds that are among `conditions.KINDS`."""
@@ -65,6 +66,7 @@ class Alerting:
         certificate_ends_s: Callable[[], float | None],
         record: Callable[[Recorded], None],
         news: Callable[[], None],
+        sources: Sequence[Callable[[], Iterable[Condition]]] = (),
     ) -> None:
         self._options, self._local_store, self._multicast, self._state = options, local_store, say, state
         self._certificate_ends_s, self._record_event, self._news = certificate_ends_s, record, news
@@ -76,11 +78,11 @@ class Alerting:
         self._said: dict[int, tuple[Condition, ...]] = {}
         self._passing: list[Passing] = []
         self._outage = QuorumOutage()
-        self.sources: list[Callable[[], Iterable[Condition]]] = []
+        self.sources = sources
         self.sending: set[asyncio.Task[None]] = set()
         self.current: tuple[AlertState, ...] = ()
-        board.alerts_said = self._hear
-        board.greetings.append(lambda: self._say(own=True, marks=tuple(self.dispatcher.marks.values())))
+        board.subscribe(AlertsSaid, self._hear)
+        board.member_joined.connect(lambda: self._say(own=True, marks=tuple(self.dispatcher.marks.values())))
 
     @property
     def settings(self) -> settings.Settings:
@@ -102,7 +104,6 @@ class Alerting:
     # --- looking ----------------------------------------------------------------------------------------------------
 
     async def watch(self) -> None:
-        """For ever."""
         facts_s = 0.0
         while True:
             now_s = time.time()

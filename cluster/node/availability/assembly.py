@@ -18,6 +18,7 @@ from cluster.node.availability.requests_of_guests import ProtectedGuests
 from cluster.node.availability.shutdown import ShutdownPolicy
 from cluster.node.availability.works import TakeOver, Works
 from cluster.node.context import NodeContext
+from cluster.node.lifecycle import NodeService
 from cluster.node.store.api_door import ApiDoor
 from cluster.replica.effects import Committed
 from cluster.replica.views import View
@@ -26,14 +27,19 @@ RESTART_S = 5.0
 CONDITIONS_S = 20.0
 
 
-class Availability:
+class Availability(NodeService):
     """`show` has the cluster's state shown anew."""
 
     def __init__(
-        self, node: NodeContext, take_over: TakeOver, view: Callable[[], View | None], show: Callable[[], None]
+        self,
+        node: NodeContext,
+        files: Files,
+        take_over: TakeOver,
+        view: Callable[[], View | None],
+        show: Callable[[], None],
     ) -> None:
         name, self._node, self._show = node.options.name, node, show
-        self.files = Files(lambda: node.local_store.tree)
+        self.files = files
         membership = Membership(name, node.local_store, view)
         self.driver = Driver(node, self.files, membership, Works(node, take_over), self._stepped)
         self.report = Report(name, self.files, node.guests.files, self.driver, membership)
@@ -48,9 +54,6 @@ class Availability:
     def nodes(self) -> list[str]:
         return [each.name for each in self._node.local_store.nodes()] or [self._node.options.name]
 
-    def is_protected(self, guest_id: int) -> bool:
-        return self.files.is_managed(self.files.sid(guest_id))
-
     def committed(self, changes: tuple[Committed, ...], whole: bool) -> None:
         paths = (path.path for each in changes if each.applied for path in each.applied.paths)
         if whole or any(path.startswith(("ha/", "nodes/")) for path in paths):
@@ -60,7 +63,6 @@ class Availability:
         return self._conditions
 
     async def watch(self) -> None:
-        """For ever."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self.driver.watch())
             while True:

@@ -27,6 +27,7 @@ from cluster.node.backup.runs import Runs
 from cluster.node.context import NodeContext
 from cluster.node.guests.holders import Task
 from cluster.node.guests.recovery import CUT_OFF
+from cluster.node.lifecycle import NodeService
 from cluster.node.store.api_door import ApiDoor
 from cluster.storage.names import place_of
 
@@ -35,7 +36,7 @@ AGAIN_S = 30.0
 log = logging.getLogger(__name__)
 
 
-class Backups:
+class Backups(NodeService):
     def __init__(self, node: NodeContext) -> None:
         self._node, self._files = node, node.guests.files
         self._conf = (Path("/etc") if node.options.engine == "corosync" else node.options.state_dir) / "vzdump.conf"
@@ -46,8 +47,7 @@ class Backups:
         self.restoring = Restoring(node, self.archives, self._holding, filling)
         self.drills = Drills(node, self.archives, filling, self.records)
         self.browsing = Browsing(self.archives, self._cache)
-        node.guests.recovery.settle_backup = self._settle
-        node.volumes.read_file = lambda path: node.local_store.tree.read(path)
+        node.guests.recovery.register(unfinished.BACKUP, self._settle)
 
     def in_force(self, given: Given) -> dict[str, str]:
         """With this node's `vzdump.conf` and the storage's settings. Raises InvalidInput, NotFound."""
@@ -95,7 +95,6 @@ class Backups:
         )
 
     async def watch(self) -> None:
-        """For ever."""
         while True:
             try:
                 await self.drills.recover()

@@ -25,6 +25,7 @@ from cluster.node.bridges import iproute, netlink
 from cluster.node.bridges.nat import is_nat
 from cluster.node.bridges.plan import Bridge, Command, attaching, holding, making, plan, refused, releasing, unmaking
 from cluster.node.bridges.vlan_plan import guest_ports, is_ours, kind_of
+from cluster.node.lifecycle import NodeService
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
 SETTLE_S = 1.0  # for ifup to finish with an interface
@@ -38,7 +39,7 @@ class Noted(msgspec.Struct):
     on_trial: Bridge | None = None
 
 
-class Bridges:
+class Bridges(NodeService):
     """`has_host`: the network is this node's alone, unlike that of a demo on a workstation."""
 
     def __init__(self, path: Path, tasks: TaskRunner, now_s: Callable[[], float], *, has_host: bool) -> None:
@@ -47,7 +48,7 @@ class Bridges:
         self._confirmed, self._changing = asyncio.Event(), asyncio.Lock()
         self._problems: dict[str, str] = {}  # by bridge, the last one that was logged
 
-    async def restore(self) -> None:
+    async def startup(self) -> None:
         """At the daemon's start, which a bridge that cannot be made does not hinder."""
         try:
             self._noted = msgspec.json.decode(self._path.read_bytes(), type=Noted)

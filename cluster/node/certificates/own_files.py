@@ -20,8 +20,10 @@ from cluster.node.certificates.certificate_authority import fingerprint
 from cluster.node.certificates.served import GRACE_S, ServedCertificate
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.engine.reloading import Rereading
+from cluster.node.lifecycle import NodeService
 from cluster.node.membership.key_rotation import KeyRotation
 from cluster.node.options import Options
+from cluster.node.signals import Signal
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import writes
 from cluster.replica.effects import Committed
@@ -32,7 +34,7 @@ LOOK_AGAIN_S, FIRST_LOOK_S = 5.0, 0.05
 log = logging.getLogger(__name__)
 
 
-class OwnFiles:
+class OwnFiles(NodeService):
     """`busy` tells whether a workflow is changing what the node is, `renamed` its new name before it takes it."""
 
     def __init__(
@@ -47,6 +49,14 @@ class OwnFiles:
         self._options, self._local_store, self._served, self._busy = options, local_store, served, busy
         self._key = KeyRotation(options.authkey, local_store, busy)
         self._rereading = Rereading(local_store)
+        self.nodes_changed: Signal[[frozenset[int]]] = Signal()  # the node IDs in a newly committed corosync.conf
+
+    async def startup(self) -> None:
+        self._served.open_to_web()
+        self.serve_stored_certificate()
+
+    async def close(self) -> None:
+        self._served.stop()
 
     @property
     def encrypted(self) -> bool | None:
@@ -69,8 +79,8 @@ class OwnFiles:
                     log.warning("This node's own files could not be written: %s", error.message)
             await asyncio.sleep(LOOK_AGAIN_S if has_looked and self._served.fingerprint else FIRST_LOOK_S)
 
-    def committed(self, changes: tuple[Committed, ...], whole: bool) -> bool:
-        """Copy what concerns this host; returns whether corosync.conf was among it."""
+    def committed(self, changes: tuple[Committed, ...], whole: bool) -> None:
+        """Copies the changed files that concern this host."""
         paths = {change.path for one in changes if one.applied is not None for change in one.applied.paths}
         configuration = whole or CONFIGURATION in paths
         if configuration:
@@ -79,7 +89,8 @@ class OwnFiles:
             self._key.install()
         if whole or any(path.startswith(f"nodes/{self._options.name}/") for path in paths):
             self.serve_stored_certificate()
-        return configuration
+        if configuration and (document := self._local_store.document()) is not None:
+            self.nodes_changed.emit(frozenset(node.node_id for node in document.nodes()))
 
     def serve_stored_certificate(self) -> None:
         pair = self._stored_certificate()

@@ -8,23 +8,23 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import Callable
 from pathlib import Path
 
 from cluster.node.certificates.certificate_authority import belongs_together, ends_s, fingerprint
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.options import WebUser
+from cluster.node.signals import Signal
 
 GRACE_S = 8.0
 
 
 class ServedCertificate:
-    """`directory` holds cert.pem and key.pem, the only secret that `web_user` may read; `changed` is called with each
-    newly served fingerprint."""
+    """`directory` holds cert.pem and key.pem, the only secret that `web_user` may read."""
 
-    def __init__(self, directory: Path, changed: Callable[[str], None], web_user: WebUser | None = None) -> None:
+    def __init__(self, directory: Path, web_user: WebUser | None = None) -> None:
         self.certificate, self.key = directory / "cert.pem", directory / "key.pem"
-        self._changed, self._group_id = changed, None if web_user is None else web_user.group_id
+        self.changed: Signal[[]] = Signal()
+        self._group_id = None if web_user is None else web_user.group_id
         self._later: asyncio.TimerHandle | None = None
         self._read: tuple[tuple[int, int, int], str, float] | None = None
 
@@ -80,4 +80,4 @@ class ServedCertificate:
         write_durably(self.key, key, 0o640, self._group_id)
         write_durably(self.certificate, certificate, 0o644)
         self.open_to_web()
-        self._changed(fingerprint(certificate))
+        self.changed.emit()

@@ -45,7 +45,8 @@ class HostChecks:
         )
         self._replies = Replies(daemon, "A host check")
         self._pending: dict[str, dict[int, asyncio.Future[HostReport]]] = {}  # by request ID and node ID
-        daemon.board.host_checks = self._on_message
+        daemon.board.subscribe(HostChecksRequest, self._on_message)
+        daemon.board.subscribe(HostReport, self._on_message)
 
     async def of_node(self, name: str) -> list[HostFinding]:
         """One node's findings and the comparison of all nodes. Raises NotFound, PeerError and Busy."""

@@ -41,7 +41,8 @@ class Surveys:
         self._id = ""
         self._heard: dict[int, tuple[Surveyed, float]] = {}
         self._replies = Replies(daemon, "A survey")
-        daemon.board.surveyed = self._hear
+        daemon.board.subscribe(SurveyAsked, self._hear)
+        daemon.board.subscribe(Surveyed, self._hear)
 
     async def ask(self, joiner: Joiner | None = None, within_s: float = ANSWER_S) -> MembersAnswer:
         """What every member says that answers. Raises NotInCluster, Busy, Unavailable."""

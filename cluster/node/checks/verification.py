@@ -58,7 +58,8 @@ class Verification:
         self._daemon, self._corosync_version, self._now_s = daemon, corosync_version, now_s
         self._heard: dict[int, Heard] = {}
         self._replies = Replies(daemon, "The question how this node stands")
-        daemon.board.standing = self._hear
+        daemon.board.subscribe(messages.StandingAsked, self._hear)
+        daemon.board.subscribe(messages.Standing, self._hear)
 
     async def verify(self, answered: Answered = lambda name, one: None) -> tuple[dict[int, Heard], list[Finding]]:
         """Who said what, by node id, and what is not as it should be. Raises NotInCluster, Unavailable."""
@@ -111,7 +112,7 @@ class Verification:
             self._now_s(), version_of(text), conf.digest(text) if text else "",
             hashlib.sha256(b"quire verify" + key).hexdigest() if key else "", point.epoch, point.index,
             point.hash.hex(), replica.writable, version.VERSION, corosync, daemon.served.fingerprint,
-            tuple(sorted(daemon.view.members)) if daemon.view is not None else (),
+            tuple(sorted(view.members)) if (view := daemon.view.current()) is not None else (),
         )  # fmt: skip
 
     def _certificate_fault(self, name: str) -> str:

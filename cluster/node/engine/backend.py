@@ -18,7 +18,7 @@ from cluster.engine.corosync import CorosyncEngine
 from cluster.engine.loopback import LoopbackEngine
 from cluster.errors import CorosyncError
 from cluster.node.options import Options
-from cluster.node.simulation.world import Own, World
+from cluster.node.simulation.world import World
 
 END_TIMEOUT_S = 5.0
 
@@ -127,8 +127,7 @@ class LoopbackBackend:
         return ""
 
 
-def make_backend(options: Options, own: Own) -> Backend:
-    """`own` gives this node's disk and machine, which the other nodes of a simulated cluster learn from."""
+def make_backend(options: Options) -> Backend:
     if options.engine == "simulated":
-        return World(options, own)
+        return World(options)
     return CorosyncBackend(options) if options.engine == "corosync" else LoopbackBackend(options)

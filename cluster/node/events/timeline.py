@@ -6,7 +6,7 @@ What is decided is decided in `cluster/events/`; here is only who is asked and w
 from __future__ import annotations
 
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from typing import Any
 
 from cluster.control import peer
@@ -17,8 +17,10 @@ from cluster.events.recorded import KINDS, Recorded
 from cluster.model import ClusterState, NodeState, TaskState
 from cluster.node.events import peer_events
 from cluster.node.events.recorder import KEPT, Recorder
+from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.board import Board
+from cluster.node.status.messages import Sampled
 from cluster.node.status.publisher import Publisher
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.effects import Committed
@@ -28,7 +30,7 @@ ANSWER_BYTES_MAX = 4 << 20
 FORMS = ("", "csv", "json")
 
 
-class EventTimeline:
+class EventTimeline(NodeService):
     """`name_of` a node id is its name, None when it is no member's."""
 
     def __init__(
@@ -45,7 +47,7 @@ class EventTimeline:
         self._name_of, self._corosync_key = name_of, corosync_key
         self.recorder = Recorder(options.name, options.state_dir / "flight", time.time, monotonic_s, self._told)
         self.others = peer_events.PeerEvents(self._ask, time.time, monotonic_s)
-        board.recorded = self._hear
+        board.subscribe(Sampled, lambda node_id, sample: self._hear(node_id, sample.recorded))
 
     # --- what happens -----------------------------------------------------------------------------------------------
 
@@ -60,13 +62,13 @@ class EventTimeline:
     def task(self, state: TaskState) -> None:
         self.recorder.task(state)
 
-    def begin(self) -> Callable[[], Awaitable[None]]:
-        """→ what ends it."""
+    async def startup(self) -> None:
         self.recorder.begin()
-        return self.recorder.close
+
+    async def close(self) -> None:
+        await self.recorder.close()
 
     async def watch(self) -> None:
-        """For ever."""
         await self.recorder.watch()
 
     def _told(self, event: Recorded) -> None:

@@ -17,12 +17,13 @@ from cluster.node.firewall.reach import Reach
 from cluster.node.firewall.surroundings import network_of
 from cluster.node.firewall.trials import Trials
 from cluster.node.guests.files import GuestFiles
+from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.local_store import LocalStore
 
 
-class Firewall:
+class Firewall(NodeService):
     """Only a node that has its host to itself filters. `tell` writes to the cluster's log."""
 
     def __init__(

@@ -44,6 +44,7 @@ from cluster.node.guests.snapshots import GuestSnapshots
 from cluster.node.guests.together import GuestsTogether, Power
 from cluster.node.guests.usage_history import UsageHistory
 from cluster.node.guests.watch import GuestWatch
+from cluster.node.lifecycle import NodeService
 from cluster.node.migration.assembly import Migration, Peers
 from cluster.node.migration.survey import Surveyor, this_host
 from cluster.node.peer_lines import OpenLine
@@ -63,7 +64,7 @@ def make_hypervisor(kind: str, host_memory: int = 0) -> Hypervisor:
     return SimulatedHypervisor(time.time, host_memory=host_memory) if kind == "simulated" else NoHypervisor()
 
 
-class Guests:
+class Guests(NodeService):
     """`folder` is where running machines have their sockets, `figures` where is kept what they used. `may` takes
     a privilege, a user and a guest; `others` names the other nodes. A guest that `is_protected` is started and
     stopped by high availability, not with the others of its node."""
@@ -146,7 +147,6 @@ class Guests:
         )  # fmt: skip
 
     async def watch(self) -> None:
-        """For ever."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self.recovery.watch())
             group.create_task(self.migration.watch(self._is_ready))

@@ -31,6 +31,7 @@ class IdReservations:
     ) -> None:
         self._ids, self._files, self._board, self._own_id, self._send = ids, files, board, own_id, send
         self._pending: dict[int, asyncio.Future[bool]] = {}  # by guest ID: whether this node announced it first
+        board.subscribe(IdReserved, self.on_message)
 
     async def next_free(self) -> int:
         """If the group is stalled, the ID is only known to be free on this node. Raises NotFound."""

@@ -58,9 +58,13 @@ class Recovery:
         self._provisioning, self._hibernation = provisioning, hibernation
         self._is_held, self._is_ready = is_held, is_ready
         self._settle_migration, self._settle_container = settle_migration, settle_container
-        self.settle_backup: Callable[[Task, int], Awaitable[str]] | None = None  # of `cluster/node/backup/`
+        self._registered: dict[str, Callable[[Task, int], Awaitable[str]]] = {}
         self._unfinished = files.cached(lambda: files.containing(f"special:{unfinished.SECTION}"))
         runner.spare(TYPES)
+
+    def register(self, key: str, settle: Callable[[Task, int], Awaitable[str]]) -> None:
+        """`settle` recovers guests whose pending operation has this key, and returns the outcome."""
+        self._registered[key] = settle
 
     async def watch(self) -> None:
         """For ever."""
@@ -88,8 +92,8 @@ class Recovery:
         guest_id, note = found.guest_id, unfinished.noted(found.config) or {}
         lock, snapshot = found.config.main.get("lock", ""), note.get(unfinished.SNAPSHOT, "")
         account = Account(note.get(unfinished.TASK, ""))
-        if unfinished.BACKUP in note and self.settle_backup is not None:
-            told = await self.settle_backup(account, guest_id)
+        if settle := next((each for key, each in self._registered.items() if key in note), None):
+            told = await settle(account, guest_id)
         elif lock in ("create", "clone"):
             await self._provisioning.take_back(account, guest_id)
             told = f"{found.kind.title} {guest_id} was not finished, and is deleted again."

@@ -10,15 +10,19 @@ import ipaddress
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from cluster.membership.links.own_addresses import lost_addresses
 from cluster.message import Message
 from cluster.model import HostNote
-from cluster.node.host.interfaces import local_addresses
+from cluster.node.host.interfaces import local_addresses, local_networks
+from cluster.node.lifecycle import NodeService
+from cluster.node.options import Options
+from cluster.node.store.local_store import LocalStore
 
 LOOK_EVERY_S = 5.0
 NAMED_MAX = 3
 
 
-class HostNotes:
+class HostNotes(NodeService):
     """`hidden` gives the names that lie below `mount`, `lost` says which addresses of its links the machine lacks, and
     `changed` is called when `found` is another."""
 
@@ -31,7 +35,6 @@ class HostNotes:
         self._hidden, self._lost, self._changed = hidden, lost, changed
 
     async def watch(self) -> None:
-        """For ever."""
         while True:
             lost = self._lost()
             found = await asyncio.to_thread(self._look)
@@ -53,6 +56,12 @@ class HostNotes:
             below_the_mount(self._name, self._mount, hidden) if self._mount is not None and hidden else None,
         )
         return tuple(note for note in notes if note is not None)
+
+
+def lost_link_addresses(options: Options, store: LocalStore) -> str:
+    if options.engine != "corosync" or not store.is_open:
+        return ""
+    return lost_addresses(store.document(), options.name, local_networks())
 
 
 def _is_missing(address: str, here: Sequence[str] | dict[str, str]) -> bool:

@@ -27,6 +27,7 @@ from cluster.membership.workflow.steps import take_back
 from cluster.message import Message
 from cluster.model import LinkTrialState
 from cluster.node.engine.corosync_files import write_durably
+from cluster.node.lifecycle import NodeService
 from cluster.node.links.host import NodeLinkHost
 from cluster.node.membership.workflows import Workflows
 from cluster.node.options import Options
@@ -43,7 +44,7 @@ BACK_TOLD_S = 600.0  # how long pages say that a change went back
 log = logging.getLogger(__name__)
 
 
-class LinkChanges:
+class LinkChanges(NodeService):
     """`host` is also what confirms and goes back on request. `news` is called when `shown` has changed."""
 
     def __init__(
@@ -94,7 +95,6 @@ class LinkChanges:
     # --- the guard ----------------------------------------------------------------------------------------------------
 
     async def watch(self) -> None:
-        """For ever."""
         await self._conclude_interrupted()
         while True:
             await asyncio.sleep(LOOK_EVERY_S)

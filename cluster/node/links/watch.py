@@ -16,6 +16,7 @@ from cluster.corosync.conf import Document
 from cluster.membership.links import trial as link_trial
 from cluster.model import LinkState, TotemState
 from cluster.node.host.interfaces import local_addresses
+from cluster.node.lifecycle import NodeService
 from cluster.node.links.readings import LinkReadings
 from cluster.node.status.messages import Linked, encode
 from cluster.node.status.schedule import BEAT_S, until_beat_s
@@ -27,7 +28,7 @@ FEW = 16  # links
 NOTABLE_US = 2000  # a latency that moves by as much is told at once while links are few
 
 
-class LinkWatch:
+class LinkWatch(NodeService):
     """`document` is the committed corosync.conf, None on a stand-alone node; `say` reaches the status group."""
 
     def __init__(

@@ -17,6 +17,7 @@ from cluster.errors import QuireError
 from cluster.membership.host import Host
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.undo import removed_nodes
+from cluster.node.lifecycle import NodeService
 from cluster.node.store.local_store import LocalStore
 
 LOOK_EVERY_S = 0.2
@@ -26,7 +27,7 @@ PATIENCE_S = 4.0  # how long a node that was taken out may stay a member of the 
 log = logging.getLogger(__name__)
 
 
-class Departures:
+class Departures(NodeService):
     """`watch` for ever; `document` is the committed configuration."""
 
     def __init__(self, local_store: LocalStore, document: Callable[[], Document | None], host: Host) -> None:

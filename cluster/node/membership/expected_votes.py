@@ -23,6 +23,7 @@ from cluster.message import Message
 from cluster.model import LoweredVotes
 from cluster.node.engine.backend import Backend
 from cluster.node.engine.corosync_files import write_durably
+from cluster.node.lifecycle import NodeService
 from cluster.node.membership.reachability import answering
 from cluster.node.options import Options
 from cluster.node.status.board import Board
@@ -33,7 +34,7 @@ LOOK_EVERY_S = 1.0
 log = logging.getLogger(__name__)
 
 
-class Expected:
+class Expected(NodeService):
     """`lowered` is what this node has lowered and not put back yet."""
 
     def __init__(
@@ -87,7 +88,6 @@ class Expected:
         self._keep(None)
 
     async def watch(self) -> None:
-        """For ever."""
         while True:
             await asyncio.sleep(LOOK_EVERY_S)
             if self.lowered is not None and (time.time() > self.lowered.until_s or self._all_here()):

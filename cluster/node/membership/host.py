@@ -63,7 +63,7 @@ class NodeHost:
         ticket_keys: Callable[[], TicketKeys],
         renew_certificate: Callable[[], str],
         cluster_log: Callable[[str], None],
-        readmission: Callable[[], Readmission],
+        readmission: Readmission,
         running_machines: Callable[[], frozenset[int]],
     ) -> None:
         self.name, self.engine_name, self.address = options.name, options.engine, options.address
@@ -106,7 +106,7 @@ class NodeHost:
         return store_state(self._local_store.replica, self._local_store.document(), self._board)
 
     async def told_removed(self) -> bool:
-        return self._readmission().told is not None
+        return self._readmission.told is not None
 
     async def online_nodes(self) -> frozenset[str]:
         return frozenset(
@@ -200,7 +200,7 @@ class NodeHost:
         mine = corosync_conf.parse(_read(self._options.configuration) or b"").node(self.name)
         if mine is None:
             raise InvalidInput(f"The configuration does not name this node ({self.name}).")
-        self._readmission().forget()
+        self._readmission.forget()
         self._former.keep(self._ticket_keys())
         await self._local_store.adopt(uuid, mine.node_id)
 

@@ -14,9 +14,10 @@ import time
 from collections.abc import Callable
 
 from cluster.corosync.conf import Document
-from cluster.engine.base import EngineEvent, EngineLost
+from cluster.engine.base import EngineLost
 from cluster.membership.removal import tombstone
 from cluster.message import Message
+from cluster.node.lifecycle import NodeService
 from cluster.node.membership.readmission import Readmission
 from cluster.node.membership.tombstones import was_removed
 from cluster.node.options import Options
@@ -28,7 +29,7 @@ GRACE_S = 10.0  # how long the others may need this node to decide that its vote
 log = logging.getLogger(__name__)
 
 
-class Removed:
+class Removed(NodeService):
     """`sentence` says it while the cluster goes on without this node, else empty."""
 
     def __init__(
@@ -37,9 +38,8 @@ class Removed:
         local_store: LocalStore,
         busy: Callable[[], bool],
         renamed: Callable[[], str],
-        on_event: Callable[[EngineEvent], None],
     ) -> None:
-        self._name, self._local_store, self._busy, self._on_event = options.name, local_store, busy, on_event
+        self._name, self._local_store, self._busy = options.name, local_store, busy
         self._renamed = renamed
         self.readmission = Readmission(options, local_store, local_store.document)
 
@@ -80,8 +80,15 @@ class Removed:
             return ""
         return next((node.name for node in document.nodes() if node.node_id == number), "")
 
+    async def startup(self) -> None:
+        """Opens the store, and connects it to the cluster unless this node was removed."""
+        if not self._local_store.is_open:
+            self._local_store.open()
+        await self.readmission.first_look()
+        if not self.sentence and not self._local_store.connection.connected:
+            await self._local_store.begin()
+
     async def watch(self) -> None:
-        """For ever."""
         await asyncio.gather(self._watch(), self.readmission.watch())
 
     async def _watch(self) -> None:
@@ -112,6 +119,6 @@ class Removed:
         log.warning("%s", lost.reason)
         await self._local_store.connection.disconnect(stop_service=True)
         self._local_store.driver.hear(lost)
-        self._on_event(lost)
+        self._local_store.engine_event.emit(lost)
         if not self.sentence:  # taken back while the engine was being stopped: nobody else would start it again
             self._local_store.connection.keep_trying()

@@ -19,6 +19,7 @@ from cluster import codec
 from cluster.errors import Unavailable
 from cluster.membership.rename.changes import ROOT, new_name, note_path
 from cluster.membership.workflow.journal import replace_durably
+from cluster.node.lifecycle import NodeService
 from cluster.node.metrics.archive import Archive
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
@@ -42,7 +43,7 @@ def lasting(options: Options) -> Options:
     return replace(options, name=kept.name) if kept is not None and kept.given == options.name else options
 
 
-class Renaming:
+class Renaming(NodeService):
     """`changed` once this node has another name and has to start again, which `end` asks for. `given` is the name that
     it was started with; `busy` says whether a workflow runs."""
 

@@ -34,6 +34,7 @@ from cluster.membership.workflow.dry_run import Foretold
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import take_back
 from cluster.model import ClusterState, WitnessSeen, WitnessState
+from cluster.node.lifecycle import NodeService
 from cluster.node.membership import qdevice
 from cluster.node.membership.host import NodeHost
 from cluster.node.membership.witness_host import NodeWitnessHost
@@ -51,7 +52,7 @@ BUSY = "The witness is being set up or removed right now. Wait for that task to 
 log = logging.getLogger(__name__)
 
 
-class Witness:
+class Witness(NodeService):
     """`host` is what the workflows ask."""
 
     def __init__(
@@ -71,7 +72,7 @@ class Witness:
         self._seen, self._told = WitnessSeen(), WitnessSeen()
         self._starts, self._start_again_s = 0, 0.0
         self._task_runs = False
-        board.greetings.append(self._tell)
+        board.member_joined.connect(self._tell)
 
     # --- asked by users ---------------------------------------------------------------------------------------------
 
@@ -119,7 +120,6 @@ class Witness:
     # --- what this node does ----------------------------------------------------------------------------------------
 
     async def watch(self) -> None:
-        """For ever."""
         turn = 0
         while True:
             turn += 1

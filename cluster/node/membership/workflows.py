@@ -44,6 +44,7 @@ from cluster.membership.workflow.clock import SystemClock
 from cluster.membership.workflow.dry_run import Foretold
 from cluster.membership.workflow.journal import Journal
 from cluster.model import Link
+from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
@@ -57,16 +58,20 @@ Planned = CreateCluster | JoinCluster | LeaveCluster | AddNode | Rename
 log = logging.getLogger(__name__)
 
 
-class Workflows:
-    """`busy` while one of this node's own workflows is changing what the node is."""
+class Workflows(NodeService):
+    """`running` is set while one of this node's own workflows is changing what the node is."""
 
-    def __init__(self, options: Options, host: Host, tasks: TaskRunner) -> None:
-        self.busy = False
+    def __init__(self, options: Options, host: Host, tasks: TaskRunner, running: asyncio.Event) -> None:
+        self._running = running
         self._options, self._host, self._tasks = options, host, tasks
         self._clock = SystemClock()
         self._journal = Journal(options.journal)
         self._memory = JoinMemory(options.state_dir / "joined.json", options.backup_dir)
         self._additions = Additions(host, options.state_dir / "pending.json", self._clock)
+
+    @property
+    def busy(self) -> bool:
+        return self._running.is_set()
 
     # --- asked by this node's own users -----------------------------------------------------------------------------
 
@@ -254,7 +259,7 @@ class Workflows:
 
     # --- the daemon's part ------------------------------------------------------------------------------------------
 
-    async def take_back(self) -> None:
+    async def startup(self) -> None:
         """At the daemon's start: undo what was interrupted, before anything else runs."""
         await self._resume()
         self._tasks.abandon_interrupted()
@@ -287,13 +292,13 @@ class Workflows:
             try:
                 await work(context)
             finally:
-                self.busy = False
+                self._running.clear()
 
-        self.busy = True
+        self._running.set()
         try:
             return self._tasks.start(type_, id_, user, alone)
         except QuireError:
-            self.busy = False
+            self._running.clear()
             raise
 
     def peer(self, address: str, fingerprint: str) -> Peer:

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.model import Sample
+from cluster.node.lifecycle import NodeService
 from cluster.node.metrics.rings import COLUMNS, Ring, Shape
 
 MINUTE, HALF_HOUR, QUARTER_DAY, WEEK = Shape(60, 1440), Shape(1800, 1440), Shape(21600, 1440), Shape(604800, 570)
@@ -33,7 +34,7 @@ KEEP_EVERY_S = 3 * 3600.0
 log = logging.getLogger(__name__)
 
 
-class Archive:
+class Archive(NodeService):
     """`name_of` gives the name of a node that is configured, else None."""
 
     def __init__(

@@ -10,12 +10,13 @@ import time
 from collections.abc import Callable
 
 from cluster.model import Sample
+from cluster.node.lifecycle import NodeService
 from cluster.node.metrics.rates import Readings
 from cluster.node.status.messages import Sampled
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 
 
-class Sampling:
+class Sampling(NodeService):
     """`recorded` is the number of this node's newest event; `read` is what is asked instead of this host, where the
     host is a pretended one."""
 

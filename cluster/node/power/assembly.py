@@ -9,13 +9,14 @@ from cluster.guests.requirements import requirements
 from cluster.model import TaskState
 from cluster.node.availability.assembly import Availability
 from cluster.node.context import NodeContext
+from cluster.node.lifecycle import NodeService
 from cluster.node.power import systemd
 from cluster.node.power.mounts import Mounts
 from cluster.node.power.shutdown import HostShutdown
 from cluster.storage.definition import Storage
 
 
-class HostPower:
+class HostPower(NodeService):
     def __init__(
         self, node: NodeContext, availability: Availability, cluster_tasks: Callable[[], Sequence[TaskState]]
     ) -> None:
@@ -27,6 +28,9 @@ class HostPower:
     async def watch(self) -> None:
         if self._has_systemd:
             await Mounts(self._paths, lambda: filter(None, (each.must_be_mounted for each in self._storages()))).watch()
+
+    async def drain(self) -> None:
+        await self.shutdown.before_exit()
 
     async def _host_action(self) -> str:
         return await systemd.host_action() if self._has_systemd else systemd.STAYS

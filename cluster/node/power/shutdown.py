@@ -68,7 +68,7 @@ class HostShutdown:
     def has_begun(self) -> bool:
         return self._action != STAYS
 
-    def check_start(self) -> None:
+    async def check_start(self, _guest_id: int) -> None:
         """Raises Conflict once the shutdown has begun."""
         if self.has_begun():
             raise Conflict(

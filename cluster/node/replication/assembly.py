@@ -17,6 +17,7 @@ from cluster.errors import Conflict, QuireError
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
 from cluster.node.context import NodeContext
+from cluster.node.lifecycle import NodeService
 from cluster.node.migration.calls import Answer
 from cluster.node.replication import status
 from cluster.node.replication.edits import Edits
@@ -34,7 +35,7 @@ LOOK_EVERY_S = 5.0
 log = logging.getLogger(__name__)
 
 
-class Replication:
+class Replication(NodeService):
     def __init__(self, node: NodeContext) -> None:
         self._node, guests, store = node, node.guests, ApiDoor(node.local_store)
         folder, pretend = node.options.state_dir / "replication", node.options.engine == "simulated"

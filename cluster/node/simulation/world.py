@@ -9,7 +9,7 @@ import asyncio
 import logging
 import random
 import time
-from collections.abc import Callable, Collection, Coroutine
+from collections.abc import Collection, Coroutine
 
 import msgspec
 
@@ -29,6 +29,7 @@ from cluster.node.store import catch_up
 from cluster.replica.effects import Fetch
 from cluster.replica.events import HistoryFetched
 from cluster.replica.machine import Machine
+from cluster.replica.replica import Replica
 from cluster.store.base import Disk
 
 TICK_S = 0.025
@@ -36,7 +37,6 @@ MTU = 1500
 SAMPLE_EVERY_S = 2.0
 
 log = logging.getLogger(__name__)
-Own = Callable[[], tuple[Disk, Machine]]
 
 
 class OwnEngine(SimulatedEngine):
@@ -53,11 +53,10 @@ class OwnEngine(SimulatedEngine):
 
 
 class World:
-    """Also what lies under this node's engine (`cluster/node/engine/backend.py`). `own`: this node's disk and
-    machine."""
+    """Also what lies under this node's engine (`cluster/node/engine/backend.py`)."""
 
-    def __init__(self, options: Options, own: Own) -> None:
-        self.seed, self.own = options.seed, own
+    def __init__(self, options: Options) -> None:
+        self.seed = options.seed
         self.links = range(options.simulated_links)
         listed = plan.nodes(options.name, options.simulated_nodes, options.simulated_links)
         plan.write_store(options.store, options.configuration_dir, listed, self.seed)
@@ -73,6 +72,10 @@ class World:
         self._running: set[asyncio.Task[None]] = set()
 
     # --- the backend --------------------------------------------------------------------------------------------------
+
+    def on_store_opened(self, disk: Disk, replica: Replica) -> None:
+        """The simulated nodes catch up from this node's store."""
+        self._own_disk, self._own_replica = disk, replica
 
     def engine(self, node_id: int) -> Engine:
         return OwnEngine(self)
@@ -143,7 +146,7 @@ class World:
 
     def _source(self, node_id: int) -> tuple[Disk, Machine]:
         if node_id == 1:
-            return self.own()
+            return self._own_disk, self._own_replica.machine
         for peer in self.peers:
             if peer.node.node_id == node_id:
                 disk, replica = peer.serve()

@@ -7,36 +7,27 @@ its daemon is a member of the group.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
+from typing import Any, TypeVar
 
 from cluster.engine.base import Delivered, GroupChanged
 from cluster.model import LinkState, MachineState, Sample, StorageState, TotemState, WitnessSeen, runs
-from cluster.node.checks.host_messages import HostChecksRequest, HostReport
-from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
+from cluster.node.signals import Signal
 from cluster.node.status.messages import (
-    AlertsSaid,
     Announcement,
     AnyMessage,
-    Compared,
-    IdReserved,
-    KeySet,
     Linked,
-    LogEntry,
-    Logged,
     Machines,
     Sampled,
-    SignInFailed,
-    Standing,
-    StandingAsked,
     Stored,
     Trouble,
     Witnessed,
-    Working,
     messages,
 )
 
-FAILED_KEYS_MAX = 2
+M = TypeVar("M")
 
 
 @dataclass(slots=True)
@@ -62,39 +53,28 @@ class Card:
     guest_addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
 
 
-@dataclass
 class Board:
-    """Cards by node id. `changed()` is called after every change that a page would show, `measured()` where only
-    figures are new; `someone_new()` when there is a member that was not among `members_before`."""
+    """Cards by node ID. `changed` is called after every change that a page shows, `measured` after new figures."""
 
-    now_s: Callable[[], float]
-    changed: Callable[[], None]
-    someone_new: Callable[[], None]
-    logged: Callable[[tuple[LogEntry, ...]], None]
-    measured: Callable[[], None] = lambda: None
-    standing: Callable[[int, StandingAsked | Standing], None] = lambda node_id, message: None
-    surveyed: Callable[[int, SurveyAsked | Surveyed], None] = lambda node_id, message: None
-    host_checks: Callable[[int, HostChecksRequest | HostReport], None] = lambda node_id, message: None
-    compared: Callable[[int, Compared], None] = lambda node_id, message: None
-    failed_sign_in: Callable[[int, tuple[str, ...]], None] = lambda node_id, keys: None
-    working: Callable[[int, Working], None] = lambda node_id, message: None
-    key_set: Callable[[int, KeySet], None] = lambda node_id, message: None
-    id_reserved: Callable[[int, IdReserved], None] = lambda node_id, message: None
-    sampled: Callable[[int, Sample], None] = lambda node_id, sample: None
-    linked: Callable[[int, tuple[LinkState, ...]], None] = lambda node_id, states: None
-    recorded: Callable[[int, int], None] = lambda node_id, number: None
-    alerts_said: Callable[[int, AlertsSaid], None] = lambda node_id, message: None
-    greetings: list[Callable[[], None]] = field(default_factory=list)  # what else is said to somebody new
-    cards: dict[int, Card] = field(default_factory=dict)
-    members: frozenset[int] = frozenset()
-    members_before: frozenset[int] = frozenset()
+    def __init__(self, now_s: Callable[[], float], changed: Callable[[], None], measured: Callable[[], None]) -> None:
+        self.now_s, self.changed, self.measured = now_s, changed, measured
+        self.cards: dict[int, Card] = {}
+        self.members = self.members_before = frozenset[int]()
+        self.member_joined: Signal[[]] = Signal()
+        self.sampled: Signal[[int, Sample]] = Signal()
+        self.linked: Signal[[int, tuple[LinkState, ...]]] = Signal()
+        self._received: defaultdict[type, Signal[[int, Any]]] = defaultdict(Signal)
+
+    def subscribe(self, kind: type[M], listener: Callable[[int, M], object]) -> None:
+        """The listener gets each message of this kind with its sender's node ID."""
+        self._received[kind].connect(listener)
 
     def hear(self, event: GroupChanged | Delivered) -> None:
         if isinstance(event, GroupChanged):
             self._members_changed(frozenset(member.node_id for member in event.members))
         else:
             for message in messages(event.payload):
-                self._said(event.sender.node_id, message)
+                self.receive(event.sender.node_id, message)
 
     def lost(self) -> None:
         """The engine is gone: nobody is known to be there."""
@@ -118,33 +98,11 @@ class Board:
                 card.machines, card.no_machines, card.waiting, card.guest_addresses = (), "", (), ()
         self.members_before, self.members = self.members, members
         if arrived:
-            self.someone_new()
-            for greet in self.greetings:
-                greet()
+            self.member_joined.emit()
         self.changed()
 
-    def _said(self, node_id: int, message: AnyMessage) -> None:
+    def receive(self, node_id: int, message: AnyMessage) -> None:
         match message:
-            case Logged():
-                self.logged(message.entries)
-            case SignInFailed():
-                self.failed_sign_in(node_id, message.keys[:FAILED_KEYS_MAX])
-            case Compared():
-                self.compared(node_id, message)
-            case StandingAsked() | Standing():
-                self.standing(node_id, message)
-            case SurveyAsked() | Surveyed():
-                self.surveyed(node_id, message)
-            case HostChecksRequest() | HostReport():
-                self.host_checks(node_id, message)
-            case Working():
-                self.working(node_id, message)
-            case AlertsSaid():
-                self.alerts_said(node_id, message)
-            case KeySet():
-                self.key_set(node_id, message)
-            case IdReserved():
-                self.id_reserved(node_id, message)
             case Sampled():
                 self._sample_said(node_id, self.card(node_id), message)
             case Stored():
@@ -162,18 +120,18 @@ class Board:
             case Announcement() | Trouble() | Witnessed():
                 if _note(self.card(node_id), message):  # else it is said again, for somebody new
                     self.changed()
+        self._received[type(message)].emit(node_id, message)
 
     def _sample_said(self, node_id: int, card: Card, said: Sampled) -> None:
         card.sample = Sample(said.time_s, said.values)
         card.clock_apart_s = int(said.time_s - self.now_s())
-        self.sampled(node_id, card.sample)
-        self.recorded(node_id, said.recorded)
+        self.sampled.emit(node_id, card.sample)
         self.measured()
 
     def _links_said(self, node_id: int, card: Card, said: Linked) -> None:
         before = [state.standing for state in card.link_states]
         card.link_states, card.totem, card.addresses = said.links, said.totem, said.addresses
-        self.linked(node_id, said.links)
+        self.linked.emit(node_id, said.links)
         if before == [state.standing for state in said.links]:
             self.measured()
         else:

@@ -12,7 +12,8 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.control.request import as_plain
-from cluster.model import Change, ClusterState, NodeState, Trends
+from cluster.model import Change, ClusterState, NodeState, TaskState, Trends
+from cluster.node.tasks.task_runner import TaskLines
 
 Subscriber = Callable[[Change], None]
 
@@ -28,6 +29,13 @@ class Publisher:
         self._now_s = now_s
         self._subscribers: dict[int, Subscriber] = {}
         self._next_id = 0
+
+    def current(self) -> ClusterState | None:
+        return self.state
+
+    def name_of(self, node_id: int) -> str | None:
+        nodes = self.state.nodes if self.state is not None else ()
+        return next((node.name for node in nodes if node.node_id == node_id), None)
 
     def subscribe(self, subscriber: Subscriber) -> Callable[[], None]:
         """From the next change on; returns what ends it."""
@@ -46,6 +54,9 @@ class Publisher:
         change = Change(self.number, topic, as_plain(value), self._now_s() if at_s is None else at_s)
         for subscriber in list(self._subscribers.values()):
             subscriber(change)
+
+    def publish_task(self, update: TaskState | TaskLines) -> None:
+        self.publish("task" if isinstance(update, TaskState) else "tasklog", update)
 
     def show(self, state: ClusterState, at_s: float | None = None) -> None:
         """Publish what differs between this state and the last one shown."""

@@ -1,7 +1,7 @@
 """When the cluster's state is shown to pages: at once after a quiet while; under load as often as leaves time for
 everything else; and for commits or figures alone a few times in a second.
 
-What is shown is `node/daemon.py`'s; this only decides the moment.
+What is shown is `collector.py`'s; this only decides the moment.
 """
 
 from __future__ import annotations
@@ -10,20 +10,22 @@ import asyncio
 import time
 from collections.abc import Callable
 
+from cluster.node.signals import Signal
+
 AT_MOST_EVERY_S = 0.1  # what can wait
 REST_PER_WORK = 4.0  # a show of thirty-two nodes takes milliseconds, and a join is hundreds of messages
 
 
 class StateRefresh:
-    """`show` is called on the loop, with the time (unix) at which this was first asked for since it was called last."""
+    """`due` carries the time (unix) of the first request since it was last emitted."""
 
     def __init__(
         self,
-        show: Callable[[float], None],
         now_s: Callable[[], float] = time.monotonic,
         unix_s: Callable[[], float] = time.time,
     ) -> None:
-        self._do, self._now_s, self._unix_s = show, now_s, unix_s
+        self._now_s, self._unix_s = now_s, unix_s
+        self.due: Signal[[float]] = Signal()
         self._asked_s = 0.0
         self._waiting: asyncio.TimerHandle | None = None
         self._ended_s, self._rest_s = -AT_MOST_EVERY_S, 0.0
@@ -58,7 +60,7 @@ class StateRefresh:
         self._waiting = None
         began_s = self._now_s()
         try:
-            self._do(self._asked_s)
+            self.due.emit(self._asked_s)
         finally:
             self._ended_s = self._now_s()
             self._rest_s = REST_PER_WORK * (self._ended_s - began_s)

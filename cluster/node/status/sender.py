@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 from cluster.engine.base import MESSAGE_SIZE_MAX
 from cluster.errors import QuireError
-from cluster.node.status.messages import Together, encode
+from cluster.node.status.messages import AnyMessage, Together, encode
 
 PARTS_BYTES_MAX = MESSAGE_SIZE_MAX // 2  # and the wrapping is far less
 
@@ -26,6 +26,9 @@ class StatusSender:
         self._multicast = multicast
         self._parts: list[bytes] = []
         self._bytes = 0
+
+    def send(self, message: AnyMessage) -> None:
+        self.say(encode(message))
 
     def say(self, payload: bytes) -> None:
         """With whatever else is said in this turn of the loop, in order."""

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from cluster.node.lifecycle import NodeService
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage import worker_calls
 from cluster.storage.definition import REPOSITORY, SECRETS, Storage
@@ -28,14 +29,16 @@ class _Lanes:
     work: Subprocesses = field(default_factory=lambda: Subprocesses(WORKS_AT_ONCE))
 
 
-class NodeVolumes:
+class NodeVolumes(NodeService):
     """With `pretend` nothing on this host is touched: the cluster is a simulated one."""
 
-    def __init__(self, storages: StorageWatch, *, pretend: bool = False) -> None:
+    def __init__(
+        self, storages: StorageWatch, read_file: Callable[[str], bytes | None], *, pretend: bool = False
+    ) -> None:
         self._storages, self._pretend = storages, pretend
         self._lanes: dict[str, _Lanes] = {}
         self._pretended: dict[str, SimulatedVolumes] = {}
-        self.read_file: Callable[[str], bytes | None] = lambda path: None  # of the tree
+        self._read_file = read_file  # from the store
 
     async def look(self, storage: str, name: str, /, **given: Any) -> Any:
         """Raises what the act does (`cluster/storage/volumes.py`), NotFound and Unavailable for the storage."""
@@ -49,7 +52,7 @@ class NodeVolumes:
         """For a process that works on it."""
         if REPOSITORY not in storage.properties:
             return storage
-        files = {key: self.read_file(path.format(storage.name)) or b"" for key, path in SECRETS.items()}
+        files = {key: self._read_file(path.format(storage.name)) or b"" for key, path in SECRETS.items()}
         secrets = {key: data.decode(errors="replace").rstrip("\r\n") for key, data in files.items()}
         return replace(storage, properties={**storage.properties, **secrets})
 

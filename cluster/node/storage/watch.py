@@ -17,6 +17,7 @@ from typing import Protocol
 from cluster.deadline import time_limit
 from cluster.errors import NotFound, Unavailable
 from cluster.model import StorageState
+from cluster.node.lifecycle import NodeService
 from cluster.node.status.messages import Stored
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 from cluster.storage import definition
@@ -35,7 +36,7 @@ class Looks(Protocol):
     async def close(self) -> None: ...
 
 
-class StorageWatch:
+class StorageWatch(NodeService):
     """`data` gives the committed `storage.cfg`, `local_path` is where this node has `local`."""
 
     def __init__(
@@ -104,7 +105,6 @@ class StorageWatch:
             asyncio.get_running_loop().call_soon(self._tell)
 
     async def watch(self) -> None:
-        """For ever."""
         try:
             while True:
                 self._changed.clear()

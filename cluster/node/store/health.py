@@ -10,6 +10,8 @@ import asyncio
 import time
 from collections.abc import Callable, Mapping
 
+from cluster.node.lifecycle import NodeService
+from cluster.node.signals import Signal
 from cluster.node.status.board import Board
 from cluster.node.status.messages import Compared, Trouble
 from cluster.node.store.comparison import Comparison
@@ -22,9 +24,8 @@ from cluster.replica.replica import Replica
 Said = Compared | Trouble
 
 
-class StoreHealth:
-    """`say` takes what the other nodes should know, `busy` tells whether a workflow has the store, `told` is called
-    with what is wrong when that changes."""
+class StoreHealth(NodeService):
+    """`say` takes what the other nodes should know, `busy` tells whether a workflow has the store."""
 
     def __init__(
         self,
@@ -33,45 +34,47 @@ class StoreHealth:
         scrub_every_s: float,
         busy: Callable[[], bool],
         say: Callable[[Said], None],
-        told: Callable[[str], None],
     ) -> None:
         self._local_store = local_store
         self._replica: Replica | None = None
         self._was_writable = False
-        self.recovery = Recovery(local_store, busy, told, time.monotonic)
+        self.changed: Signal[[str]] = Signal()  # the new `trouble`
+        self.writable_changed: Signal[[]] = Signal()
+        self.recovery = Recovery(local_store, busy, self.changed.emit, time.monotonic)
         self.comparison = Comparison(
             lambda: local_store.replica.node_id, self._reached, self._electorate, say, self._later, self._differs
         )
         self.scrubbing = Scrubbing(
             local_store, scrub_every_s, time.time, time.monotonic, asyncio.sleep, self.comparison.ask
         )
-        board.compared = self.comparison.hear
+        board.subscribe(Compared, self.comparison.hear)
+        local_store.committed.connect(self._on_commit)
+        local_store.phase_changed.connect(self._on_phase)
 
     @property
     def trouble(self) -> str:
         return self.recovery.trouble
 
     async def watch(self) -> None:
-        """For ever."""
         await asyncio.gather(self.recovery.watch(), self.scrubbing.watch())
 
-    def committed(self, changes: tuple[Committed, ...], whole: bool) -> None:
+    def _on_commit(self, changes: tuple[Committed, ...], whole: bool) -> None:
         if whole or self._local_store.replica is not self._replica:
             self._begin()
         else:
             for one in changes:
                 self.comparison.digests.add(one)
 
-    def phase_changed(self) -> bool:
-        """Who has just come to write with others compares with them. Returns whether this node may write since now, or
-        may no longer."""
+    def _on_phase(self) -> None:
+        """A node that has just become writable compares its store with the others."""
         if self._local_store.replica is not self._replica:
             self._begin()
         writable, before = self._local_store.replica.writable, self._was_writable
         self._was_writable = writable
         if writable and not before and self._local_store.clustered:
             self.comparison.ask()
-        return writable != before
+        if writable != before:
+            self.writable_changed.emit()
 
     def _begin(self) -> None:
         self._replica = self._local_store.replica

@@ -2,7 +2,7 @@
 
 The store changes lineage when the node founds a cluster, adopts one or gives one up; each time a life ends and another
 begins, on the same path. A stand-alone store lives on the engine of one (`cluster/engine/standalone.py`). Who asks for
-a change of life is `membership/host.py`; what a life reports goes to the daemon's callbacks.
+a change of life is `membership/host.py`; what a life reports goes out through its signals.
 """
 
 from __future__ import annotations
@@ -22,8 +22,11 @@ from cluster.errors import QuireError, Unavailable
 from cluster.model import Node
 from cluster.node.engine.configuration import HeldConfiguration
 from cluster.node.engine.connection import Connection, NoService, Service
+from cluster.node.lifecycle import NodeService
 from cluster.node.membership.tombstones import was_removed
 from cluster.node.polling import until
+from cluster.node.signals import Signal
+from cluster.node.status.messages import GROUP
 from cluster.node.store.driver import Driver, Histories
 from cluster.node.store.opening import ALONE_NODE_ID, wake, wake_blank
 from cluster.replica.effects import Committed
@@ -43,7 +46,7 @@ log = logging.getLogger(__name__)
 _parsed = lru_cache(maxsize=2)(conf.parse)  # asked for at every change of anything, and it rarely differs
 
 
-class LocalStore:
+class LocalStore(NodeService):
     """`open` before anything else. Attributes are replaced at each change of life: do not keep them."""
 
     disk: Disk
@@ -58,15 +61,23 @@ class LocalStore:
         make_engine: Callable[[int], tuple[Engine, Service]],
         make_histories: Callable[[int], Histories],
         contact: Callable[[], str],
-        on_committed: Callable[[tuple[Committed, ...], bool], None],
-        on_phase: Callable[[], None],
-        on_event: Callable[[EngineEvent], None],
-        read_own_copy: Callable[[], bytes | None],
+        own_configuration: Path,
     ) -> None:
-        self.path, self._name, self._read_own_copy = path, name, read_own_copy
+        self.path, self._name, self._own_configuration = path, name, own_configuration
         self._make_engine, self._make_histories, self._contact = make_engine, make_histories, contact
-        self._on_committed, self._on_phase, self._on_event = on_committed, on_phase, on_event
         self.is_open = False
+        self.opened: Signal[[Disk, Replica]] = Signal()
+        self.committed: Signal[[tuple[Committed, ...], bool]] = Signal()  # True: the whole tree may have changed
+        self.phase_changed: Signal[[]] = Signal()
+        self.engine_event: Signal[[EngineEvent]] = Signal()
+
+    def node_id(self) -> int:
+        return self.replica.node_id
+
+    def multicast(self, payload: bytes) -> None:
+        """To the status group. Raises QuireError."""
+        if self.is_open:
+            self.connection.engine.multicast(GROUP, payload)
 
     @property
     def tree(self) -> Tree:
@@ -117,6 +128,7 @@ class LocalStore:
         self.disk, self.damage = disk, ""
         self._held = HeldConfiguration(self._name, durable.node_id, self._read_own_copy)
         self.replica = Replica(durable, votes_of, self._contact())
+        self.opened.emit(disk, self.replica)
         engine: Engine
         service: Service
         if self.clustered:
@@ -124,7 +136,7 @@ class LocalStore:
         else:
             engine, service = StandaloneEngine(durable.node_id), NoService()
         histories = self._make_histories(durable.node_id)
-        self.driver = Driver(self.replica, self.disk, engine, histories, self._on_committed, self._on_phase)
+        self.driver = Driver(self.replica, self.disk, engine, histories, self.committed.emit, self._on_phase)
         self.connection = Connection(engine, service, self._hear, lambda why: self.driver.feed(ViewLost(why)))
         self.is_open = True
 
@@ -135,7 +147,7 @@ class LocalStore:
         self.is_open = False
         await self.driver.close()
         await self.connection.disconnect(stop_service=False)
-        self._on_event(EngineLost("The store is changing hands."))
+        self.engine_event.emit(EngineLost("The store is changing hands."))
         await asyncio.to_thread(self.disk.close)  # may take as long as the disk does
 
     async def begin(self) -> None:
@@ -174,10 +186,10 @@ class LocalStore:
             durable = replace(durable, snapshot=old.machine.snapshot(), suffix=tuple(old.machine.log.suffix))
         await self.driver.close()
         await self.connection.disconnect(stop_service=False)
-        self._on_event(EngineLost("The store is opened anew."))
+        self.engine_event.emit(EngineLost("The store is opened anew."))
         self._live(disk, durable)
         await self.begin()
-        self._on_committed((), True)
+        self.committed.emit((), True)
 
     # --- changes of life --------------------------------------------------------------------------------------------
 
@@ -193,7 +205,7 @@ class LocalStore:
         lineages.separate(self.path, str(uuid.uuid4()), ALONE_NODE_ID, without)
         self.open()
         await self._begin_alone()
-        self._on_committed((), True)
+        self.committed.emit((), True)
 
     async def adopt(self, lineage: str, node_id: int) -> None:
         """The store becomes blank, to be filled by the cluster `lineage`."""
@@ -208,7 +220,7 @@ class LocalStore:
         self.open()
         if not self.clustered:
             await self._begin_alone()
-        self._on_committed((), True)
+        self.committed.emit((), True)
 
     async def _begin_alone(self) -> None:
         """Returns once the store can be written: until then the last of what it holds does not show. Raises
@@ -216,9 +228,16 @@ class LocalStore:
         await self.begin()
         await until(lambda: self.replica.writable, WRITABLE_TIMEOUT_S, "This node's own store did not open.")
 
+    def _read_own_copy(self) -> bytes | None:
+        return self._own_configuration.read_bytes() if self._own_configuration.exists() else None
+
+    def _on_phase(self) -> None:
+        log.info("The store is %s. %s", self.replica.phase.value, self.replica.reason)
+        self.phase_changed.emit()
+
     def _hear(self, event: EngineEvent) -> None:
         self.driver.hear(event)
-        self._on_event(event)
+        self.engine_event.emit(event)
 
 
 def votes_of(text: bytes) -> dict[int, int]:

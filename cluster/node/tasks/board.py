@@ -40,8 +40,8 @@ class TaskBoard:
         self._tasks, self._say, self._node_name, self._own_id, self._news = tasks, say, node_name, own_id, heard
         self._heard: dict[int, tuple[TaskState, ...]] = {}
         self._said: tuple[WorkingTask, ...] | None = None
-        board.working = self.hear
-        board.greetings.append(self.tell)
+        board.subscribe(Working, self.hear)
+        board.member_joined.connect(self.tell)
         tasks.subscribe(self._changed)
 
     def hear(self, node_id: int, message: Working) -> None:

@@ -16,11 +16,14 @@ from pathlib import Path
 
 from cluster.errors import Busy, NotFound, QuireError, Unavailable
 from cluster.model import TaskState
+from cluster.node.lifecycle import NodeService
+from cluster.node.signals import Signal
 from cluster.node.tasks.log import TaskFiles, is_ended, one_safe_line
 from cluster.node.tasks.upid import Upid, parse_upid, process_start_ticks
 
 RUNNING_MAX = 64
 FINISHED_MAX = 500  # remembered, with their logs
+DRAIN_S = 10.0
 LINES_MAX = 10_000  # of one task; what comes after is dropped, with a note
 UNEXPECTED = "unexpected status"  # Proxmox VE's words for a task whose end nobody saw
 
@@ -79,13 +82,14 @@ class TaskContext:
         self._lines += 1
 
 
-class TaskRunner:
+class TaskRunner(NodeService):
     """The tasks of one node. `now_s` is unix time."""
 
     def __init__(self, root: Path, node: str, now_s: Callable[[], float]) -> None:
         self._files, self._node, self._now_s = TaskFiles(root), node, now_s
         self._pid, self._pstart = os.getpid(), process_start_ticks(os.getpid())
         self._listeners: list[TaskListener] = []
+        self.state_changed: Signal[[TaskState]] = Signal()
         self._running: dict[str, TaskState] = {}
         self._jobs: dict[str, asyncio.Task[None]] = {}
         self._spared: frozenset[str] = frozenset()
@@ -147,6 +151,9 @@ class TaskRunner:
         if job is not None and not (await asyncio.wait({job}, timeout=timeout_s))[0]:
             raise Unavailable("The task is still running.")
         return self.status(upid)
+
+    async def drain(self) -> None:
+        await self.close(DRAIN_S)
 
     async def close(self, timeout_s: float = 60.0) -> None:
         """Stop all tasks and wait for their undoing."""
@@ -254,6 +261,8 @@ class TaskRunner:
             self._files.remove(parse_upid(name))
 
     def _tell(self, what: TaskState | TaskLines) -> None:
+        if isinstance(what, TaskState):
+            self.state_changed.emit(what)
         for listener in tuple(self._listeners):
             listener(what)
 

@@ -115,7 +115,7 @@ async def run(node: Options, web: bool, redis_url: str) -> None:
     try:
         started = await until_first(daemon.start(), stop.wait()) == 0
     except QuireError:
-        with contextlib.suppress(Exception):  # parts that were never made; why they were not is what matters
+        with contextlib.suppress(Exception):  # the reason for the failed start matters more
             await daemon.stop()
         raise
     try:
@@ -141,7 +141,7 @@ async def _live(daemon: Daemon, node: Options, stop: asyncio.Event, web: bool, t
     watchdog = asyncio.create_task(keep_watchdog())
     if web or through_redis:
         forwarder.start()
-        end_subscription = daemon.subscribe(forwarder.offer)
+        end_subscription = daemon.publisher.subscribe(forwarder.offer)
     try:
         works = [stop.wait(), daemon.wait()]
         if web:

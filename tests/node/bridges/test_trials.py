@@ -55,7 +55,7 @@ async def tasks(tmp_path: Path) -> AsyncIterator[TaskRunner]:
 
 async def started(folder: Path, tasks: TaskRunner) -> Bridges:
     bridges = Bridges(folder / "bridges.json", tasks, time.time, has_host=True)
-    await bridges.restore()
+    await bridges.startup()
     return bridges
 
 
@@ -154,5 +154,5 @@ async def test_a_port_that_gets_a_dhcp_lease_leaves_the_bridge_and_the_log_says_
     lease = iproute.ip("address", "add", "203.0.113.7/24", "dev", "card0", "valid_lft", "600", "preferred_lft", "600")
     on_the_port = {"vmbr0": (set(), set()), "card0": (WHOLE[0] | {"203.0.113.7"}, WHOLE[1])}
     await watch_until(confirmed, on_the_port, None, lease)
-    await confirmed.restore()
+    await confirmed.startup()
     assert "Detaching card0 from the bridge vmbr0" in caplog.text and caplog.text.count("by DHCP") == 1

@@ -77,6 +77,6 @@ async def test_a_survey_that_goes_wrong_ends_neither_the_daemon_nor_the_next_one
 
         monkeypatch.setattr(surveys, "_answer_to", surprise)
         for _ in range(2 * REPLYING_MAX):
-            node.daemon.board.surveyed(1, SurveyAsked("x", ()))
+            node.daemon.board.receive(1, SurveyAsked("x", ()))
             await asyncio.sleep(0)
         assert not node.daemon.background.ended.is_set()

@@ -29,7 +29,9 @@ class Cluster:
 
     def start(self, node_id: int, name: str) -> None:
         log = ClusterLog(name, lambda: self.now_s, self.sayer(node_id))
-        board = Board(lambda: self.now_s, lambda: None, lambda: self.met(node_id), log.hear)
+        board = Board(lambda: self.now_s, lambda: None, lambda: None)
+        board.member_joined.connect(lambda: self.met(node_id))
+        board.subscribe(Logged, lambda _sender, message: log.hear(message.entries))
         self.logs[node_id], self.boards[node_id] = log, board
 
     def sayer(self, node_id: int) -> Callable[[bytes], None]:

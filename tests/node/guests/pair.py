@@ -42,7 +42,7 @@ class Node:
         store = SimpleNamespace(tree=pair.tree, driver=pair, is_open=True, replica=SimpleNamespace(writable=True))
         self.tasks = TaskRunner(options.state_dir / "tasks", name, time.time)
         storages = StorageWatch(name, str(options.local_storage), lambda: pair.tree.read("storage.cfg"), Mock(), Mock())
-        self.volumes = InProcessVolumes(storages)
+        self.volumes = InProcessVolumes(storages, pair.tree.read)
         self.guests = Guests(
             name=name,
             local_store=store,

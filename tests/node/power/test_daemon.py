@@ -111,7 +111,6 @@ async def test_onboot_guests_start_when_their_storage_appears_unless_they_were_s
         await node.write("storage.cfg", f"dir: nas\n\tpath {nas}\n\tmkdir 0\n")
         await node.write("nodes/alpha/qemu-server/100.conf", "onboot: 1\nscsi0: nas:100/vm-100-disk-0.raw\n")
         await node.write("nodes/alpha/lxc/101.conf", "onboot: 1\nrootfs: nas:100/vm-100-disk-0.raw\n")
-    node.daemon._claim.close()
     (tmp_path / "node/guests.started").unlink()
     async with alone(tmp_path / "node", hypervisor="simulated") as node:
         await until(lambda: any(each.type == "startall" for each in node.daemon.tasks.list()), 30, "no task")

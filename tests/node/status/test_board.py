@@ -20,8 +20,7 @@ class Shown:
 
     def __init__(self) -> None:
         self.asked: list[str] = []
-        self.board = Board(lambda: 0.0, lambda: self.asked.append("whole"), lambda: None, lambda _: None)
-        self.board.measured = lambda: self.asked.append("figures")
+        self.board = Board(lambda: 0.0, lambda: self.asked.append("whole"), lambda: self.asked.append("figures"))
         self.board.hear(GroupChanged(GROUP, RingId(1, 1), (BETA,)))
         self.said(Linked((LINK,), None))
         self.asked.clear()

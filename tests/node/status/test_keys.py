@@ -30,9 +30,9 @@ class Cluster:
     def start(self, node_id: int) -> None:
         keys = StatusKeys(lambda: node_id, lambda: self.now_s, self.sayer(node_id))
         self.keys[node_id] = keys
-        self.boards[node_id] = Board(
-            lambda: self.now_s, lambda: None, keys.share, lambda entries: None, key_set=keys.hear
-        )
+        self.boards[node_id] = board = Board(lambda: self.now_s, lambda: None, lambda: None)
+        board.member_joined.connect(keys.share)
+        board.subscribe(KeySet, keys.hear)
 
     def sayer(self, node_id: int) -> Callable[[bytes], None]:
         def say(payload: bytes) -> None:

@@ -13,7 +13,8 @@ class Shows:
     def __init__(self, takes_s: float = 0.0) -> None:
         self.count, self.takes_s, self.now_s = 0, takes_s, 1000.0
         self.asked_s: list[float] = []
-        self.refresh = StateRefresh(self._show, lambda: self.now_s, lambda: self.now_s)
+        self.refresh = StateRefresh(lambda: self.now_s, lambda: self.now_s)
+        self.refresh.due.connect(self._show)
 
     def _show(self, asked_s: float) -> None:
         self.count += 1

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from cluster.errors import Busy, Unavailable
-from cluster.node.background import Background
+from cluster.node.lifecycle import Supervisor
 from cluster.node.status import messages
 from cluster.node.status.replies import REPLYING_MAX, Replies
 
@@ -16,7 +16,7 @@ class Wire:
 
     def __init__(self):
         self.said, self.broken = [], None
-        self.background = Background()
+        self.background = Supervisor()
         self.local_store = SimpleNamespace(connection=SimpleNamespace(engine=self))
 
     def multicast(self, group, payload):

@@ -25,7 +25,7 @@ class Place:
     def __init__(self, folder: Path) -> None:
         self.said: list[Working] = []
         self.tasks = TaskRunner(folder, "alpha", lambda: 1000.0)
-        self.board = Board(lambda: 0.0, lambda: None, lambda: None, lambda entries: None)
+        self.board = Board(lambda: 0.0, lambda: None, lambda: None)
         self.news: list[TaskState] = []
         self.tasks_of_all = TaskBoard(self.tasks, self.board, self._say, NAMES.get, lambda: 1, self.news.append)
 
@@ -33,7 +33,7 @@ class Place:
         self.said.append(msgspec.msgpack.decode(payload, type=Working))
 
     def hear(self, node_id: int, *tasks: WorkingTask) -> None:
-        self.board.working(node_id, Working(tasks))
+        self.board.receive(node_id, Working(tasks))
 
 
 async def test_a_task_s_beginning_and_end_are_said_and_its_steps_are_not(tmp_path: Path) -> None:
@@ -54,8 +54,7 @@ async def test_a_task_s_beginning_and_end_are_said_and_its_steps_are_not(tmp_pat
 
 def test_somebody_new_is_told(tmp_path: Path) -> None:
     place = Place(tmp_path)
-    for greet in place.board.greetings:
-        greet()
+    place.board.member_joined.emit()
     assert place.said == [Working(())]
 
 

@@ -26,6 +26,7 @@ from cluster.node.backup.jobs.overview import Overview
 from cluster.node.backup.jobs.scheduler import LOOK_S, Scheduler
 from cluster.node.backup.jobs.store_copy import StoreCopies
 from cluster.node.context import NodeContext
+from cluster.node.lifecycle import NodeService
 from cluster.node.migration.calls import Answer, call
 from cluster.node.peer_lines import JobWanted
 from cluster.node.store.api_door import ApiDoor
@@ -37,7 +38,7 @@ FOLLOWED_TASKS = ("vzdump", "vzdrill", STORE_TASK)
 log = logging.getLogger(__name__)
 
 
-class Jobs:
+class Jobs(NodeService):
     def __init__(self, node: NodeContext, backups: Backups, is_shutting_down: Callable[[], bool]) -> None:
         self._node, self._work = node, BackupWork(node, backups)
         self._is_shutting_down = is_shutting_down

@@ -7,7 +7,7 @@ import contextlib
 
 import pytest
 
-from cluster.node.background import Background
+from cluster.node.lifecycle import Supervisor
 
 
 async def test_a_part_that_goes_on_when_it_is_cancelled_is_named_and_cancelled_again(
@@ -18,7 +18,7 @@ async def test_a_part_that_goes_on_when_it_is_cancelled_is_named_and_cancelled_a
             await asyncio.Event().wait()
         await asyncio.Event().wait()
 
-    background = Background()
+    background = Supervisor()
     background.run(hard_of_hearing())
     await asyncio.sleep(0)
     await background.stop(again_s=0.001)

@@ -1,0 +1,51 @@
+"""Chooses between this host and its simulated counterparts, for the demo and for tests."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+
+from cluster.model import MachineState, Sample
+from cluster.node.engine.backend import Backend
+from cluster.node.lifecycle import NodeService
+from cluster.node.metrics.archive import Archive
+from cluster.node.options import Options
+from cluster.node.simulation.hardware import SimulatedServer, SimulatedSize
+from cluster.node.simulation.storages import SimulatedLook
+from cluster.node.simulation.world import World
+from cluster.node.storage.watch import Looks
+from cluster.storage.definition import Storage
+from cluster.storage.measuring import Measured
+
+
+class Environment(NodeService):
+    """`world` simulates a whole cluster; `server` only the hardware of this node."""
+
+    def __init__(self, options: Options, backend: Backend, archive: Archive) -> None:
+        self._options, self._archive = options, archive
+        self.world = backend if isinstance(backend, World) else None
+        self.server = SimulatedServer(options.name, options.seed) if options.simulated_hardware else None
+        host = self.world.host if self.world else self.server
+        self.simulated_memory = host.memory if host else 0
+
+    async def watch(self) -> None:
+        if self.world:
+            await self.world.fill(self._archive)
+
+    async def close(self) -> None:
+        if self.world:
+            await self.world.end()
+
+    def storage_probe(self, storage: Storage) -> Looks:
+        name, seed = self._options.name, self._options.seed
+        if self.world:
+            return SimulatedLook(storage, name, seed, time.time)
+        return SimulatedSize(storage, name, seed) if self.server else Measured(storage)
+
+    def sampler(self, guest_states: Callable[[], Sequence[MachineState]]) -> Callable[[float], Sample] | None:
+        """None if the host is real."""
+        if self.world:
+            return self.world.host.sample
+        if (server := self.server) is None:
+            return None
+        return lambda now_s: server.sample_with_states(now_s, guest_states())
