@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Literal
 
 from cluster.backup.job_file import Job, JobFile
 from cluster.backup.record import FAILED, Record
@@ -95,9 +95,9 @@ def to_drill(guests: Iterable[Guest], excuses: Mapping[int, str], now_s: float) 
     return sorted(filter(needs_it, guests), key=lambda guest: guest.record.drill.time if guest.record.drill else 0)
 
 
-def volumes(guest: Guest) -> list[dict[str, Any]]:
+def volumes(guest: Guest) -> list[dict[str, str | int]]:
     """Each with whether it is saved, and why, in the words that programs know."""
-    rows = []
+    rows: list[dict[str, str | int]] = []
     for key, value in sorted(guest.values.items()):
         if (is_drive(key) or is_mount(key)) and "media=cdrom" not in value:
             said = parse_properties(value, "file")
@@ -111,7 +111,7 @@ def backup_lasts_s(guest: Guest) -> float:
     """As long as the last one; the first is guessed from the size of its disks."""
     if guest.record.good is not None:
         return guest.record.good.seconds
-    keys = (row["id"].partition(":")[2] for row in volumes(guest) if row["included"])
+    keys = (str(row["id"]).partition(":")[2] for row in volumes(guest) if row["included"])
     return sum(disk_size(guest.values[key]) for key in keys) / GUESSED_BYTES_S
 
 

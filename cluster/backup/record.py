@@ -68,22 +68,22 @@ def path_of(guest_id: int) -> str:
 @lru_cache(maxsize=8192)  # lists read every guest's record after each change in the store
 def parse(data: bytes | None) -> Record:
     try:
-        told = json.loads(data or b"{}")
+        stored = json.loads(data or b"{}")
     except (ValueError, RecursionError):
         return Record()
-    if not isinstance(told, dict):
+    if not isinstance(stored, dict):
         return Record()
     return Record(
-        _part(Good, told.get("good")), _part(Failure, told.get("failure")), _part(Drill, told.get("drill")),
-        _part(Drill, told.get("proof")),
+        _part(Good, stored.get("good")), _part(Failure, stored.get("failure")), _part(Drill, stored.get("drill")),
+        _part(Drill, stored.get("proof")),
     )  # fmt: skip
 
 
 def render(record: Record) -> bytes:
-    return f"{json.dumps(told(record), indent=1)}\n".encode()
+    return f"{json.dumps(as_dict(record), indent=1)}\n".encode()
 
 
-def told(record: Record) -> dict[str, Any]:
+def as_dict(record: Record) -> dict[str, Any]:
     return {name: part for name, part in asdict(record).items() if part is not None}
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Literal, NotRequired, TypedDict
 
 from cluster.control.request import Request
 from cluster.secret import Secret
@@ -10,15 +10,20 @@ from cluster.secret import Secret
 Act = Literal["add", "change", "remove"]
 
 
-class Resources(Request, tag="ha.resources"):
-    """→ {rows: [{sid, type, state, max_restart, max_relocate, failback, auto-rebalance, after, comment}],
-    digest, notes}."""
+class ConfigFile(TypedDict):
+    """The sections of `ha/resources.cfg` or `ha/rules.cfg`. `notes` describe the ignored entries."""
 
+    rows: list[dict[str, str | int | list[str]]]
+    digest: str
+    notes: list[str]
+
+
+class Resources(Request[ConfigFile], tag="ha.resources"):
     user: str = "root@pam"
 
 
-class ChangeResource(Request, tag="ha.change-resource"):
-    """→ null. With `purge` a resource that is removed leaves its rules too."""
+class ChangeResource(Request[None], tag="ha.change-resource"):
+    """With `purge`, a removed resource is also removed from its rules."""
 
     sid: str
     act: Act
@@ -29,14 +34,12 @@ class ChangeResource(Request, tag="ha.change-resource"):
     user: str = "root@pam"
 
 
-class Rules(Request, tag="ha.rules"):
-    """→ {rows: [{rule, type, resources, nodes, strict | affinity, disable, comment, order, errors}], digest, notes}."""
-
+class Rules(Request[ConfigFile], tag="ha.rules"):
     user: str = "root@pam"
 
 
-class ChangeRule(Request, tag="ha.change-rule"):
-    """→ null. Raises InvalidInput for a rule that contradicts others."""
+class ChangeRule(Request[None], tag="ha.change-rule"):
+    """Raises InvalidInput for a rule that contradicts others."""
 
     rule: str
     act: Act
@@ -47,9 +50,14 @@ class ChangeRule(Request, tag="ha.change-rule"):
     user: str = "root@pam"
 
 
-class MoveResource(Request, tag="ha.move"):
-    """→ {sid, requested-node, comigrated-resources, blocking-resources: [{sid, cause}]}.
-    Nothing moves where one blocks."""
+MoveResult = TypedDict(
+    "MoveResult",
+    {"sid": str, "requested-node": str, "comigrated-resources": list[str], "blocking-resources": list[dict[str, str]]},
+)
+
+
+class MoveResource(Request[MoveResult], tag="ha.move"):
+    """Nothing moves if a resource blocks the move."""
 
     sid: str
     node: str
@@ -57,8 +65,8 @@ class MoveResource(Request, tag="ha.move"):
     user: str = "root@pam"
 
 
-class Command(Request, tag="ha.command"):
-    """→ null, once the master has it. `subject` is a resource, a node, or the mode of disarming."""
+class Command(Request[None], tag="ha.command"):
+    """Queues a command for the master. `subject` is a resource, a node, or the disarm mode."""
 
     command: Literal[
         "stop", "retry", "enable-node-maintenance", "disable-node-maintenance", "node-is-off", "disarm-ha", "arm-ha"
@@ -68,48 +76,109 @@ class Command(Request, tag="ha.command"):
     user: str = "root@pam"
 
 
-class Standing(Request, tag="ha.standing"):
-    """→ {status, agents, nodes, services, quorum, known_s, lease_s, problem}, as the daemon's
-    `availability/report.py` has them. With `foreseen` each service has the `fate` that its node's death would bring."""
+class NodeRow(TypedDict):
+    node: str
+    state: str
+    online: bool
+    holds_lease: bool
+    mode: str
+    watchdog_s: float
+    certain_s: float
+    has_fence_device: bool
+    maintenance: bool
+    fence: dict[str, str | int] | None
+    left_s: int | None
+
+
+class Failover(TypedDict):
+    """`target` is empty if the guest would stay; `reason` explains either case."""
+
+    sid: str
+    source: str
+    target: str
+    reason: str
+    starts: bool
+    copy_s: int  # the time of the replica that it would start from
+    name: NotRequired[str]
+
+
+class ServiceRow(TypedDict):
+    sid: str
+    name: str
+    node: str
+    state: str
+    crm_state: str
+    target: str
+    reason: str
+    fate: Failover | None
+
+
+class HaStatus(TypedDict):
+    status: dict[str, object]  # ha/manager_status
+    agents: dict[str, dict[str, object]]  # each node's lrm_status
+    nodes: list[NodeRow]
+    services: list[ServiceRow]
+    quorum: dict[str, str | int]
+    known_s: float
+    lease_s: float
+    problem: str
+
+
+class Standing(Request[HaStatus], tag="ha.standing"):
+    """With `foreseen`, each service has the `fate` that would follow a failure of its node."""
 
     foreseen: bool = False
     user: str = "root@pam"
 
 
-class StatusLines(Request, tag="ha.status-lines"):
-    """→ the rows of /cluster/ha/status/current."""
+class StatusLines(Request[list[dict[str, str | int]]], tag="ha.status-lines"):
+    """The rows of /cluster/ha/status/current."""
 
     user: str = "root@pam"
 
 
-class Foresee(Request, tag="ha.foresee"):
-    """→ [{sid, name, source, target, reason, starts, copy_s}], in order: what would follow if these nodes died."""
+class Foresee(Request[list[Failover]], tag="ha.foresee"):
+    """Simulates the failure of these nodes. The guests are listed in placement order."""
 
     nodes: list[str]
     user: str = "root@pam"
 
 
-class Decisions(Request, tag="ha.decisions"):
-    """→ [{serial, time_s, master, moves: [{sid, how, source, target, cause, reason}]}], the newest first."""
+class Decision(TypedDict):
+    serial: int
+    time_s: int
+    master: str
+    moves: list[dict[str, str]]
+
+
+class ReplayedDecision(Decision):
+    situation: dict[str, object]
+    again: list[dict[str, str]]  # the moves that the same situation gives now
+
+
+class Decisions(Request[list[Decision]], tag="ha.decisions"):
+    """Newest first."""
 
     user: str = "root@pam"
 
 
-class Replay(Request, tag="ha.replay"):
-    """→ one of `Decisions` with its `situation`, and the moves that this gives `again`."""
-
+class Replay(Request[ReplayedDecision], tag="ha.replay"):
     serial: int
     user: str = "root@pam"
 
 
-class FenceDevices(Request, tag="ha.fence-devices"):
-    """→ [{node, agent, options}]; the options only to root, and never those that are secret."""
+class FenceDevice(TypedDict):
+    node: str
+    agent: str
+    options: str  # only for root, and without secrets
 
+
+class FenceDevices(Request[list[FenceDevice]], tag="ha.fence-devices"):
     user: str = "root@pam"
 
 
-class ChangeFenceDevice(Request, tag="ha.change-fence-device"):
-    """→ null. `options` are lines of name=value. Without `agent` the node's device is removed."""
+class ChangeFenceDevice(Request[None], tag="ha.change-fence-device"):
+    """`options` are lines of name=value. Without `agent`, the node's device is removed."""
 
     node: str
     agent: str = ""
@@ -118,8 +187,8 @@ class ChangeFenceDevice(Request, tag="ha.change-fence-device"):
     user: str = "root@pam"
 
 
-class TryFenceDevice(Request, tag="ha.try-fence-device"):
-    """→ on or off, as the device says of its node. Nothing is switched."""
+class TryFenceDevice(Request[Literal["on", "off"]], tag="ha.try-fence-device"):
+    """Queries the node's power state without changing it."""
 
     node: str
     user: str = "root@pam"

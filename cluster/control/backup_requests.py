@@ -1,40 +1,62 @@
-"""Requests about backups of guests, of the node asked. A `volume` is a backup's id; for root also its path."""
+"""Requests about guest backups. A `volume` is a backup's volume ID; root may also give a path."""
 
 from __future__ import annotations
 
+from typing import NotRequired, TypedDict
+
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
+from cluster.control.storage_requests import OptionalTask
 
 
-class BackUp(Request, tag="backup.run"):
-    """→ {upid}; null where none of the guests is on this node. `values` are of `cluster/backup/options.py`."""
+class BackUp(Request[OptionalTask], tag="backup.run"):
+    """`values` are the options in `cluster/backup/options.py`. No task starts if no guest is on this node."""
 
     values: dict[str, str]
     user: str = "root@pam"
 
 
-class BackupDefaults(Request, tag="backup.defaults"):
-    """→ the values that a run has where it says nothing."""
-
+class BackupDefaults(Request[dict[str, str]], tag="backup.defaults"):
     storage: str = ""
     user: str = "root@pam"
 
 
-class BackupRecords(Request, tag="backup.records"):
-    """→ [{vmid, good?, failure?, drill?, proof?}] as `cluster/backup/record.py` has them, of every guest of the cluster
-    that `user` may see."""
+class RecordParts(TypedDict, total=False):
+    """The parts of a `cluster.backup.record.Record` that are set."""
+
+    good: dict[str, str | int]
+    failure: dict[str, str | int]
+    drill: dict[str, str | int]
+    proof: dict[str, str | int]
+
+
+class BackupRecord(RecordParts):
+    vmid: int
+
+
+class BackupRecords(Request[list[BackupRecord]], tag="backup.records"):
+    """Of all guests in the cluster that `user` may see."""
 
     user: str = "root@pam"
 
 
-class BackupSettings(Request, tag="backup.settings"):
-    """→ the text of the guest's config in a backup."""
+class BackupSettings(Request[str], tag="backup.settings"):
+    """The guest config stored in a backup."""
 
     volume: str
     user: str = "root@pam"
 
 
-class PlanPruning(Request, tag="backup.plan-pruning"):
-    """→ [{volid, ctime, type, vmid?, mark}]. Without `keep` by the storage's own setting."""
+class PruneMark(TypedDict):
+    volid: str
+    ctime: int
+    type: str
+    mark: str
+    vmid: NotRequired[int]
+
+
+class PlanPruning(Request[list[PruneMark]], tag="backup.plan-pruning"):
+    """Without `keep`, the storage's retention applies."""
 
     storage: str
     keep: str = ""
@@ -43,9 +65,7 @@ class PlanPruning(Request, tag="backup.plan-pruning"):
     user: str = "root@pam"
 
 
-class Prune(Request, tag="backup.prune"):
-    """→ {upid}."""
-
+class Prune(Request[TaskStarted], tag="backup.prune"):
     storage: str
     keep: str = ""
     type: str = ""
@@ -53,9 +73,13 @@ class Prune(Request, tag="backup.prune"):
     user: str = "root@pam"
 
 
-class RestoreBackup(Request, tag="backup.restore"):
-    """→ {upid, vmid}. `type` is qemu or lxc; `values` are settings in which the guest is to differ. With `force` it
-    takes the place of the guest with this id; with `live` a machine starts at once."""
+class RestoreStarted(TaskStarted):
+    vmid: int
+
+
+class RestoreBackup(Request[RestoreStarted], tag="backup.restore"):
+    """`type` is qemu or lxc, and `values` override settings. `force` overwrites an existing guest; `live` starts a VM
+    while its disks are still being restored."""
 
     volume: str
     type: str
@@ -71,8 +95,8 @@ class RestoreBackup(Request, tag="backup.restore"):
     user: str = "root@pam"
 
 
-class RestoreDisk(Request, tag="backup.restore-disk"):
-    """→ {upid}. It becomes an unused disk of the machine; with `replace` the disk of that key does."""
+class RestoreDisk(Request[TaskStarted], tag="backup.restore-disk"):
+    """Adds the disk to the VM as an unused disk. With `replace` it is attached, and the current disk becomes unused."""
 
     vmid: int
     volume: str
@@ -82,16 +106,29 @@ class RestoreDisk(Request, tag="backup.restore-disk"):
     user: str = "root@pam"
 
 
-class BackupFiles(Request, tag="backup.files"):
-    """→ [{name, type: d|f|l|v, size?, mtime?}] in a folder. Raises Busy while the backup is still being read."""
+class FileEntry(TypedDict):
+    name: str
+    type: str  # d, f, l, or v for a disk or file system
+    size: NotRequired[int]
+    mtime: NotRequired[int]
+
+
+class BackupFiles(Request[list[FileEntry]], tag="backup.files"):
+    """Lists a directory. Raises Busy while the backup is still being read."""
 
     volume: str
     path: str = "/"
     user: str = "root@pam"
 
 
-class BackupFilePiece(Request, tag="backup.file-piece"):
-    """→ {name, size, data} with bytes from `offset` on, of a file, or of a folder as a tar. Raises Busy likewise."""
+class FileChunk(TypedDict):
+    name: str
+    size: int  # of the whole file
+    data: bytes
+
+
+class BackupFilePiece(Request[FileChunk], tag="backup.file-piece"):
+    """Reads from a file, or from a directory as a tar. Raises Busy while the backup is still being read."""
 
     volume: str
     path: str
@@ -99,8 +136,8 @@ class BackupFilePiece(Request, tag="backup.file-piece"):
     user: str = "root@pam"
 
 
-class DrillBackup(Request, tag="backup.drill"):
-    """→ {upid}. Without `volume` of the guest's last good backup; its disks lie on `storage` meanwhile."""
+class DrillBackup(Request[TaskStarted], tag="backup.drill"):
+    """Runs a restore test, by default of the guest's last good backup. `storage` holds the temporary disks."""
 
     vmid: int
     volume: str = ""
@@ -110,8 +147,11 @@ class DrillBackup(Request, tag="backup.drill"):
     user: str = "root@pam"
 
 
-class DrillPicture(Request, tag="backup.drill-picture"):
-    """→ {picture: a PNG's bytes, text: of a container's console}, one of them empty. Raises NotFound."""
+class Screenshot(TypedDict):
+    picture: bytes  # a VM's screen as PNG
+    text: str  # a container's console
 
+
+class DrillPicture(Request[Screenshot], tag="backup.drill-picture"):
     vmid: int
     user: str = "root@pam"

@@ -1,28 +1,49 @@
-"""Requests about backup jobs, the drill's schedule, how guests stand with them, and the rescue of a cluster."""
+"""Requests about backup jobs, the restore test schedule and backup coverage."""
 
 from __future__ import annotations
 
+from typing import NotRequired, TypedDict
+
+from cluster.control.backup_requests import RecordParts
 from cluster.control.request import Request
 
 
-class BackupJobs(Request, tag="jobs"):
-    """→ {jobs: [job], drill: job, notes, digest}. A job is {id, values, next_s, guests, runs}: `values` are as in
-    `jobs.cfg`, `runs` the last of each node, [{node, upid, start_s, end_s, status}], with `end_s` 0 while it runs."""
+class LastRun(TypedDict):
+    node: str
+    upid: str
+    start_s: int
+    end_s: int  # 0 while it runs
+    status: str
 
+
+class JobRow(TypedDict):
+    id: str
+    values: dict[str, str]  # as in jobs.cfg
+    next_s: int | None
+    guests: int
+    runs: list[LastRun]
+
+
+class JobList(TypedDict):
+    jobs: list[JobRow]
+    drill: JobRow  # the restore test schedule
+    notes: list[str]
+    digest: str
+
+
+class BackupJobs(Request[JobList], tag="jobs"):
     user: str = "root@pam"
 
 
-class AddBackupJob(Request, tag="jobs.add"):
-    """→ its id, which is made up where none is given."""
+class AddBackupJob(Request[str], tag="jobs.add"):
+    """Returns the job's ID, which is generated if `job_id` is empty."""
 
     values: dict[str, str]
     job_id: str = ""
     user: str = "root@pam"
 
 
-class ChangeBackupJob(Request, tag="jobs.change"):
-    """→ null."""
-
+class ChangeBackupJob(Request[None], tag="jobs.change"):
     job_id: str
     values: dict[str, str] = {}
     delete: list[str] = []
@@ -30,52 +51,69 @@ class ChangeBackupJob(Request, tag="jobs.change"):
     user: str = "root@pam"
 
 
-class RemoveBackupJob(Request, tag="jobs.remove"):
-    """→ null. Its backups stay."""
-
+class RemoveBackupJob(Request[None], tag="jobs.remove"):
     job_id: str
     user: str = "root@pam"
 
 
-class RunBackupJob(Request, tag="jobs.run"):
-    """→ [{node, upid} or {node, error}], for each node that has a part in it."""
+class NodeRun(TypedDict):
+    node: str
+    upid: NotRequired[str]
+    error: NotRequired[str]
 
+
+class RunBackupJob(Request[list[NodeRun]], tag="jobs.run"):
     job_id: str
     user: str = "root@pam"
 
 
-class JobVolumes(Request, tag="jobs.volumes"):
-    """→ [{id, name, type, children: [{id, name, included, reason}]}]: the guests of a job, with their volumes."""
+class JobGuest(TypedDict):
+    id: int
+    type: str  # `unknown` if the guest no longer exists
+    name: NotRequired[str]
+    children: NotRequired[list[dict[str, str | int]]]  # from `cluster.backup.coverage.volumes`
 
+
+class JobVolumes(Request[list[JobGuest]], tag="jobs.volumes"):
     job_id: str
     user: str = "root@pam"
 
 
-class ChangeDrill(Request, tag="jobs.drill"):
-    """→ null. `values` are schedule, enabled and window (minutes)."""
+class ChangeDrill(Request[None], tag="jobs.drill"):
+    """`values` are schedule, enabled and window (minutes)."""
 
     values: dict[str, str]
     user: str = "root@pam"
 
 
-class BackupCoverage(Request, tag="jobs.coverage"):
-    """→ [{vmid, name, type, node, jobs, standing, sound, excuse?, good?, failure?, drill?, proof?}], of the guests that
-    `user` may look at, or of that one."""
+class Coverage(RecordParts):
+    vmid: int
+    name: str
+    type: str
+    node: str
+    jobs: list[str]
+    standing: str
+    sound: int
+    excuse: NotRequired[str]
+
+
+class BackupCoverage(Request[list[Coverage]], tag="jobs.coverage"):
+    """Of the guests that `user` may see, or only of `vmid`."""
 
     vmid: int = 0
     user: str = "root@pam"
 
 
-class ExcuseGuest(Request, tag="jobs.excuse"):
-    """→ null. Without a reason it is excused no longer."""
+class ExcuseGuest(Request[None], tag="jobs.excuse"):
+    """Marks a guest as not requiring backups. Without a reason, the mark is removed."""
 
     vmid: int
     reason: str | None = None
     user: str = "root@pam"
 
 
-class AnalyzeSchedule(Request, tag="jobs.schedule"):
-    """→ the next moments of a calendar event, in this node's time zone. `after_s` is now unless given."""
+class AnalyzeSchedule(Request[list[int]], tag="jobs.schedule"):
+    """The next run times after `after_s` (default: now), in this node's time zone."""
 
     schedule: str
     iterations: int = 10
@@ -83,18 +121,29 @@ class AnalyzeSchedule(Request, tag="jobs.schedule"):
     user: str = "root@pam"
 
 
-class AnalyzeRetention(Request, tag="jobs.retention"):
-    """→ [{day, made, kept, by}]: had a job always run by `schedule`, the days of its backups from the oldest that is
-    kept on, with how many were made and kept, and by which option. Nothing where all are kept."""
+class RetainedDay(TypedDict):
+    day: str
+    made: int
+    kept: int
+    by: str  # the retention option
+
+
+class AnalyzeRetention(Request[list[RetainedDay]], tag="jobs.retention"):
+    """Simulates a job that has always run on `schedule`, from its oldest kept backup on. Empty if all are kept."""
 
     schedule: str
     keep: str
     user: str = "root@pam"
 
 
-class JobCalendar(Request, tag="jobs.calendar"):
-    """→ [{day, hour, busy: {node: seconds}, jobs: [{type, id}]}]: the hours of the next days in which jobs work."""
+class BusyHour(TypedDict):
+    day: str
+    hour: int
+    busy: dict[str, int]  # seconds, by node
+    jobs: list[dict[str, str]]
 
+
+class JobCalendar(Request[list[BusyHour]], tag="jobs.calendar"):
     days: int = 7
     user: str = "root@pam"
 

@@ -1,48 +1,68 @@
-"""Requests about storages, the volumes on them, and pools. Like `requests.py`, whose manner and rules hold here too."""
+"""Requests about storages, pools, and the volumes on the node that handles the request. Sizes are in bytes."""
 
 from __future__ import annotations
 
+from typing import NotRequired, TypedDict
+
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 from cluster.secret import Secret
 
-# --- which storages there are ---------------------------------------------------------------------------------------
+StorageConfig = dict[str, str | int]  # `storage`, `type`, `digest`, and the settings of that type
 
 
-class Storages(Request, tag="storage.list"):
-    """→ [{storage, type, content, digest, …}]: those that `user` may see, with every setting as programs know it.
-    How full they are is `StorageStates`."""
+class Storages(Request[list[StorageConfig]], tag="storage.list"):
+    """The storages that `user` may see."""
 
     user: str
 
 
-class StorageShow(Request, tag="storage.show"):
-    """→ one of them. Raises NotFound."""
-
+class StorageShow(Request[StorageConfig], tag="storage.show"):
     user: str
     storage: str
 
 
-class StorageStates(Request, tag="storage.states"):
-    """→ [{node, storage, type, content, shared, enabled, here, active, reason, since_s, total, used, avail, formats?}]:
-    each storage that `user` may see, as each node last measured it, in bytes; of one node, where that is named.
-    `here`: is it for that node? `reason` is a sentence while it is not `active`. Never waits for a storage."""
+class ImageFormats(TypedDict):
+    supported: list[str]
+    default: str
+
+
+class StorageStatus(TypedDict):
+    node: str
+    storage: str
+    type: str
+    content: str
+    shared: bool
+    enabled: bool
+    here: bool  # configured for this node
+    active: bool
+    reason: str  # why it is not active
+    since_s: float | None
+    total: int
+    used: int
+    avail: int
+    formats: NotRequired[ImageFormats]
+
+
+class StorageStates(Request[list[StorageStatus]], tag="storage.states"):
+    """The last measurement of each visible storage on each node, or on `node`. Never waits for a storage."""
 
     user: str
     node: str = ""
 
 
-class StorageAdd(Request, tag="storage.add"):
-    """→ null. Raises InvalidInput naming the setting, Conflict."""
-
+class StorageAdd(Request[None], tag="storage.add"):
     user: str
     storage: str
     type: str
     settings: dict[str, str] = {}
 
 
-class StorageChange(Request, tag="storage.change"):
-    """→ {type}. `digest` is what the file was when it was read. Raises InvalidInput, NotFound, Conflict."""
+class StorageType(TypedDict):
+    type: str
 
+
+class StorageChange(Request[StorageType], tag="storage.change"):
     user: str
     storage: str
     settings: dict[str, str] = {}
@@ -50,36 +70,41 @@ class StorageChange(Request, tag="storage.change"):
     digest: str | None = None
 
 
-class StorageRemove(Request, tag="storage.remove"):
-    """With its secrets, the rights on it, and its places in pools; nothing that lies on it. → null. Raises NotFound,
-    Conflict."""
+class StorageRemove(Request[None], tag="storage.remove"):
+    """Also removes its secrets, permissions and pool memberships. The data on it stays."""
 
     user: str
     storage: str
     digest: str | None = None
 
 
-# --- pools ----------------------------------------------------------------------------------------------------------
+class PoolGuest(TypedDict):
+    vmid: int
+    type: str
+    node: str
 
 
-class Pools(Request, tag="pool.list"):
-    """→ [{poolid, comment, guests: [{vmid, type, node}], storages: [text]}]: those on which `user` holds Pool.Audit,
-    with the guests that there are."""
+class Pool(TypedDict):
+    poolid: str
+    comment: str
+    guests: list[PoolGuest]
+    storages: list[str]
+
+
+class Pools(Request[list[Pool]], tag="pool.list"):
+    """The pools on which `user` has Pool.Audit."""
 
     user: str
 
 
-class PoolAdd(Request, tag="pool.add"):
-    """→ null. Raises InvalidInput, Conflict, NotFound for a pool that it would be in."""
-
+class PoolAdd(Request[None], tag="pool.add"):
     user: str
     poolid: str
     comment: str = ""
 
 
-class PoolChange(Request, tag="pool.change"):
-    """Guests and storages come in, or leave with `delete`; `allow_move` takes guests out of the pool they are in.
-    → null. Raises NotFound, Conflict, Forbidden for who may not give rights on a member."""
+class PoolChange(Request[None], tag="pool.change"):
+    """Adds members, or removes them with `delete`. `allow_move` takes guests from their current pool."""
 
     user: str
     poolid: str
@@ -90,19 +115,34 @@ class PoolChange(Request, tag="pool.change"):
     allow_move: bool = False
 
 
-class PoolRemove(Request, tag="pool.remove"):
-    """→ null. Raises NotFound, Conflict while it has members."""
-
+class PoolRemove(Request[None], tag="pool.remove"):
     user: str
     poolid: str
 
 
-# --- volumes, on the node that is asked -----------------------------------------------------------------------------
+class VolumeRow(TypedDict):
+    """The fields of `cluster.storage.volumes.Volume`. Lists leave out the empty optional ones."""
+
+    volid: str
+    content: str
+    format: str
+    size: int
+    used: int
+    made_s: int
+    guest: NotRequired[int | None]
+    parent: NotRequired[str]
+    notes: NotRequired[str]
+    protected: NotRequired[bool]
+    kind: NotRequired[str]
 
 
-class VolumeList(Request, tag="volume.list"):
-    """→ [{volid, content, format, size, used, made_s, guest?, parent?, notes?, protected?, kind?}]: by name, those that
-    `user` may read. Raises NotFound, and Unavailable with the reason why the storage is not there."""
+class VolumeDetails(VolumeRow):
+    name: str
+    path: str
+
+
+class VolumeList(Request[list[VolumeRow]], tag="volume.list"):
+    """The volumes that `user` may read, by name."""
 
     user: str
     storage: str
@@ -110,17 +150,14 @@ class VolumeList(Request, tag="volume.list"):
     vmid: int | None = None
 
 
-class VolumeShow(Request, tag="volume.show"):
-    """→ one of them, with every field, `name`, all of its notes and its `path`. Raises what VolumeList does,
-    InvalidInput, Forbidden."""
-
+class VolumeShow(Request[VolumeDetails], tag="volume.show"):
     user: str
     storage: str
     volume: str
 
 
-class VolumeAllocate(Request, tag="volume.allocate"):
-    """A new image of `size` bytes for a guest. → its id. Raises Conflict, InvalidInput, Unavailable."""
+class VolumeAllocate(Request[str], tag="volume.allocate"):
+    """Creates an empty image and returns its volume ID."""
 
     user: str
     storage: str
@@ -130,8 +167,8 @@ class VolumeAllocate(Request, tag="volume.allocate"):
     filename: str = ""
 
 
-class VolumeChange(Request, tag="volume.change"):
-    """A backup's notes, and whether it is protected; None leaves it. → null. Raises what VolumeShow does."""
+class VolumeChange(Request[None], tag="volume.change"):
+    """Sets a backup's notes and protection. None leaves a value unchanged."""
 
     user: str
     storage: str
@@ -140,9 +177,12 @@ class VolumeChange(Request, tag="volume.change"):
     protected: bool | None = None
 
 
-class VolumeRemove(Request, tag="volume.remove"):
-    """→ {upid} of the task that does it; null when it was done within `wait_s`. Raises Conflict for one that is in use,
-    Forbidden, and what VolumeList does."""
+class OptionalTask(TypedDict):
+    upid: str | None
+
+
+class VolumeRemove(Request[OptionalTask], tag="volume.remove"):
+    """`upid` is None if the volume was deleted within `wait_s`."""
 
     user: str
     storage: str
@@ -150,21 +190,17 @@ class VolumeRemove(Request, tag="volume.remove"):
     wait_s: float = 0.0
 
 
-# --- files from outside ---------------------------------------------------------------------------------------------
-
-
-class UploadPlace(Request, tag="upload.place"):
-    """→ the path of an empty file that the site may fill. `elsewhere`: it is for the storage of another node. Raises
-    NotFound, Unavailable with the reason why the storage is not there, Busy."""
+class UploadPlace(Request[str], tag="upload.place"):
+    """Returns the path of an empty file for the site to fill. `elsewhere`: the storage is another node's."""
 
     user: str
     storage: str
     elsewhere: bool = False
 
 
-class UploadPart(Request, tag="upload.part"):
-    """Such a `file` holds the bytes from `offset` on of `total` that are called `name`. → how many are here; once
-    all are, `file` holds them. A part that is not the next one is dropped. Raises InvalidInput, Unavailable."""
+class UploadPart(Request[int], tag="upload.part"):
+    """Appends `file` to the upload `name` and returns the bytes received so far. A part that is out of order is
+    dropped. After the last part, `file` holds the whole upload."""
 
     user: str
     storage: str
@@ -174,9 +210,8 @@ class UploadPart(Request, tag="upload.part"):
     total: int
 
 
-class UploadTake(Request, tag="upload.take"):
-    """Take in what lies in such a file, `size` bytes from `start` on, or carry all of it to another `node` as it came.
-    → {upid} of the task that does it. Raises InvalidInput."""
+class UploadTake(Request[TaskStarted], tag="upload.take"):
+    """Stores `size` bytes of `file` from `start` on, or forwards the whole request body to `node`."""
 
     user: str
     storage: str
@@ -192,18 +227,20 @@ class UploadTake(Request, tag="upload.take"):
     content_type: str = ""
 
 
-class LookAtAddress(Request, tag="storage.look-at-address"):
-    """What a server of the web says of a file. → {filename, mimetype, size: bytes or null}. Raises InvalidInput, and
-    Unavailable with the server's answer."""
+class UrlMetadata(TypedDict):
+    filename: str
+    mimetype: str
+    size: int | None
 
+
+class LookAtAddress(Request[UrlMetadata], tag="storage.look-at-address"):
     user: str
     url: str
     verify: bool = True
 
 
-class Download(Request, tag="storage.download"):
-    """Have this node fetch a file. → {upid} of the task that does it. `compression`: gz or bz2, to be unpacked. Raises
-    InvalidInput, and NotFound and Unavailable for the storage."""
+class Download(Request[TaskStarted], tag="storage.download"):
+    """With `compression` the file is stored decompressed."""
 
     user: str
     storage: str

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
 
 from cluster.formats.sections import Section, parse
 
@@ -109,10 +108,10 @@ def _storage(section: Section, local_path: str) -> Storage:
     )  # fmt: skip
 
 
-def told(storage: Storage) -> dict[str, Any]:
-    """As programs know it: every key of its own, truths and whole numbers as numbers."""
+def api_settings(storage: Storage) -> dict[str, str | int]:
+    """Flags and whole numbers are integers in the API."""
     section = Section(storage.kind, storage.name, dict(storage.properties))
-    row: dict[str, Any] = {
+    row: dict[str, str | int] = {
         key: int(section.is_on(key)) if key in TRUTHS else int(value) if key in NUMBERS and _is_whole(value) else value
         for key, value in storage.properties.items()
     }

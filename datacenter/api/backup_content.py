@@ -80,7 +80,7 @@ class FilePiece(Row, kw_only=True):
     data: str
 
 
-async def plan(call: Call, asked: PruneParameters) -> Any:
+async def plan(call: Call, asked: PruneParameters) -> list[ask.PruneMark]:
     request = ask.PlanPruning(asked.storage, asked.prune_backups or "", asked.type or "", asked.vmid, call.user)
     return await gateway.call(request, LOOK_S)
 

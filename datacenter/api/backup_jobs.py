@@ -190,7 +190,7 @@ def _number(text: str) -> int | str:
     return int(text) if text.isascii() and text.isdigit() and len(text) < 19 else text
 
 
-def _row(job: Any, kind: str, digest: str) -> dict[str, Any]:
+def _row(job: ask.JobRow, kind: str, digest: str) -> dict[str, Any]:
     runs = [{key.removesuffix("_s"): value for key, value in each.items()} for each in job["runs"]]
     return (
         {"enabled": 1, **{key: _typed(key, text) for key, text in job["values"].items()}}
@@ -226,11 +226,11 @@ async def change(call: Call, asked: ChangedJob) -> None:
     await gateway.call(ask.ChangeBackupJob(asked.id, _values(asked), delete, asked.digest or "", call.user))
 
 
-async def run(call: Call, asked: OneJob) -> Any:
+async def run(call: Call, asked: OneJob) -> list[ask.NodeRun]:
     return await gateway.call(ask.RunBackupJob(asked.job_id, call.user), RUN_S)
 
 
-async def included(call: Call, asked: OneJob) -> dict[str, Any]:
+async def included(call: Call, asked: OneJob) -> dict[str, list[ask.JobGuest]]:
     return {"children": await gateway.call(ask.JobVolumes(asked.job_id, call.user))}
 
 

@@ -68,7 +68,7 @@ async def download(call: Call, asked: DownloadParameters) -> str:
             asked.checksum_algorithm or "", asked.compression or "", asked.verify_certificates,
         )
     )  # fmt: skip
-    return str(begun["upid"])
+    return begun["upid"]
 
 
 async def pull(call: Call, asked: PullParameters) -> str:

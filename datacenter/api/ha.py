@@ -66,7 +66,7 @@ def endpoint(
     )
 
 
-def _rows(told: dict[str, Any]) -> list[dict[str, Any]]:
+def _rows(told: ask.ConfigFile) -> list[dict[str, Any]]:
     """Without what says nothing."""
     return [
         {key: value for key, value in row.items() if value not in ("", []) and (key, value) != ("disable", 0)}
@@ -109,11 +109,11 @@ async def remove_resource(call: Call, asked: Any) -> None:
     await gateway.call(ask.ChangeResource(asked.sid, "remove", purge=asked.purge is not False, user=call.user))
 
 
-async def migrate(call: Call, asked: Any) -> Any:
+async def migrate(call: Call, asked: Any) -> ask.MoveResult:
     return await gateway.call(ask.MoveResource(asked.sid, asked.node, "migrate", call.user))
 
 
-async def relocate(call: Call, asked: Any) -> Any:
+async def relocate(call: Call, asked: Any) -> ask.MoveResult:
     return await gateway.call(ask.MoveResource(asked.sid, asked.node, "relocate", call.user))
 
 

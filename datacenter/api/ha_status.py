@@ -24,17 +24,17 @@ class HaRow(OpenRow, kw_only=True):
     status: str
 
 
-async def current(call: Call, _asked: Any) -> Any:
+async def current(call: Call, _asked: Any) -> list[dict[str, str | int]]:
     return await gateway.call(ask.StatusLines(call.user))
 
 
 async def manager_status(call: Call, _asked: Any) -> dict[str, Any]:
     told = await gateway.call(ask.Standing(user=call.user))
-    status = {"node_status": {}, "service_status": {}, "timestamp": 0} | told["status"]
+    status = {"node_status": {}, "service_status": {}, "timestamp": 0, **told["status"]}
     return {"manager_status": status, "lrm_status": told["agents"], "quorum": told["quorum"]}
 
 
-async def overview(call: Call, _asked: Any) -> Any:
+async def overview(call: Call, _asked: Any) -> dict[str, object]:
     told = await gateway.call(ask.Standing(True, call.user))
     return {key: value for key, value in told.items() if key != "agents"}
 
@@ -61,19 +61,19 @@ async def confirm_off(call: Call, asked: Any) -> None:
     await gateway.call(ask.Command("node-is-off", asked.name, user=call.user))
 
 
-async def what_if(call: Call, asked: Any) -> Any:
+async def what_if(call: Call, asked: Any) -> list[ask.Failover]:
     return await gateway.call(ask.Foresee(asked.off.replace(",", " ").split(), call.user))
 
 
-async def decisions(call: Call, _asked: Any) -> Any:
+async def decisions(call: Call, _asked: Any) -> list[ask.Decision]:
     return await gateway.call(ask.Decisions(call.user))
 
 
-async def replay(call: Call, asked: Any) -> Any:
+async def replay(call: Call, asked: Any) -> ask.ReplayedDecision:
     return await gateway.call(ask.Replay(asked.serial, call.user))
 
 
-async def devices(call: Call, _asked: Any) -> Any:
+async def devices(call: Call, _asked: Any) -> list[ask.FenceDevice]:
     return await gateway.call(ask.FenceDevices(call.user))
 
 
@@ -86,7 +86,7 @@ async def remove_device(call: Call, asked: Any) -> None:
     await gateway.call(ask.ChangeFenceDevice(asked.name, user=call.user))
 
 
-async def try_device(call: Call, asked: Any) -> Any:
+async def try_device(call: Call, asked: Any) -> str:
     return await gateway.call(ask.TryFenceDevice(asked.name, call.user), timeout_s=DEVICE_S)
 
 

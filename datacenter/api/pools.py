@@ -8,7 +8,7 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from cluster import codec
-from cluster.control.storage_requests import PoolAdd, PoolChange, PoolRemove, Pools
+from cluster.control.storage_requests import Pool, PoolAdd, PoolChange, PoolRemove, Pools
 from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api.call import Call
@@ -92,11 +92,11 @@ async def remove(call: Call, asked: OnePool) -> None:
     await gateway.call(PoolRemove(call.user, asked.poolid))
 
 
-def _told(pool: dict[str, Any]) -> dict[str, Any]:
+def _told(pool: Pool) -> dict[str, Any]:
     return {"poolid": pool["poolid"], **({"comment": pool["comment"]} if pool["comment"] else {})}
 
 
-async def _members(call: Call, pool: dict[str, Any], kind: Kind | None) -> list[Any]:
+async def _members(call: Call, pool: Pool, kind: Kind | None) -> list[Any]:
     """Guests, and of each storage one row: this node's where it has that storage."""
     members: list[Any] = [
         {"id": f"{each['type']}/{each['vmid']}", **each, "status": "unknown"}
@@ -111,10 +111,8 @@ async def _members(call: Call, pool: dict[str, Any], kind: Kind | None) -> list[
     return members
 
 
-async def visible_pools(call: Call) -> list[dict[str, Any]]:
-    """As `Pools` answers."""
-    rows: list[dict[str, Any]] = await gateway.call(Pools(call.user))
-    return rows
+async def visible_pools(call: Call) -> list[Pool]:
+    return await gateway.call(Pools(call.user))
 
 
 _ONE, _ALLOCATE = "/pools/{poolid}", perm("/pool/{poolid}", "Pool.Allocate")

@@ -10,9 +10,11 @@ from typing import Any, Literal
 import msgspec
 from msgspec import UNSET, UnsetType
 
+from cluster.control import storage_requests as requests
 from cluster.control.storage_requests import (
     StorageAdd,
     StorageChange,
+    StorageConfig,
     StorageRemove,
     Storages,
     StorageShow,
@@ -140,13 +142,12 @@ class ResourceStorage(Row, kw_only=True):
     since: float | UnsetType = UNSET
 
 
-async def storages(call: Call, asked: StorageListParameters) -> list[dict[str, Any]]:
+async def storages(call: Call, asked: StorageListParameters) -> list[StorageConfig]:
     return [each for each in await gateway.call(Storages(call.user)) if asked.type in (None, each["type"])]
 
 
-async def one_storage(call: Call, asked: StorageParameters) -> dict[str, Any]:
-    found: dict[str, Any] = await gateway.call(StorageShow(call.user, asked.storage))
-    return found
+async def one_storage(call: Call, asked: StorageParameters) -> StorageConfig:
+    return await gateway.call(StorageShow(call.user, asked.storage))
 
 
 async def add(call: Call, asked: Any) -> MadeStorage:
@@ -212,12 +213,11 @@ async def resource_storages(call: Call) -> list[ResourceStorage]:
     ]  # fmt: skip
 
 
-async def _states(call: Call, node: str | None = None) -> list[dict[str, Any]]:
-    rows: list[dict[str, Any]] = await gateway.call(StorageStates(call.user, node or ""))
-    return rows
+async def _states(call: Call, node: str | None = None) -> list[requests.StorageStatus]:
+    return await gateway.call(StorageStates(call.user, node or ""))
 
 
-def _node_row(state: dict[str, Any], with_formats: bool) -> NodeStorage:
+def _node_row(state: requests.StorageStatus, with_formats: bool) -> NodeStorage:
     return NodeStorage(
         storage=state["storage"],
         used_fraction=state["used"] / state["total"] if state["total"] else UNSET,
@@ -226,15 +226,15 @@ def _node_row(state: dict[str, Any], with_formats: bool) -> NodeStorage:
     )
 
 
-def _figures(state: dict[str, Any]) -> dict[str, Any]:
+def _figures(state: requests.StorageStatus) -> dict[str, Any]:
     return {
-        **{name: state[name] for name in ("type", "content", "total", "used", "avail")},
-        **{name: _flag(state[name]) for name in ("enabled", "active", "shared")},
+        **{name: value for name, value in state.items() if name in ("type", "content", "total", "used", "avail")},
+        **{name: _flag(bool(state.get(name))) for name in ("enabled", "active", "shared")},
         **_trouble(state),
     }
 
 
-def _trouble(state: dict[str, Any]) -> dict[str, Any]:
+def _trouble(state: requests.StorageStatus) -> dict[str, Any]:
     """Quire's own, beside the fields that clients know."""
     if state["active"]:
         return {}

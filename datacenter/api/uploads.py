@@ -49,7 +49,7 @@ async def without_file(_call: Call, _asked: UploadParameters) -> str:
     raise WrongBody(400, "send the file in a form (multipart/form-data), last and with the name filename")
 
 
-async def answer(request: Any, call: Call, in_path: dict[str, str], elsewhere: bool) -> Any:
+async def answer(request: Any, call: Call, in_path: dict[str, str], elsewhere: bool) -> str | int:
     """Where the file may lie; once it does, the id of the task that takes it in, or after a part how many bytes are
     here. Raises QuireError, WrongBody."""
     part = read(Part, request.GET.dict()) if "upload" in request.GET else None
@@ -67,7 +67,7 @@ async def answer(request: Any, call: Call, in_path: dict[str, str], elsewhere: b
         raise
 
 
-async def _taken(request: Any, call: Call, in_path: dict[str, str], elsewhere: bool, arrived: dict[str, str]) -> Any:
+async def _taken(request: Any, call: Call, in_path: dict[str, str], elsewhere: bool, arrived: dict[str, str]) -> str:
     content_type = request.headers.get("Content-Type", "")
     try:
         form = await asyncio.to_thread(_form, arrived["path"], content_type)

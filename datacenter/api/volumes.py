@@ -84,7 +84,7 @@ async def content(call: Call, asked: ContentParameters) -> list[VolumeRow]:
     return [
         VolumeRow(
             volid=each["volid"], content=each["content"], format=each["format"], size=each["size"], used=each["used"],
-            ctime=each["made_s"], vmid=each.get("guest", UNSET),
+            ctime=each["made_s"], vmid=each.get("guest") or UNSET,
             parent=each.get("parent", UNSET), notes=each.get("notes", UNSET),
             protected=1 if "protected" in each else UNSET,
             subtype=each.get("kind", UNSET),
@@ -97,7 +97,7 @@ async def allocate(call: Call, asked: NewImage) -> str:
     number, unit = re.findall(r"([0-9]+)([MG]?)", asked.size)[0]
     size = int(number) * UNITS[unit]
     made = VolumeAllocate(call.user, asked.storage, asked.vmid, size, asked.format or "", asked.filename)
-    return str(await gateway.call(made, LOOK_S))
+    return await gateway.call(made, LOOK_S)
 
 
 async def show(call: Call, asked: OneVolume) -> VolumeFacts:
@@ -118,8 +118,7 @@ async def change(call: Call, asked: ChangedVolume) -> None:
 async def remove(call: Call, asked: RemovedVolume) -> str | None:
     wait_s = asked.delay or 0
     found = await gateway.call(VolumeRemove(call.user, asked.storage, name_of(asked), wait_s), LOOK_S + wait_s)
-    upid: str | None = found["upid"]
-    return upid
+    return found["upid"]
 
 
 def name_of(asked: OneVolume) -> str:

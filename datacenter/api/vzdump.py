@@ -159,7 +159,7 @@ def values_of(asked: BackupParameters) -> dict[str, str]:
 
 async def back_up(call: Call, asked: RunParameters) -> str:
     values = values_of(asked) | ({"job-id": asked.job_id} if asked.job_id else {})
-    return str((await gateway.call(ask.BackUp(values, call.user)))["upid"] or "OK")
+    return (await gateway.call(ask.BackUp(values, call.user)))["upid"] or "OK"
 
 
 async def defaults(call: Call, asked: DefaultsParameters) -> dict[str, Any]:
@@ -171,10 +171,10 @@ async def defaults(call: Call, asked: DefaultsParameters) -> dict[str, Any]:
 
 
 async def settings(call: Call, asked: OfBackup) -> str:
-    return str(await gateway.call(ask.BackupSettings(asked.volume, call.user), TASK_TIMEOUT_S))
+    return await gateway.call(ask.BackupSettings(asked.volume, call.user), TASK_TIMEOUT_S)
 
 
-async def records(call: Call, _asked: Any) -> Any:
+async def records(call: Call, _asked: Parameters) -> list[ask.BackupRecord]:
     return await gateway.call(ask.BackupRecords(call.user))
 
 

@@ -20,7 +20,7 @@ def answers(node: FakeNode, upid: str) -> dict[type[Any], Any]:
     return {
         **dict.fromkeys(begins, lambda request: {"upid": upid, "vmid": 100}),
         ask.BackupDefaults: lambda request: options.in_force({}, {}, {}),
-        ask.BackupRecords: lambda request: [{"vmid": 100, **record.told(known)}],
+        ask.BackupRecords: lambda request: [{"vmid": 100, **record.as_dict(known)}],
         ask.BackupSettings: lambda request: "name: web\n",
         ask.PlanPruning: lambda request: [{"volid": VOLUME, "ctime": 1, "type": "qemu", "vmid": 100, "mark": "keep"}],
         ask.BackupFiles: lambda request: [{"name": "scsi0", "type": "v"}],

@@ -9,11 +9,11 @@ from cluster.access import pools
 from cluster.access.user_cfg import UserConfig
 from cluster.control import storage_requests as ask
 from cluster.errors import NotFound
-from cluster.node.handlers.volumes import OPTIONAL
 from cluster.node.storage.listing import rows
 from cluster.node.storage.uploads import Uploads
+from cluster.node.storage.volume_handlers import OPTIONAL
 from cluster.storage import edits
-from cluster.storage.definition import PATH, Storage, storages, told
+from cluster.storage.definition import PATH, Storage, api_settings, storages
 from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.volumes import act
 
@@ -29,7 +29,7 @@ def answers(node: FakeNode) -> dict[type[Any], Any]:
         return storages(data()) if user == "root@pam" or "Datastore.Audit" in node.held else ()
 
     def row(storage: Storage) -> dict[str, Any]:
-        return {**told(storage), "digest": hashlib.sha1(data()).hexdigest()}
+        return {**api_settings(storage), "digest": hashlib.sha1(data()).hexdigest()}
 
     def write(new: bytes) -> None:
         node.stored[PATH] = new.decode()

@@ -114,7 +114,7 @@ async def test_what_is_wrong_is_refused_by_its_field_and_changes_nothing(node) -
         (ask.ChangeResource("100", "change", {"comment": "a\nvm: 5"}), InvalidInput, "one line"),
         (ask.ChangeResource("100", "change", {"after": "100:80"}), InvalidInput, "itself"),
         (ask.ChangeResource("100", "change", {"state": "started"}, digest="0" * 40), Changed, "modified"),
-        (ask.Command("node-is-off", "alpha"), Conflict, "No guest waits"),
+        (ask.Command("node-is-off", "alpha"), Conflict, "No failover is waiting"),
     ):
         with pytest.raises(error) as raised:
             await node.ask(request)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.storage.definition import CONTENT, LOCAL_PATH, Storage, storages, told
+from cluster.storage.definition import CONTENT, LOCAL_PATH, Storage, api_settings, storages
 
 
 def named(text: str, name: str = "nas") -> Storage:
@@ -30,7 +30,7 @@ def test_a_storage_is_disabled_by_what_the_line_says_not_by_its_being_there(line
 def test_nodes_are_listed_with_commas_or_blanks(nodes: str) -> None:
     found = named(f"{NAS}\tnodes {nodes}\n")
     assert [found.is_for(node) for node in ("alpha", "beta", "gamma")] == [True, True, False]
-    assert told(found)["nodes"] == "alpha,beta"
+    assert api_settings(found)["nodes"] == "alpha,beta"
 
 
 @pytest.mark.parametrize(
@@ -70,7 +70,7 @@ def test_a_folder_may_have_to_be_mounted_first(lines: str, mounted: str) -> None
 
 def test_other_types_are_told_as_they_are_written() -> None:
     vault = named("pbs: vault\n\tserver 10.0.0.8\n\tport 8007\n\tdatastore a\n\tskip-cert-verification\n", "vault")
-    assert told(vault) == {
+    assert api_settings(vault) == {
         "storage": "vault", "type": "pbs", "shared": 1, "server": "10.0.0.8", "port": 8007, "datastore": "a",
         "skip-cert-verification": 1,
     }  # fmt: skip

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Set
-from dataclasses import asdict
-from typing import Any
 
 from cluster import codec
 from cluster.alerts.condition import Condition
@@ -16,6 +14,7 @@ from cluster.availability.foresight import Fate, fates
 from cluster.availability.situation import Situation
 from cluster.availability.status import UNHEARD, Service
 from cluster.availability.timing import certain_after_s
+from cluster.control.availability_requests import ConfigFile, Failover, HaStatus, NodeRow, ServiceRow
 from cluster.message import Message
 from cluster.model import AvailabilityState
 from cluster.node.availability.driver import Driver
@@ -63,9 +62,9 @@ class Report:
         sid = self._files.sid(guest_id)
         return {"hastate": state_word(self._files, sid)} if sid is not None and sid in self._files.resources else {}
 
-    def resources(self) -> dict[str, Any]:
+    def resources(self) -> ConfigFile:
         data = self._files.tree.read(resources.PATH) or b""
-        rows = [
+        rows: list[dict[str, str | int | list[str]]] = [
             {
                 "sid": sid, "type": sid[:2], "state": each.state, "max_restart": each.max_restart,
                 "max_relocate": each.max_relocate, "failback": int(each.failback),
@@ -75,21 +74,28 @@ class Report:
         ]  # fmt: skip
         return {"rows": rows, "digest": digest_of(data), "notes": resources.parse(data)[1]}
 
-    def rules(self, nodes: list[str]) -> dict[str, Any]:
+    def rules(self, nodes: list[str]) -> ConfigFile:
         data, dropped = self._files.tree.read(rules.PATH) or b"", affinities(self._files.rules, nodes).dropped
-        rows = [
-            {"rule": each.name, "type": each.type, "resources": ",".join(each.resources), "order": order}
-            | (
-                {"nodes": rules.nodes_text(each), "strict": int(each.strict)}
-                if each.nodes
-                else {"affinity": each.affinity}
-            )
-            | {"disable": int(each.disable), "comment": each.comment, "errors": dropped.get(each.name, [])}
+        rows: list[dict[str, str | int | list[str]]] = [
+            {
+                "rule": each.name,
+                "type": each.type,
+                "resources": ",".join(each.resources),
+                "order": order,
+                **(
+                    {"nodes": rules.nodes_text(each), "strict": int(each.strict)}
+                    if each.nodes
+                    else {"affinity": each.affinity}
+                ),
+                "disable": int(each.disable),
+                "comment": each.comment,
+                "errors": dropped.get(each.name, []),
+            }
             for order, each in enumerate(self._files.rules, 1)
         ]
         return {"rows": rows, "digest": digest_of(data), "notes": rules.parse(data)[1]}
 
-    async def standing(self, *, foreseen: bool) -> dict[str, Any]:
+    async def standing(self, *, foreseen: bool) -> HaStatus:
         now, timing = self.situation(), self._membership.timing
         each_alone = {fate.sid: fate for fate in await self._each_alone(now)} if foreseen else {}
         return {
@@ -100,12 +106,13 @@ class Report:
             "known_s": round(timing.change_s, 1), "lease_s": timing.lease_s, "problem": self._driver.watchdog.problem,
         }  # fmt: skip
 
-    def status_lines(self) -> list[dict[str, Any]]:
+    def status_lines(self) -> list[dict[str, str | int]]:
         words = {sid: state_word(self._files, sid) for sid in self._files.resources}
         return list(status_lines(self.situation(), words, quorate=self._driver.sight().writable))
 
-    def foresee(self, dead: Set[str]) -> list[dict[str, Any]]:
-        return [asdict(each) | {"name": self._name_of(each.sid)} for each in self._fates(self.situation(), dead)]
+    def foresee(self, dead: Set[str]) -> list[Failover]:
+        failovers: list[Failover] = codec.to_builtins(self._fates(self.situation(), dead))
+        return [each | {"name": self._name_of(each["sid"])} for each in failovers]
 
     def shown(self, wall_s: float) -> AvailabilityState | None:
         """The end of the lease is told once a renewal is overdue."""
@@ -151,7 +158,7 @@ class Report:
     def _fates(self, now: Situation, dead: Set[str]) -> list[Fate]:
         return fates(now, dead, self._driver.switchable(), has_majority=self._membership.has_majority_without(dead))
 
-    def _node_row(self, now: Situation, name: str) -> dict[str, Any]:
+    def _node_row(self, now: Situation, name: str) -> NodeRow:
         agent, fence = now.agents.get(name, UNHEARD), now.status.fences.get(name)
         left_s = self._driver.member.mastership.certain_in_s(name, clock_s())
         is_online = name in now.hosts and now.hosts[name].online
@@ -163,12 +170,12 @@ class Report:
             "fence": codec.to_builtins(fence), "left_s": None if left_s is None else max(round(left_s), 0),
         }  # fmt: skip
 
-    def _service_row(self, sid: str, fate: Fate | None) -> dict[str, Any]:
+    def _service_row(self, sid: str, fate: Fate | None) -> ServiceRow:
         service = self._files.status.service_status.get(sid) or Service("", self._files.owner(sid) or "")
         return {
             "sid": sid, "name": self._name_of(sid), "node": service.node, "state": state_word(self._files, sid),
             "crm_state": service.state, "target": service.target, "reason": service.reason,
-            "fate": fate and asdict(fate),
+            "fate": codec.to_builtins(fate),
         }  # fmt: skip
 
     def _name_of(self, sid: str) -> str:

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from typing import Any
 
 from cluster.availability.situation import Situation
 
 
-def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Iterator[dict[str, Any]]:
+def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Iterator[dict[str, str | int]]:
     """`words` are the resources' states. Status is written only when it changes, so a node that is there has the
     time of now: programs take an old one for dead."""
     here, status = now.master, now.status
@@ -18,7 +17,7 @@ def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Ite
     if not status.master_node:
         return
 
-    def of_node(id_: str, type_: str, node: str, state: str, written_s: int) -> dict[str, Any]:
+    def of_node(id_: str, type_: str, node: str, state: str, written_s: int) -> dict[str, str | int]:
         is_there = quorate and node in now.hosts and now.hosts[node].online
         at_s, state = (now.now_s, state) if is_there else (written_s, "old timestamp - dead?")
         return {
@@ -32,8 +31,15 @@ def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Ite
     yield of_node("master", "master", status.master_node, "active" if words else "idle", status.timestamp)
     is_held = any(agent.is_active for agent in now.agents.values())
     armed = status.disarm.state if status.disarm else "armed" if is_held else "standby"
-    fencing = {"id": "fencing", "type": "fencing", "node": status.master_node, "status": armed, "armed-state": armed}
-    yield fencing | ({"resource_mode": status.disarm.mode} if status.disarm else {})
+    mode = {"resource_mode": status.disarm.mode} if status.disarm else {}
+    yield {
+        "id": "fencing",
+        "type": "fencing",
+        "node": status.master_node,
+        "status": armed,
+        "armed-state": armed,
+        **mode,
+    }
     for node, agent in now.agents.items():
         state = ("active" if agent.is_active else "idle") if agent.mode == "active" else f"{agent.mode} mode"
         watchdog = "active" if agent.watchdog_s else "released" if agent.mode == "disarm" else "standby"
@@ -43,7 +49,15 @@ def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Ite
         resource, service = now.resources[sid], status.service_status.get(sid)
         node = service.node if service else now.guests[sid].node if sid in now.guests else "---"
         yield {
-            "id": f"service:{sid}", "type": "service", "sid": sid, "node": node, "status": f"{sid} ({node}, {word})",
-            "state": word, "request_state": resource.state, "max_restart": resource.max_restart,
-            "max_relocate": resource.max_relocate, "failback": int(resource.failback),
-        } | ({"crm_state": service.state} if service else {})  # fmt: skip
+            "id": f"service:{sid}",
+            "type": "service",
+            "sid": sid,
+            "node": node,
+            "status": f"{sid} ({node}, {word})",
+            "state": word,
+            "request_state": resource.state,
+            "max_restart": resource.max_restart,
+            "max_relocate": resource.max_relocate,
+            "failback": int(resource.failback),
+            **({"crm_state": service.state} if service else {}),
+        }

@@ -12,6 +12,7 @@ import secrets
 from pathlib import Path
 from typing import Any
 
+from cluster.control.backup_requests import FileChunk, FileEntry
 from cluster.errors import Busy, InvalidInput
 from cluster.message import Message
 from cluster.node.backup.archives import Archives
@@ -28,11 +29,11 @@ class Browsing:
         self._work: dict[tuple[str, str, str], asyncio.Task[Any]] = {}
         self._asked = asyncio.Event()
 
-    async def files(self, volume: str, path: str) -> list[dict[str, Any]]:
+    async def files(self, volume: str, path: str) -> list[FileEntry]:
         rows = await self._result("files", volume, _plain(path))
         return sorted(rows, key=lambda each: (each["type"] not in "dv", each["name"]))[:ROWS_MAX]
 
-    async def piece(self, volume: str, path: str, offset: int) -> dict[str, Any]:
+    async def piece(self, volume: str, path: str, offset: int) -> FileChunk:
         file, is_folder = await self._result("extract", volume, path := _plain(path))
         size, data = await asyncio.to_thread(_read, file, max(offset, 0))
         return {

@@ -21,7 +21,7 @@ from cluster.backup import contents
 from cluster.backup.contents import Restored
 from cluster.backup.pictures import png_of
 from cluster.backup.record import ANSWERED, FAILED, RUNNING, STILL, Drill
-from cluster.control.backup_requests import DrillBackup
+from cluster.control.backup_requests import DrillBackup, Screenshot
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NotFound, QuireError, TaskFailed
 from cluster.guests.domain import domain_xml
@@ -53,7 +53,7 @@ class Drills:
         self._folder = node.options.state_dir / "drills"
         self._under_way, self._turn = self._folder / "under-way.json", asyncio.Lock()
 
-    def picture(self, guest_id: int) -> dict[str, bytes | str]:
+    def picture(self, guest_id: int) -> Screenshot:
         """Raises NotFound."""
         drill, (png, text) = self._records.of(guest_id).drill, self._pictures(guest_id)
         if drill is None or drill.node != self._node.options.name:

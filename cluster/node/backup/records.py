@@ -5,12 +5,19 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from cluster import codec
 from cluster.backup import record
 from cluster.backup.record import Record
+from cluster.control.backup_requests import RecordParts
 from cluster.errors import QuireError
 from cluster.node.guests.files import Store
 from cluster.node.guests.holders import Task
 from cluster.replica.operations import Mkdir, Write
+
+
+def parts_of(known: Record) -> RecordParts:
+    parts: RecordParts = codec.to_builtins(record.as_dict(known))
+    return parts
 
 
 class Records:

@@ -21,6 +21,10 @@ from cluster.storage.definition import Storage
 PROTECTED_MAX = 5  # of one guest, for who does not administer the storage
 
 
+def may_see_backups(rights: Rights, user: str, guest_id: int) -> bool:
+    return bool(rights.held(user, f"/vms/{guest_id}").keys() & {"VM.Audit", "VM.Backup"})
+
+
 def check_protectable(rights: Rights, user: str, storage: Storage, backups: list[dict[str, Any]]) -> None:
     """One more of a guest that has these. Raises Conflict."""
     usual = -1 if rights.may(user, f"/storage/{storage.name}", "Datastore.Allocate") or user == ROOT else PROTECTED_MAX

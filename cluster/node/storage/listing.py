@@ -1,41 +1,47 @@
-"""Each storage as each node has it: whether it is there, how full it is, and if not, why not. Pure."""
+"""The status of each storage on each node: its usage, or why it is inactive."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
+from cluster.control.storage_requests import StorageStatus
 from cluster.message import Message
 from cluster.model import NodeState
 from cluster.storage.definition import KINDS, Storage
 
 
-def rows(storages: Iterable[Storage], nodes: Iterable[NodeState]) -> list[dict[str, Any]]:
-    """As `StorageStates` answers."""
+def rows(storages: Iterable[Storage], nodes: Iterable[NodeState]) -> list[StorageStatus]:
     storages = tuple(storages)
     return [_row(storage, node) for node in nodes for storage in storages]
 
 
-def _row(storage: Storage, node: NodeState) -> dict[str, Any]:
+def _row(storage: Storage, node: NodeState) -> StorageStatus:
     state = node.storage(storage.name) if node.online or node.local else None
-    reason = _why_not(storage, node) or (
+    reason = _obstacle(storage, node) or (
         state.reason if state is not None else Message("The status is not available yet.")
     )
     active = state is not None and state.active and not reason
-    row: dict[str, Any] = {
-        "node": node.name, "storage": storage.name, "type": storage.kind, "content": ",".join(storage.content),
-        "shared": storage.shared, "enabled": not storage.disabled, "here": storage.is_for(node.name),
-        "active": active, "reason": reason, "since_s": state.since_s if state is not None else None,
+    row: StorageStatus = {
+        "node": node.name,
+        "storage": storage.name,
+        "type": storage.kind,
+        "content": ",".join(storage.content),
+        "shared": storage.shared,
+        "enabled": not storage.disabled,
+        "here": storage.is_for(node.name),
+        "active": active,
+        "reason": reason,
+        "since_s": state.since_s if state is not None else None,
         "total": state.total if state is not None and active else 0,
         "used": state.used if state is not None and active else 0,
         "avail": state.available if state is not None and active else 0,
-    }  # fmt: skip
+    }
     if storage.is_used:
         row["formats"] = {"supported": sorted(KINDS[storage.kind].formats), "default": storage.format}
     return row
 
 
-def _why_not(storage: Storage, node: NodeState) -> str:
+def _obstacle(storage: Storage, node: NodeState) -> str:
     if not storage.is_for(node.name):
         return Message("The storage is not enabled on this node.")
     if storage.disabled:

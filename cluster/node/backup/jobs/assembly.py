@@ -7,13 +7,13 @@ import contextlib
 import logging
 import time
 from collections.abc import Callable
-from typing import Any
 
 from cluster.alerts.condition import Condition
 from cluster.backup import job_file
 from cluster.backup.job_file import STORE, Job
 from cluster.backup.options import PARAMETERS
 from cluster.control.backup_requests import DrillBackup
+from cluster.control.job_requests import NodeRun
 from cluster.control.line import Line
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, NoQuorum, NotFound, QuireError
@@ -73,11 +73,11 @@ class Jobs(NodeService):
         finally:
             await self._work.copies.close()
 
-    async def run_everywhere(self, job_id: str, user: str) -> list[dict[str, Any]]:
+    async def run_everywhere(self, job_id: str, user: str) -> list[NodeRun]:
         """A node that cannot begin keeps no other from it. Raises NotFound, Forbidden."""
         self.changes.demand_run(job := self.files.job(job_id), user)
 
-        async def on(node: str) -> dict[str, Any]:
+        async def on(node: str) -> NodeRun:
             try:
                 if node == self._node.options.name:
                     return {"node": node, "upid": await self._run_here(job_id, user)}

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
-from dataclasses import asdict
 from datetime import date
-from typing import Any
 
-from cluster.backup import coverage, forecast, record
+from cluster.backup import coverage, forecast
 from cluster.backup.calendar import read_event
 from cluster.backup.coverage import Guest
 from cluster.backup.forecast import Work
 from cluster.backup.job_file import STORE, Job
 from cluster.backup.job_runs import next_run_s
 from cluster.backup.retention import read_retention
+from cluster.control.job_requests import BusyHour, Coverage, JobGuest, JobList, JobRow, LastRun, RetainedDay
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.backup.jobs.scheduler import window_s
+from cluster.node.backup.records import parts_of
 from cluster.replica.operations import digest_of
 from cluster.replication import records as replications
 
@@ -30,48 +30,55 @@ class Overview:
     def __init__(self, files: JobFiles, nodes: Callable[[], list[str]], now_s: Callable[[], float]) -> None:
         self._files, self._nodes, self._now_s = files, nodes, now_s
 
-    def jobs(self) -> dict[str, Any]:
+    def jobs(self) -> JobList:
         file, guests = self._files.read(), self._files.guests()
         outcomes = {node: self._files.outcomes(node) for node in self._nodes()}
 
-        def told(job: Job) -> dict[str, Any]:
-            runs = [{"node": node, **asdict(last[job.name])} for node, last in outcomes.items() if job.name in last]
-            return {
-                "id": job.name, "values": dict(job.values), "next_s": next_run_s(job, int(self._now_s()), None),
-                "guests": len(coverage.selected(job, guests, file.excuses)), "runs": [] if job is file.drill else runs,
-            }  # fmt: skip
+        def row(job: Job) -> JobRow:
+            runs = [
+                LastRun(node=node, upid=run.upid, start_s=run.start_s, end_s=run.end_s, status=run.status)
+                for node, last in outcomes.items()
+                if job is not file.drill and (run := last.get(job.name))
+            ]
+            next_s, count = next_run_s(job, int(self._now_s()), None), len(coverage.selected(job, guests, file.excuses))
+            return JobRow(id=job.name, values=dict(job.values), next_s=next_s, guests=count, runs=runs)
 
-        jobs = [told(job) for job in file.jobs.values()]
-        return {"jobs": jobs, "drill": told(file.drill), "notes": file.notes, "digest": digest_of(self._files.text())}
+        jobs = [row(job) for job in file.jobs.values()]
+        return JobList(jobs=jobs, drill=row(file.drill), notes=list(file.notes), digest=digest_of(self._files.text()))
 
     def nodes_of(self, job: Job) -> list[str]:
         """Those that have a part in it."""
         busy = {each.node for each in coverage.selected(job, self._files.guests(), self._files.read().excuses)}
         return [node for node in self._nodes() if node in busy or (job.is_on(STORE) and job.is_for(node))]
 
-    def volumes(self, job: Job, may_see: Callable[[int], bool]) -> list[dict[str, Any]]:
-        every = self._files.guests()
+    def volumes(self, job: Job, may_see: Callable[[int], bool]) -> list[JobGuest]:
+        guests = self._files.guests()
         rows = [
-            {"id": each.guest_id, "name": each.name, "type": each.kind, "children": coverage.volumes(each)}
-            for each in coverage.selected(job, every, self._files.read().excuses)
+            JobGuest(id=each.guest_id, name=each.name, type=each.kind, children=coverage.volumes(each))
+            for each in coverage.selected(job, guests, self._files.read().excuses)
             if may_see(each.guest_id)
         ]
-        gone = sorted(job.ids("vmid") - {each.guest_id for each in every})
-        return [*rows, *({"id": guest_id, "type": "unknown"} for guest_id in gone)]
+        deleted = sorted(job.ids("vmid") - {each.guest_id for each in guests})
+        return [*rows, *(JobGuest(id=guest_id, type="unknown") for guest_id in deleted)]
 
-    def coverage(self, wanted: Callable[[int], bool]) -> list[dict[str, Any]]:
+    def coverage(self, wanted: Callable[[int], bool]) -> Iterator[Coverage]:
         file, guests = self._files.read(), self._files.guests(lambda guest_id, _node: wanted(guest_id))
         jobs = coverage.jobs_by_guest(file, guests)
-
-        def told(guest: Guest) -> dict[str, Any]:
+        for guest in guests:
             standing = coverage.standing(guest, jobs[guest.guest_id], file, self._now_s())
-            return {
-                "vmid": guest.guest_id, "name": guest.name, "type": guest.kind, "node": guest.node,
-                "jobs": [job.name for job in jobs[guest.guest_id]], "standing": standing,
-                "sound": int(standing in coverage.SOUND), **record.told(guest.record),
-            } | ({"excuse": file.excuses[guest.guest_id]} if guest.guest_id in file.excuses else {})  # fmt: skip
-
-        return [told(guest) for guest in guests]
+            row: Coverage = {
+                "vmid": guest.guest_id,
+                "name": guest.name,
+                "type": guest.kind,
+                "node": guest.node,
+                "jobs": [job.name for job in jobs[guest.guest_id]],
+                "standing": standing,
+                "sound": int(standing in coverage.SOUND),
+            }
+            row.update(parts_of(guest.record))
+            if guest.guest_id in file.excuses:
+                row["excuse"] = file.excuses[guest.guest_id]
+            yield row
 
     def work(self) -> list[Work]:
         """Of backups, the drill and replication."""
@@ -107,23 +114,24 @@ class Overview:
                 yield job, dict.fromkeys((nodes[each.guest_id], each.target), lasts_s)
 
 
-def calendar(work: list[Work], now_s: float, days: int) -> list[dict[str, Any]]:
-    """From today on, by this host's clock."""
+def calendar(work: list[Work], now_s: float, days: int) -> list[BusyHour]:
+    """From today on, in this host's time zone."""
     return [
-        {
-            "day": day.isoformat(), "hour": hour, "busy": {node: round(s) for node, s in sorted(told.busy_s.items())},
-            "jobs": [{"type": kind, "id": name} for kind, name in sorted(told.jobs)],
-        }
-        for (day, hour), told in sorted(forecast.busy_hours(work, date.fromtimestamp(now_s), days, None).items())
-    ]  # fmt: skip
+        BusyHour(
+            day=day.isoformat(),
+            hour=hour,
+            busy={node: round(seconds) for node, seconds in sorted(load.busy_s.items())},
+            jobs=[{"type": kind, "id": name} for kind, name in sorted(load.jobs)],
+        )
+        for (day, hour), load in sorted(forecast.busy_hours(work, date.fromtimestamp(now_s), days, None).items())
+    ]
 
 
-def kept_days(schedule: str, keep: str, now_s: float) -> list[dict[str, Any]]:
-    """Raises InvalidInput."""
+def kept_days(schedule: str, keep: str, now_s: float) -> list[RetainedDay]:
     event, retention = read_event(schedule), read_retention(keep)
-    days: dict[str, dict[str, Any]] = {}
-    for moment_s, option in forecast.left_by(event, retention, int(now_s), None) if retention else ():
-        day = date.fromtimestamp(moment_s).isoformat()
-        row = days.setdefault(day, {"day": day, "made": 0, "kept": 0, "by": ""})
-        row.update(made=row["made"] + 1, kept=row["kept"] + bool(option), by=option or row["by"])
+    days: dict[str, RetainedDay] = {}
+    for time_s, option in forecast.left_by(event, retention, int(now_s), None) if retention else ():
+        day = date.fromtimestamp(time_s).isoformat()
+        row = days.setdefault(day, RetainedDay(day=day, made=0, kept=0, by=""))
+        row.update({"made": row["made"] + 1, "kept": row["kept"] + bool(option), "by": option or row["by"]})
     return list(days.values())

@@ -67,6 +67,16 @@ class Night:
     upid: str = ""
 
 
+@dataclass(frozen=True, slots=True)
+class _Review:
+    """The alert about unverified guests, valid for one state of the store."""
+
+    store: tuple[int, int]
+    made_s: int
+    until_s: int
+    conditions: list[Condition]
+
+
 class Scheduler:
     """`conditions` are what the last look found wrong. `zone` None is the host's."""
 
@@ -77,6 +87,7 @@ class Scheduler:
         self._started_s = self._looked_s = int(now_s())
         self._is_first_look = True
         self._night: Night | None = None
+        self._review: _Review | None = None
         try:
             self._kept = path.read_bytes()
             self._memory = msgspec.json.decode(self._kept, type=Memory)
@@ -93,14 +104,13 @@ class Scheduler:
         memory.turns = job_runs.followed(memory.turns, every, min(now_s, max(self._looked_s, now_s - LOOK_S)))
         self._looked_s = now_s
         self._settle(file, now_s)
-        guests = self._files.guests(lambda _id, node: node == self._node)
         for job in every:
             is_running = self._night is not None if job is file.drill else job.name in memory.running
             if not is_running and job_runs.is_due(job, memory.turns[job.key], now_s, self._zone):
                 memory.turns[job.key] = Turn(now_s, job.schedule)
-                self._begin_due(job, file, guests, now_s)
-        self._drill_next(file, guests, now_s)
-        self.conditions = (*self._failed(file), *self._wanting(file, guests, now_s))
+                self._begin_due(job, file, now_s)
+        self._drill_next(file, now_s)
+        self.conditions = (*self._failed(file), *self._unverified(file, now_s))
         self._keep()
         await self._files.tell_outcomes(self._node, dict(memory.outcomes))
 
@@ -121,9 +131,9 @@ class Scheduler:
         self._memory.outcomes[job.name] = Outcome(upids[-1], now_s, 0, before.status if before else "OK")
         return upids[-1]
 
-    def _begin_due(self, job: Job, file: JobFile, guests: list[Guest], now_s: int) -> None:
+    def _begin_due(self, job: Job, file: JobFile, now_s: int) -> None:
         if job is file.drill:
-            waiting = [each.guest_id for each in coverage.to_drill(guests, file.excuses, now_s)]
+            waiting = [each.guest_id for each in coverage.to_drill(self._own_guests(), file.excuses, now_s)]
             self._night = Night(now_s + window_s(job), waiting)
             return
         try:
@@ -151,10 +161,11 @@ class Scheduler:
             return UNEXPECTED
         return None if state.end_time_s is None else state.status
 
-    def _drill_next(self, file: JobFile, guests: list[Guest], now_s: int) -> None:
-        night, here = self._night, {each.guest_id for each in guests}
+    def _drill_next(self, file: JobFile, now_s: int) -> None:
+        night = self._night
         if night is None or (night.upid and self._end(night.upid) is None):
             return
+        here = {each.guest_id for each in self._own_guests()}
         while night.waiting and now_s < night.until_s and file.drill.enabled:
             if (guest_id := night.waiting.pop(0)) in here:
                 try:
@@ -172,7 +183,22 @@ class Scheduler:
             )
             for name, outcome in self._memory.outcomes.items()
             if outcome.failed and file.jobs[name].enabled
-        ]  # fmt: skip
+        ]
+
+    def _own_guests(self) -> list[Guest]:
+        return self._files.guests(lambda _id, node: node == self._node)
+
+    def _unverified(self, file: JobFile, now_s: int) -> list[Condition]:
+        """Reads the guests again only after a change in the store, or when a grace period or a restore test expires."""
+        tree, last = self._files.store.tree, self._review
+        if last is None or last.store != (id(tree), tree.version) or not last.made_s <= now_s < last.until_s:
+            guests = self._own_guests()
+            conditions = self._wanting(file, guests, now_s)
+            deadlines = [since_s + GRACE_S for since_s in self._memory.wanting_since_s.values()]
+            deadlines += [each.record.proof.time + coverage.PROOF_HOLDS_S for each in guests if each.record.proof]
+            until_s = min((each for each in deadlines if each > now_s), default=now_s + GRACE_S)
+            last = self._review = _Review((id(tree), tree.version), now_s, until_s, conditions)
+        return last.conditions
 
     def _wanting(self, file: JobFile, guests: list[Guest], now_s: int) -> list[Condition]:
         jobs, before = coverage.jobs_by_guest(file, guests), self._memory.wanting_since_s

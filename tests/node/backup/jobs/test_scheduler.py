@@ -141,3 +141,10 @@ async def test_the_drill_takes_one_guest_after_another_while_its_window_is_open(
     assert (await node.look(night_s), await node.look(night_s + 60)) == ([100], [])
     node.end()
     assert await node.look(night_s + took_s) == then
+
+
+async def test_guests_are_not_read_again_while_nothing_changes(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    await node.look(13 * HOUR_S)
+    with monkeypatch.context() as patch:
+        patch.setattr(node.running.daemon.jobs.files, "guests", None)
+        assert await node.look(14 * HOUR_S) == []

@@ -1,0 +1,146 @@
+"""Handlers and permission checks for high availability."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+from cluster import codec
+from cluster.access.names import ROOT
+from cluster.availability import decisions
+from cluster.control import availability_requests as requests
+from cluster.errors import Conflict, NotFound, wrong_field
+from cluster.formats.sections import Section
+from cluster.message import Message
+from cluster.node.access import require
+from cluster.node.availability import fence_devices
+from cluster.node.availability.assembly import Availability
+from cluster.node.dispatch import handles
+from cluster.node.events.cluster_log import ClusterLog
+
+RESOURCE_KEYS = ("state", "max_restart", "max_relocate", "failback", "auto-rebalance", "after", "comment")
+OBSOLETE_KEYS = ("group",)  # rules replaced groups, but clients delete every setting that they do not set
+RULE_KEYS = ("resources", "nodes", "strict", "affinity", "disable", "comment")
+_CHANGE = require.privilege("Sys.Console", "/")
+
+
+@dataclass(frozen=True)
+class AvailabilityHandlers:
+    ha: Availability
+    cluster_log: ClusterLog
+
+    @handles(requests.Resources, require.audit)
+    async def resources(self, request: requests.Resources) -> requests.ConfigFile:
+        return self.ha.report.resources()
+
+    @handles(requests.ChangeResource, _CHANGE)
+    async def change_resource(self, request: requests.ChangeResource) -> None:
+        changes, values = self.ha.changes, _values(request, RESOURCE_KEYS, OBSOLETE_KEYS)
+        if request.act == "add":
+            await changes.add_resource(request.sid, values, request.user)
+        elif request.act == "change":
+            await changes.change_resource(request.sid, values, request.user, request.digest)
+        else:
+            await changes.remove_resource(request.sid, request.user, purge=request.purge)
+
+    @handles(requests.Rules, require.audit)
+    async def rules(self, request: requests.Rules) -> requests.ConfigFile:
+        return self.ha.report.rules(self.ha.nodes())
+
+    @handles(requests.ChangeRule, _CHANGE)
+    async def change_rule(self, request: requests.ChangeRule) -> None:
+        values = _values(request, RULE_KEYS)
+        await self.ha.changes.change_rule(request.rule, request.act, request.type, values, request.user, request.digest)
+
+    @handles(requests.MoveResource, _CHANGE)
+    async def move(self, request: requests.MoveResource) -> requests.MoveResult:
+        sid = self.ha.changes.resource(request.sid)
+        if self.ha.files.status.disarm:
+            raise Conflict(Message("High availability is disarmed."))
+        along, blocking = self.ha.changes.blocking(sid, self._member(request.node))
+        if not blocking:
+            await self.ha.changes.command(f"{request.how} {sid} {request.node}", request.user)
+        causes = [{"sid": each.sid, "cause": each.cause} for each in blocking]
+        return {"sid": sid, "requested-node": request.node, "comigrated-resources": along, "blocking-resources": causes}
+
+    @handles(requests.Command, _CHANGE)
+    async def command(self, request: requests.Command) -> None:
+        changes, name, subject, user = self.ha.changes, request.command, request.subject, request.user
+        if name == "stop":
+            line = f"stop {changes.resource(subject)} {request.timeout_s}"
+            return await changes.change_resource(subject, {"state": "stopped"}, user, command=line)
+        if name == "retry":
+            subject = changes.resource(subject)
+        elif name == "node-is-off":
+            if (fence := self.ha.files.status.fences.get(subject)) is None:
+                raise Conflict(Message("No failover is waiting for {node} to be powered off.", node=subject[:64]))
+            self.cluster_log.write(Message("{node} is confirmed to be off.", node=subject), user=user, tag="ha")
+            subject = f"{subject} {fence.serial}"
+        elif name == "disarm-ha" and subject not in ("freeze", "ignore"):
+            raise wrong_field("resource-mode", Message("Must be freeze or ignore."))
+        elif name.endswith("-maintenance"):
+            self._member(subject)
+        return await changes.command("arm-ha" if name == "arm-ha" else f"{name} {subject}", user)
+
+    @handles(requests.Standing, require.audit)
+    async def status(self, request: requests.Standing) -> requests.HaStatus:
+        return await self.ha.report.standing(foreseen=request.foreseen)
+
+    @handles(requests.StatusLines, require.audit)
+    async def status_lines(self, request: requests.StatusLines) -> list[dict[str, str | int]]:
+        return self.ha.report.status_lines()
+
+    @handles(requests.Foresee, require.audit)
+    async def simulate(self, request: requests.Foresee) -> list[requests.Failover]:
+        return self.ha.report.foresee(set(map(self._member, request.nodes)))
+
+    @handles(requests.Decisions, require.audit)
+    async def list_decisions(self, request: requests.Decisions) -> list[requests.Decision]:
+        return [codec.to_builtins(each) for each in decisions.listed(self.ha.files.tree)]
+
+    @handles(requests.Replay, require.audit)
+    async def replay(self, request: requests.Replay) -> requests.ReplayedDecision:
+        stored, moves = decisions.replayed(self.ha.files.tree, request.serial)
+        decision: requests.ReplayedDecision = codec.to_builtins(stored)
+        decision["again"] = codec.to_builtins(moves)
+        return decision
+
+    @handles(requests.FenceDevices, require.audit)
+    async def list_devices(self, request: requests.FenceDevices) -> list[requests.FenceDevice]:
+        is_root = request.user == ROOT
+        return [
+            {"node": node, "agent": device.properties["agent"], "options": _public_options(device) if is_root else ""}
+            for node, device in self.ha.driver.devices().items()
+        ]
+
+    @handles(requests.ChangeFenceDevice, require.root)  # a device's options can run programs
+    async def change_device(self, request: requests.ChangeFenceDevice) -> None:
+        lines = (line.partition("=") for line in request.options.reveal().splitlines() if line.strip())
+        options = {name.strip().lstrip("-").lower(): value.strip() for name, _, value in lines}
+        options |= {"password": request.password.reveal()} if request.password else {}
+        node = self._member(request.node) if request.agent else request.node
+        await self.ha.changes.change_fence_device(node, request.agent, options, request.user)
+
+    @handles(requests.TryFenceDevice, _CHANGE)
+    async def test_device(self, request: requests.TryFenceDevice) -> Literal["on", "off"]:
+        if (device := self.ha.driver.devices().get(request.node)) is None:
+            raise NotFound(Message("{node} has no fence device.", node=request.node[:64]))
+        return "on" if await self.ha.driver.fence_agents.is_on(device) else "off"
+
+    def _member(self, name: str) -> str:
+        if name not in self.ha.nodes():
+            raise NotFound(Message("There is no node {name}.", name=name[:64]))
+        return name
+
+
+def _public_options(device: Section) -> str:
+    options = device.properties.items()
+    return "\n".join(f"{key}={value}" for key, value in options if key != "agent" and not fence_devices.is_secret(key))
+
+
+def _values(
+    request: requests.ChangeResource | requests.ChangeRule, keys: tuple[str, ...], obsolete: tuple[str, ...] = ()
+) -> dict[str, str | None]:
+    if unknown := sorted({*request.values, *(key for key in request.delete if key not in obsolete)} - set(keys)):
+        raise wrong_field(unknown[0][:64] if unknown[0] in request.values else "delete", "There is no such setting.")
+    return {**request.values, **dict.fromkeys(request.delete)}

@@ -1,0 +1,98 @@
+"""Handlers and permission checks for backup jobs. `changes.py` checks the privileges that a job's settings require."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from dataclasses import dataclass
+from functools import partial
+from itertools import islice
+
+from cluster.backup.calendar import read_event
+from cluster.control import job_requests as requests
+from cluster.errors import wrong_field
+from cluster.message import Message
+from cluster.node.access import require
+from cluster.node.access.rights import Rights
+from cluster.node.backup.jobs import overview
+from cluster.node.backup.jobs.assembly import Jobs
+from cluster.node.backup.rights import may_see_backups
+from cluster.node.dispatch import handles
+from cluster.node.guests.files import GuestFiles
+
+ITERATIONS_MAX, DAYS_MAX = 100, 31
+_MODIFY = require.privilege("Sys.Modify", "/")
+
+
+@dataclass(frozen=True)
+class JobHandlers:
+    jobs: Jobs
+    guest_files: GuestFiles
+    rights: Rights
+
+    @handles(requests.BackupJobs, require.audit)
+    async def list_jobs(self, request: requests.BackupJobs) -> requests.JobList:
+        return self.jobs.overview.jobs()
+
+    @handles(requests.AddBackupJob, _MODIFY)
+    async def add(self, request: requests.AddBackupJob) -> str:
+        job_id = await self.jobs.changes.add(request.job_id, request.values, request.user)
+        self.jobs.look_soon()
+        return job_id
+
+    @handles(requests.ChangeBackupJob, _MODIFY)
+    async def change(self, request: requests.ChangeBackupJob) -> None:
+        await self.jobs.changes.change(request.job_id, request.values, request.delete, request.digest, request.user)
+        self.jobs.look_soon()
+
+    @handles(requests.RemoveBackupJob, _MODIFY)
+    async def remove(self, request: requests.RemoveBackupJob) -> None:
+        await self.jobs.changes.remove(request.job_id, request.user)
+        self.jobs.look_soon()
+
+    @handles(requests.RunBackupJob, _MODIFY)
+    async def run(self, request: requests.RunBackupJob) -> list[requests.NodeRun]:
+        return await self.jobs.run_everywhere(request.job_id, request.user)
+
+    @handles(requests.JobVolumes, require.audit)
+    async def volumes(self, request: requests.JobVolumes) -> list[requests.JobGuest]:
+        may_see = partial(may_see_backups, self.rights, request.user)
+        return self.jobs.overview.volumes(self.jobs.files.job(request.job_id), may_see)
+
+    @handles(requests.ChangeDrill, _MODIFY)
+    async def schedule_restore_tests(self, request: requests.ChangeDrill) -> None:
+        await self.jobs.changes.change_drill(request.values, request.user)
+        self.jobs.look_soon()
+
+    @handles(requests.BackupCoverage, require.active_user)
+    async def coverage(self, request: requests.BackupCoverage) -> list[requests.Coverage]:
+        may_see = partial(may_see_backups, self.rights, request.user)
+        return list(self.jobs.overview.coverage(lambda guest_id: request.vmid in (0, guest_id) and may_see(guest_id)))
+
+    @handles(requests.ExcuseGuest, _MODIFY)
+    async def exclude(self, request: requests.ExcuseGuest) -> None:
+        if request.reason is not None:
+            self.guest_files.settings(request.vmid)  # raises NotFound
+        await self.jobs.changes.excuse(request.vmid, request.reason, request.user)
+        self.jobs.look_soon()
+
+    @handles(requests.AnalyzeSchedule, require.active_user)
+    async def analyze_schedule(self, request: requests.AnalyzeSchedule) -> list[int]:
+        _check_count("iterations", request.iterations, ITERATIONS_MAX)
+        after_s = int(time.time()) if request.after_s is None else max(0, request.after_s)
+        times = read_event(request.schedule).moments_after(after_s, None)
+        return await asyncio.to_thread(list, islice(times, request.iterations))
+
+    @handles(requests.AnalyzeRetention, require.active_user)
+    async def analyze_retention(self, request: requests.AnalyzeRetention) -> list[requests.RetainedDay]:
+        return await asyncio.to_thread(overview.kept_days, request.schedule, request.keep, time.time())
+
+    @handles(requests.JobCalendar, require.audit)
+    async def calendar(self, request: requests.JobCalendar) -> list[requests.BusyHour]:
+        _check_count("days", request.days, DAYS_MAX)
+        return await asyncio.to_thread(overview.calendar, self.jobs.overview.work(), time.time(), request.days)
+
+
+def _check_count(name: str, count: int, count_max: int) -> None:
+    if not 1 <= count <= count_max:
+        raise wrong_field(name, Message("must be a number from 1 to {count_max}", count_max=count_max))

@@ -1,0 +1,114 @@
+"""Handlers and permission checks for the storage definitions in `storage.cfg`, and for their status."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from cluster.access.pools import forget_storage
+from cluster.control import storage_requests as requests
+from cluster.errors import Changed, wrong_field
+from cluster.message import Message
+from cluster.node.access import require
+from cluster.node.access.directory import Directory, Draft
+from cluster.node.access.rights import Rights
+from cluster.node.dispatch import handles
+from cluster.node.status.publisher import Publisher
+from cluster.node.storage.listing import rows
+from cluster.node.storage.watch import StorageWatch
+from cluster.replica.operations import digest_of
+from cluster.storage import definition, edits
+from cluster.storage.definition import PATH, REPOSITORY, Storage
+
+VIEW = ("Datastore.Audit", "Datastore.AllocateSpace")  # either one lets a user see a storage
+SECRET_FILES = (  # of all storage types, including unsupported ones
+    *definition.SECRETS.values(),
+    "priv/storage/{}.enc",
+    "priv/storage/{}.master.pem",
+    "priv/ceph/{}.keyring",
+    "priv/ceph/{}.secret",
+)
+_ALLOCATE = require.privilege("Datastore.Allocate", "/storage")
+
+
+def may_view(rights: Rights, request: require.ForStorage) -> None:
+    rights.demand(request.user, f"/storage/{request.storage}", *VIEW, one_is_enough=True)
+
+
+@dataclass(frozen=True)
+class StorageHandlers:
+    storages: StorageWatch
+    publisher: Publisher
+    directory: Directory
+    rights: Rights
+
+    @handles(requests.Storages, require.active_user)
+    async def list_storages(self, request: requests.Storages) -> list[requests.StorageConfig]:
+        return [self._config(each) for each in self._visible(request.user)]
+
+    @handles(requests.StorageShow, require.on_storage("Datastore.Allocate"))
+    async def show(self, request: requests.StorageShow) -> requests.StorageConfig:
+        return self._config(self.storages.one(request.storage))
+
+    @handles(requests.StorageStates, require.active_user)
+    async def states(self, request: requests.StorageStates) -> list[requests.StorageStatus]:
+        nodes = self.publisher.state.nodes if self.publisher.state else ()
+        return rows(self._visible(request.user), [each for each in nodes if request.node in ("", each.name)])
+
+    @handles(requests.StorageAdd, _ALLOCATE)
+    async def add(self, request: requests.StorageAdd) -> None:
+        if is_restic := REPOSITORY in request.settings:
+            self.rights.demand_root(request.user)  # the repository is reached with root's keys
+            if not request.settings.get("password"):
+                raise wrong_field("password", Message("is required with restic-repository"))
+
+        def edit(draft: Draft) -> None:
+            settings = _public(request.settings, is_restic)
+            draft.put(PATH, edits.added(_read(draft), request.type, request.storage, settings))
+            _store_secrets(draft, request.storage, request.settings)
+
+        await self.directory.change(edit, user=request.user)
+
+    @handles(requests.StorageChange, _ALLOCATE)
+    async def change(self, request: requests.StorageChange) -> requests.StorageType:
+        def edit(draft: Draft) -> None:
+            data = _read(draft, request.digest)
+            settings = _public(request.settings, REPOSITORY in self.storages.one(request.storage).properties)
+            draft.put(PATH, edits.changed(data, request.storage, settings, request.delete))
+            _store_secrets(draft, request.storage, request.settings)
+
+        await self.directory.change(edit, user=request.user)
+        return {"type": self.storages.one(request.storage).kind}
+
+    @handles(requests.StorageRemove, _ALLOCATE)
+    async def remove(self, request: requests.StorageRemove) -> None:
+        def edit(draft: Draft) -> None:
+            draft.put(PATH, edits.removed(_read(draft, request.digest), request.storage))
+            forget_storage(draft.users, request.storage)
+            for path in SECRET_FILES:
+                draft.put(path.format(request.storage), None)
+
+        await self.directory.change(edit, user=request.user)
+
+    def _config(self, storage: Storage) -> requests.StorageConfig:
+        return {**definition.api_settings(storage), "digest": digest_of(self.directory.read(PATH) or b"")}
+
+    def _visible(self, user: str) -> list[Storage]:
+        return [each for each in self.storages.all() if self.rights.held(user, f"/storage/{each.name}").keys() & VIEW]
+
+
+def _public(settings: dict[str, str], has_secrets: bool) -> dict[str, str]:
+    """Every user can read `storage.cfg`."""
+    return {key: value for key, value in settings.items() if not has_secrets or key not in definition.SECRETS}
+
+
+def _store_secrets(draft: Draft, storage: str, settings: dict[str, str]) -> None:
+    for key, path in definition.SECRETS.items():
+        if settings.get(key):
+            draft.put(path.format(storage), f"{settings[key]}\n".encode())
+
+
+def _read(draft: Draft, digest: str | None = None) -> bytes:
+    data = draft.tree.read(PATH) or b""
+    if digest and digest != digest_of(data):
+        raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
+    return data

@@ -1,0 +1,79 @@
+"""Handlers and permission checks for resource pools."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from cluster.access import pools
+from cluster.control.storage_requests import Pool, PoolAdd, PoolChange, PoolGuest, PoolRemove, Pools
+from cluster.node.access import require
+from cluster.node.access.directory import Directory, Draft
+from cluster.node.access.rights import Rights
+from cluster.node.dispatch import handles
+from cluster.node.storage.watch import StorageWatch
+from cluster.node.store.local_store import LocalStore
+
+
+def _may_allocate(rights: Rights, request: PoolAdd | PoolChange | PoolRemove) -> None:
+    rights.demand(request.user, f"/pool/{request.poolid}", "Pool.Allocate")
+
+
+def _may_change(rights: Rights, request: PoolChange) -> None:
+    """Members inherit the pool's permissions, so adding one grants permissions on it."""
+    _may_allocate(rights, request)
+    for guest in request.vms:
+        rights.demand(request.user, f"/vms/{guest}", "Permissions.Modify", "VM.Allocate", one_is_enough=True)
+    for name in request.storage:
+        rights.demand(request.user, f"/storage/{name}", "Permissions.Modify", "Datastore.Allocate", one_is_enough=True)
+
+
+@dataclass(frozen=True)
+class PoolHandlers:
+    directory: Directory
+    store: LocalStore
+    storages: StorageWatch
+    rights: Rights
+
+    @handles(Pools, require.active_user)
+    async def list_pools(self, request: Pools) -> list[Pool]:
+        guests = self.store.tree.guests
+        return [
+            Pool(
+                poolid=name,
+                comment=pool.comment,
+                guests=[
+                    PoolGuest(vmid=int(each), type=guest.kind, node=guest.node)
+                    for each in pool.guests
+                    if each.isdecimal() and (guest := guests.get(int(each)))
+                ],
+                storages=list(pool.storages),
+            )
+            for name, pool in sorted(self.directory.users().pools.items())
+            if self.rights.may(request.user, f"/pool/{name}", "Pool.Audit")
+        ]
+
+    @handles(PoolAdd, _may_allocate)
+    async def add(self, request: PoolAdd) -> None:
+        await self.directory.change(
+            lambda draft: pools.add(draft.users, request.poolid, request.comment), user=request.user
+        )
+
+    @handles(PoolChange, _may_change)
+    async def change(self, request: PoolChange) -> None:
+        def edit(draft: Draft) -> None:
+            if request.comment is not None:
+                pools.pool(draft.users, request.poolid).comment = request.comment
+            if request.delete:
+                pools.take_out(draft.users, request.poolid, request.vms, request.storage)
+            else:
+                pools.put_in(draft.users, request.poolid, request.vms, request.storage, move=request.allow_move)
+
+        await self.directory.change(edit, user=request.user)
+
+    @handles(PoolRemove, _may_allocate)
+    async def remove(self, request: PoolRemove) -> None:
+        def edit(draft: Draft) -> None:
+            guests = {str(each) for each in draft.tree.guests}
+            pools.remove(draft.users, request.poolid, guests, {each.name for each in self.storages.all()})
+
+        await self.directory.change(edit, user=request.user)
