@@ -86,7 +86,11 @@ class ChangeDrill(Request[None], tag="jobs.drill"):
     user: str = "root@pam"
 
 
-class Coverage(RecordParts):
+class Exclusion(TypedDict, total=False):
+    excuse: str  # why the guest needs no backups
+
+
+class Coverage(RecordParts, Exclusion):
     vmid: int
     name: str
     type: str
@@ -94,7 +98,6 @@ class Coverage(RecordParts):
     jobs: list[str]
     standing: str
     sound: int
-    excuse: NotRequired[str]
 
 
 class BackupCoverage(Request[list[Coverage]], tag="jobs.coverage"):

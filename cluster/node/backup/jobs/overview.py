@@ -13,7 +13,7 @@ from cluster.backup.forecast import Work
 from cluster.backup.job_file import STORE, Job
 from cluster.backup.job_runs import next_run_s
 from cluster.backup.retention import read_retention
-from cluster.control.job_requests import BusyHour, Coverage, JobGuest, JobList, JobRow, LastRun, RetainedDay
+from cluster.control.job_requests import BusyHour, Coverage, Exclusion, JobGuest, JobList, JobRow, LastRun, RetainedDay
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.backup.jobs.scheduler import window_s
 from cluster.node.backup.records import parts_of
@@ -66,7 +66,7 @@ class Overview:
         jobs = coverage.jobs_by_guest(file, guests)
         for guest in guests:
             standing = coverage.standing(guest, jobs[guest.guest_id], file, self._now_s())
-            row: Coverage = {
+            yield {
                 "vmid": guest.guest_id,
                 "name": guest.name,
                 "type": guest.kind,
@@ -74,11 +74,9 @@ class Overview:
                 "jobs": [job.name for job in jobs[guest.guest_id]],
                 "standing": standing,
                 "sound": int(standing in coverage.SOUND),
+                **parts_of(guest.record),
+                **(Exclusion(excuse=file.excuses[guest.guest_id]) if guest.guest_id in file.excuses else Exclusion()),
             }
-            row.update(parts_of(guest.record))
-            if guest.guest_id in file.excuses:
-                row["excuse"] = file.excuses[guest.guest_id]
-            yield row
 
     def work(self) -> list[Work]:
         """Of backups, the drill and replication."""

@@ -178,8 +178,15 @@ class Scheduler:
     def _failed(self, file: JobFile) -> list[Condition]:
         return [
             Condition(
-                f"backup-failed/{self._node}/{name}", "backup-failed", self._node,
-                Message("The backup job {name} failed on {node}: {status}", name=name, node=self._node, status=outcome.status),
+                f"backup-failed/{self._node}/{name}",
+                "backup-failed",
+                self._node,
+                Message(
+                    "The backup job {name} failed on {node}: {status}",
+                    name=name,
+                    node=self._node,
+                    status=outcome.status,
+                ),
             )
             for name, outcome in self._memory.outcomes.items()
             if outcome.failed and file.jobs[name].enabled
