@@ -40,40 +40,40 @@ class Exposition:
         yield from _tasks(self._picture, self._counts["tasks"])
         alerts = [each.kind for each in cluster.alerts if each.node == cluster.local_node and not each.silenced]
         yield _gauge(
-            "quire_alerts", "Alerts about this node that stand now, without silenced ones.", ["kind"],
+            "quire_alerts", "Active alerts for this node, excluding silenced ones.", ["kind"],
             (([kind], alerts.count(kind)) for kind in sorted(set(alerts))),
         )  # fmt: skip
 
 
 def _votes(cluster: ClusterState) -> Iterator[Metric]:
-    yield _one("quire_cluster_nodes", "Nodes in corosync.conf; 1 for a node on its own.", len(cluster.nodes))
+    yield _one("quire_cluster_nodes", "Number of nodes in corosync.conf; 1 for a standalone node.", len(cluster.nodes))
     quorum = cluster.quorum
     if quorum is None:
         if cluster.in_cluster:  # the engine does not answer: nobody can say that there is quorum
             yield _one("quire_quorate", "Whether this node has quorum.", 0)
         return
     yield _one("quire_quorate", "Whether this node has quorum.", quorum.quorate)
-    yield _one("quire_votes", "Votes that are present.", quorum.total_votes)
-    yield _one("quire_votes_expected", "Votes that there are when everybody is present.", quorum.expected_votes)
-    yield _one("quire_votes_needed", "Votes that quorum takes.", quorum.quorum)
+    yield _one("quire_votes", "Number of votes present.", quorum.total_votes)
+    yield _one("quire_votes_expected", "Number of expected votes.", quorum.expected_votes)
+    yield _one("quire_votes_needed", "Number of votes needed for quorum.", quorum.quorum)
 
 
 def _nodes(cluster: ClusterState) -> Iterator[Metric]:
     nodes = cluster.nodes
     yield _gauge(
-        "quire_node_online", "Whether this node sees the other; absent while it does not know.", ["node"],
+        "quire_node_online", "Whether the node is online, as seen from this node.", ["node"],
         (([node.name], None if node.online is None else node.online) for node in nodes),
     )  # fmt: skip
     yield _gauge(
-        "quire_node_info", "The version that each node runs.", ["node", "version"],
+        "quire_node_info", "Quire version of the node.", ["node", "version"],
         (([node.name, node.version], 1 if node.version else None) for node in nodes),
     )  # fmt: skip
     yield _gauge(
-        "quire_node_clock_offset_seconds", "How far the clock of each node is ahead of this node's.", ["node"],
+        "quire_node_clock_offset_seconds", "Offset of the node's clock from this node's clock.", ["node"],
         (([node.name], node.clock_apart_s if node.online else None) for node in nodes),
     )  # fmt: skip
     yield _gauge(
-        "quire_certificate_expiry_timestamp_seconds", "When the certificate of each node's web port ends.", ["node"],
+        "quire_certificate_expiry_timestamp_seconds", "Expiry time of the node's HTTPS certificate.", ["node"],
         (([node.name], node.certificate_ends_s) for node in nodes),
     )  # fmt: skip
 
@@ -83,23 +83,23 @@ def _links(cluster: ClusterState, own: NodeState) -> Iterator[Metric]:
     links = [([str(each.link), names[each.peer_id]], each) for each in own.link_states if each.peer_id in names]
     ends = ["link", "peer"]
     yield _gauge(
-        "quire_link_up", "Whether this node's link to the other works.", ends,
+        "quire_link_up", "Whether the link to the peer is up.", ends,
         ((labels, each.connected) for labels, each in links),
     )  # fmt: skip
     yield _gauge(
-        "quire_link_latency_seconds", "Round trip on the link; absent while no answer comes.", ends,
+        "quire_link_latency_seconds", "Round-trip time; absent while the peer does not respond.", ends,
         ((labels, None if each.latency_us is None else each.latency_us / 1e6) for labels, each in links),
     )  # fmt: skip
     yield _gauge(
-        "quire_link_loss_ratio", "Share of pings of the last half minute without an answer.", ends,
+        "quire_link_loss_ratio", "Fraction of pings lost in the last 30 seconds.", ends,
         ((labels, each.loss) for labels, each in links),
     )  # fmt: skip
     yield _counter(
-        "quire_link_flaps_total", "How often the link went down.", ends,
+        "quire_link_flaps_total", "Number of times the link went down.", ends,
         ((labels, each.flaps) for labels, each in links),
     )  # fmt: skip
     if own.totem is not None and own.totem.retransmits is not None:
-        said = "Messages that this node's corosync sent again."
+        said = "Number of messages that corosync retransmitted."
         yield _counter("quire_totem_retransmits_total", said, [], [([], own.totem.retransmits)])
 
 
@@ -107,28 +107,28 @@ def _store(cluster: ClusterState, counts: dict[str, Any]) -> Iterator[Metric]:
     store, scrub = cluster.store, counts["scrub"]
     if store is not None:
         yield _one("quire_store_writable", "Whether the configuration can be changed on this node.", store.writable)
-        said = "Nodes that have not confirmed for more than 10 s what was written."
+        said = "Number of nodes that have not acknowledged changes for over 10 s."
         yield _one("quire_store_lagging_nodes", said, len(store.lagging))
     yield StateSetMetricFamily(
-        "quire_store_phase", "What this node's copy of the store does.", {one: one == counts["phase"] for one in PHASES}
+        "quire_store_phase", "Replication phase of this node's store.", {one: one == counts["phase"] for one in PHASES}
     )
-    yield _one("quire_store_size_bytes", "What the files of the store hold.", counts["bytes"])
-    yield _one("quire_store_size_limit_bytes", "What they may hold.", counts["bytes_max"])
+    yield _one("quire_store_size_bytes", "Total size of the configuration files.", counts["bytes"])
+    yield _one("quire_store_size_limit_bytes", "Size limit of the configuration store.", counts["bytes_max"])
     yield _counter(
-        "quire_store_writes_total", "Entries of the store's log that are committed here.", [], [([], counts["entries"])]
+        "quire_store_writes_total", "Number of log entries committed on this node.", [], [([], counts["entries"])]
     )
     if scrub is not None:
-        said = "When this node last read all of its store again; absent before the first time."
+        said = "Time of the last store scrub; absent before the first one."
         yield _one("quire_store_scrub_timestamp_seconds", said, scrub["time_s"])
-        yield _one("quire_store_scrub_duration_seconds", "How long that took.", scrub["took_s"])
-        yield _one("quire_store_scrub_findings", "What was found wrong by it.", len(scrub["findings"]))
+        yield _one("quire_store_scrub_duration_seconds", "Duration of the last store scrub.", scrub["took_s"])
+        yield _one("quire_store_scrub_findings", "Errors found by the last store scrub.", len(scrub["findings"]))
 
 
 def _tasks(picture: Picture, ended: dict[str, int]) -> Iterator[Metric]:
     own = [task for task in picture.tasks if task.node == picture.cluster.local_node]
-    yield _one("quire_tasks_running", "Tasks under way on this node.", sum(task.end_time_s is None for task in own))
+    yield _one("quire_tasks_running", "Tasks running on this node.", sum(task.end_time_s is None for task in own))
     yield _counter(
-        "quire_tasks_total", "Tasks of this node that have ended since its daemon started.", ["outcome"],
+        "quire_tasks_total", "Tasks finished on this node since the daemon started.", ["outcome"],
         (([outcome], count) for outcome, count in ended.items()),
     )  # fmt: skip
 
@@ -137,15 +137,15 @@ def _storages(own: NodeState) -> Iterator[Metric]:
     storages = own.storages
     known = [each for each in storages if each.total]
     yield _gauge(
-        "quire_storage_up", "Whether this node reaches the storage.", ["storage"],
+        "quire_storage_up", "Whether the storage is available on this node.", ["storage"],
         (([each.name], each.active) for each in storages),
     )  # fmt: skip
     yield _gauge(
-        "quire_storage_size_bytes", "How large the storage is.", ["storage"],
+        "quire_storage_size_bytes", "Total size of the storage.", ["storage"],
         (([each.name], each.total) for each in known),
     )  # fmt: skip
     yield _gauge(
-        "quire_storage_used_bytes", "How much of it is taken.", ["storage"],
+        "quire_storage_used_bytes", "Used space on the storage.", ["storage"],
         (([each.name], each.used) for each in known),
     )  # fmt: skip
 
@@ -154,16 +154,16 @@ def _machines(machines: tuple[MachineState, ...]) -> Iterator[Metric]:
     """Those whose machine is there; `vmid` is how Proxmox VE calls the number."""
     rows = [([str(each.guest_id)], each) for each in machines]
     for name, said, take in (
-        ("quire_machine_running", "Whether the machine runs.", lambda each: each.run == "running"),
-        ("quire_machine_cpu_cores", "Processors' time that it takes now.", lambda each: each.cpu_cores),
-        ("quire_machine_memory_bytes", "Memory that it uses.", lambda each: each.memory),
+        ("quire_machine_running", "Whether the guest is running.", lambda each: each.run == "running"),
+        ("quire_machine_cpu_cores", "Current CPU usage of the guest, in cores.", lambda each: each.cpu_cores),
+        ("quire_machine_memory_bytes", "Memory usage of the guest.", lambda each: each.memory),
     ):
         yield _gauge(name, said, ["vmid"], ((labels, take(each)) for labels, each in rows))
     for name, said, take in (
-        ("quire_machine_disk_read_bytes_total", "Read from its disks.", lambda each: each.disk_read),
-        ("quire_machine_disk_written_bytes_total", "Written to its disks.", lambda each: each.disk_written),
-        ("quire_machine_network_received_bytes_total", "Received by it.", lambda each: each.net_in),
-        ("quire_machine_network_sent_bytes_total", "Sent by it.", lambda each: each.net_out),
+        ("quire_machine_disk_read_bytes_total", "Bytes read by the guest.", lambda each: each.disk_read),
+        ("quire_machine_disk_written_bytes_total", "Bytes written by the guest.", lambda each: each.disk_written),
+        ("quire_machine_network_received_bytes_total", "Bytes received by the guest.", lambda each: each.net_in),
+        ("quire_machine_network_sent_bytes_total", "Bytes sent by the guest.", lambda each: each.net_out),
     ):
         yield _counter(name, said, ["vmid"], ((labels, take(each)) for labels, each in rows))
 
