@@ -1,25 +1,48 @@
-"""Requests about nodes as machines: where a node is, a call carried to it, and what this host tells of itself.
-
-Like `requests.py`, whose manner and rules hold here too; apart from it so that each fits a reader's head.
-"""
+"""Requests about nodes: metrics, forwarded API calls and catching up."""
 
 from __future__ import annotations
 
+from typing import TypedDict
+
 from cluster.control.request import Request
+from cluster.control.store_requests import ScrubReport
 from cluster.secret import Secret
 
 
-class LocateNode(Request, tag="node.locate"):
-    """A committed node by its name, or this one as `localhost`. → {name, local}. Raises NotFound."""
+class NodeLocation(TypedDict):
+    name: str
+    local: bool
+
+
+class StoreCounters(TypedDict):
+    phase: str
+    bytes: int
+    bytes_max: int
+    entries: int  # of the log
+    scrub: ScrubReport | None
+
+
+class Counters(TypedDict):
+    store: StoreCounters
+    tasks: dict[str, int]  # the tasks that have ended since the daemon started, by outcome
+
+
+class Chunk(TypedDict):
+    chunk: bytes
+    more: int | None  # the `offset` of the next chunk, to be requested with the same proof
+
+
+class LocateNode(Request[NodeLocation], tag="node.locate"):
+    """Finds a member by its name, or this node as `localhost`. Raises NotFound."""
 
     node: str
 
 
 class ForwardCall(Request, tag="node.forward"):
-    """Carry an API call to another committed node, over TLS pinned to the certificate it announced.
-    → {status, reason, content_type, body: bytes}: what it answered. `target` is path and query below /api2/,
-    `credentials` the headers that say who asks. Raises NotFound, PeerError with the reason when it cannot be reached,
-    FingerprintMismatch, Busy."""
+    """Forwards an API call to another member, over TLS pinned to the certificate that it announced.
+
+    `target` is the path and query below /api2/, `credentials` the caller's authentication headers.
+    Raises NotFound, PeerError, FingerprintMismatch, Busy."""
 
     node: str
     http_method: str
@@ -29,25 +52,22 @@ class ForwardCall(Request, tag="node.forward"):
     body: bytes = b""
 
 
-class NodeHistory(Request, tag="node.history"):
-    """A committed node's figures over time, as this node heard them. `frame` is recent (five minutes), hour, day, week,
-    month, year or decade.
-    → [{time, figure: value}]: a row per step, oldest first; what was not measured is absent. Raises NotFound."""
+class NodeHistory(Request[list[dict[str, float]]], tag="node.history"):
+    """A member's metrics: one row per step, oldest first, with `time` and the values that were measured.
+
+    `frame` is recent (five minutes), hour, day, week, month, year or decade."""
 
     node: str
     frame: str
     maximum: bool = False
 
 
-class NodeCounts(Request, tag="node.counts"):
-    """→ {store: {phase, bytes, bytes_max, entries, scrub: {time_s, took_s, rows, findings: [str]}|null}, tasks: {ok,
-    warnings, failed}}: what this node has counted and `Status` has not. `entries` are those of the log, `tasks` those
-    of this node that have ended since it started. Read from memory, so that it may be asked every few seconds."""
+class NodeCounts(Request[Counters], tag="node.counts"):
+    """The counters that `Status` lacks. They are read from memory, so frequent requests are cheap."""
 
 
-class PeerHistory(Request, tag="peer.history"):
-    """What another member lacks, for its catching up. `proof` authenticates the asking node (see control/peer.py).
-    → {chunk: bytes, more: int|null}: while `more` is not null, ask again with `offset` = more and the same proof."""
+class PeerHistory(Request[Chunk], tag="peer.history"):
+    """The history that another member needs to catch up. `proof` authenticates that node (see `proof.py`)."""
 
     node_id: int
     proof: Secret

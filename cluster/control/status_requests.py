@@ -2,62 +2,66 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator
-from typing import Any
+from collections.abc import AsyncGenerator, Mapping
+from typing import Any, TypedDict
 
 from cluster.control.request import Request
+from cluster.version import ApiVersion
 
 
-class Version(Request, tag="version"):
-    """→ {version: "9.2.11-shaped string", release, repoid, name: "Quire", quire_version}"""
+class Snapshot(TypedDict):
+    number: int  # of the last change that it includes
+    source: str  # differs after each start of the daemon, when the numbers start again
+    cluster: dict[str, Any]  # a `ClusterState`, in the plain form that changes have too
+    tasks: list[dict[str, Any]]  # of `TaskState`
 
 
-class Status(Request, tag="status"):
-    """→ {number: int, source: str, cluster: ClusterState, tasks: [TaskState]}: a snapshot at change `number`.
-
-    `source` names this life of the daemon: when it differs from the one before, numbers start anew."""
+class KeyValue(TypedDict):
+    data: bytes
 
 
-class Subscribe(Request[AsyncGenerator[Any, None]], tag="subscribe"):
-    """A stream: first the result of Status, then every Change with a greater number, in order, without gaps."""
+class Version(Request[ApiVersion], tag="version"):
+    pass
 
 
-class ClusterLog(Request, tag="cluster.log"):
-    """→ [{uid, time, pri, tag, pid, node, user, msg}]: what happened lately on any node, newest first.
+class Status(Request[Snapshot], tag="status"):
+    pass
 
-    With `user` only what that user did."""
+
+class Subscribe(Request[AsyncGenerator[Mapping[str, Any], None]], tag="subscribe"):
+    """A stream: a `Snapshot`, then every later `Change`, in order and without gaps."""
+
+
+class ClusterLog(Request[list[dict[str, str | int]]], tag="cluster.log"):
+    """Recent log entries of all nodes, newest first. With `user`, only that user's."""
 
     max: int = 50
     user: str | None = None
 
 
-class KeyWrite(Request, tag="key.write"):
-    """→ null: this node's status has a key of this name. All nodes know it, no disk keeps it; no data takes it back."""
+class KeyWrite(Request[None], tag="key.write"):
+    """Publishes a status key of this node to all nodes, in memory only. Empty `data` deletes the key."""
 
     name: str
     data: bytes
     user: str = "root@pam"
 
 
-class KeyRead(Request, tag="key.read"):
-    """→ {data: bytes}: what a node said of itself under a key; `node` empty: this one. NotFound when it said none."""
+class KeyRead(Request[KeyValue], tag="key.read"):
+    """A status key of `node`, by default this one. Raises NotFound."""
 
     name: str
     node: str = ""
     user: str = "root@pam"
 
 
-class EngineReport(Request, tag="engine.report"):
-    """→ {running, node_id, ring: {sequence, representative}|null, nodes: [id], votes: {id: n},
-    quorum: {...}|null, links: [{peer_node_id, link, connected, latency_us}]}: asked of the engine now;
-    lagging: [name], whose store does not keep up."""
+class EngineReport(Request[dict[str, object]], tag="engine.report"):
+    """The fields of a fresh `EngineStatus`, the `lagging` nodes, and the cluster's health `reasons` and `advice`."""
 
 
-class NodeFacts(Request, tag="node.facts"):
-    """→ what does not change while this node runs: CPU model, kernel … (cluster/node/metrics/samplers.py: facts)."""
+class NodeFacts(Request[dict[str, object]], tag="node.facts"):
+    """The constant fields of GET /nodes/{node}/status: CPU model, kernel and boot mode."""
 
 
-class Interfaces(Request, tag="network.interfaces"):
-    """→ [{iface, type, active, address?, netmask?, cidr?, address6?, cidr6?, gateway?, method?, …, comments, advice}]:
-    this host's real interfaces; `advice` is a sentence where a link on it would share a network with other heavy
-    traffic, else ""."""
+class Interfaces(Request[list[dict[str, str | int]]], tag="network.interfaces"):
+    """The rows of GET /nodes/{node}/network."""

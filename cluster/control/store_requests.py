@@ -1,44 +1,196 @@
-"""Requests about the configuration store: its files, its past, its exchange. The others are in `requests.py`."""
+"""Requests about the configuration store: files, history, discarded changes, export and import.
+
+A `revision` is `[epoch, index]` in a response, and "epoch.index" or the index alone in a request. A `digest` is a
+SHA-1 in hex. A `door` is the entry point of a change: api, cli or page.
+"""
 
 from __future__ import annotations
 
+from typing import Literal, NotRequired, TypedDict
+
 from cluster.control.request import Request
+from cluster.store.quarantine import Quarantined
 
 
-class StorePoint(Request, tag="store.point"):
-    """How far this node's committed state reaches, once that is far enough: what is read afterwards is at least as new.
+class ReadPoint(TypedDict):
+    point: str  # for `StorePoint.seen`
+    revision: list[int]
+    stale: bool  # this node may be missing writes of other nodes
+    reason: str
 
-    `seen` is a point told before, by any node: waits up to a second until this node is as far. `consistent` waits until
-    everything is here that was acknowledged by any node before. → {point: text for `seen`, revision: [epoch, index],
-    stale: bool, reason}: stale while this node cannot know what the others write, with a sentence why.
-    Raises Unavailable, NoQuorum, Busy: ask again."""
+
+class FileContent(TypedDict):
+    path: str
+    data: bytes
+    revision: list[int]
+    version: int
+    digest: str
+    mtime_s: int
+    writer: int
+
+
+class DirectoryEntry(TypedDict):
+    name: str
+    type: Literal["file", "dir"]
+    size: int
+    mtime_s: int
+    version: int
+    inode: int  # of a lock: its fencing token
+
+
+class Written(TypedDict):
+    revision: list[int]
+
+
+class SyntaxNote(TypedDict):
+    line: int  # 0 for the whole file
+    sentence: str
+
+
+class SyntaxReport(TypedDict):
+    grammar: str  # empty if the file has none
+    errors: list[SyntaxNote]
+    warnings: list[SyntaxNote]
+
+
+class ChangedPath(TypedDict):
+    path: str
+    kind: str
+
+
+class Origin(TypedDict):
+    """Who made a change, and where."""
+
+    revision: list[int]
+    user: str
+    door: str
+    node: str
+    node_id: int
+
+
+class HistoryEntry(Origin):
+    time_s: float
+    paths: list[ChangedPath]
+    held: bool  # the content before and after the change is still available
+
+
+class HistoryPage(TypedDict):
+    changes: list[HistoryEntry]
+    more: bool
+    first: list[int]  # the oldest revision whose content is available
+
+
+class PastContent(TypedDict):
+    path: str
+    revision: list[int]
+    kind: str  # file, dir or absent
+    data: bytes | None
+    digest: str
+
+
+class Diff(TypedDict):
+    path: str
+    older: str
+    newer: str
+    lines: list[str]  # unified format
+    binary: bool
+
+
+class Restored(TypedDict):
+    revision: list[int] | None  # None if nothing was written
+    paths: list[str]
+
+
+class ChangeOutcome(TypedDict):
+    request_id: str
+    outcome: Literal["ok", "failed", "unknown"]
+    revision: list[int] | None
+    message: str
+
+
+class DiscardedOperation(TypedDict):
+    what: str
+    path: str
+    size: int
+    data: NotRequired[bytes | None]  # only from StoreConflict
+
+
+class DiscardedChange(Origin):
+    id: str
+    time_s: int  # when it was discarded
+    made_s: float
+    operations: list[DiscardedOperation]
+
+
+class Verification(TypedDict):
+    ok: bool
+    revision: list[int]
+    digest: str
+    entries: int
+    findings: list[str]
+
+
+class ScrubReport(TypedDict):
+    time_s: float  # when the scrub ended
+    took_s: float
+    rows: int
+    findings: list[str]
+
+
+class ReplicaHealth(TypedDict):
+    trouble: str
+    scrub: ScrubReport | None
+    quarantine: list[Quarantined]
+
+
+class ExchangeFolder(TypedDict):
+    folder: str
+
+
+class Exported(TypedDict):
+    file: str
+    entries: int
+    revision: list[int]
+
+
+class Imported(TypedDict):
+    entries: int
+    bytes: int
+    backup: str  # the path of the replaced store; empty after a dry run
+    notes: list[str]
+
+
+class Rescued(Imported):
+    guests: dict[str, str]  # guest ID → its former node
+    time: int
+
+
+class StorePoint(Request[ReadPoint], tag="store.point"):
+    """This node's committed position. Later reads are at least as new. Raises Unavailable, NoQuorum or Busy: retry.
+
+    `seen` waits up to a second for a point from any node. `consistent` waits for every acknowledged write."""
 
     seen: str = ""
     consistent: bool = False
 
 
-class StoreRead(Request, tag="store.read"):
-    """→ {path, data: bytes, revision: [epoch, index], digest (sha1 hex), mtime_s, writer}.
-    Raises NotFound, Forbidden for what is for root@pam only."""
-
+class StoreRead(Request[FileContent], tag="store.read"):
     path: str
     user: str = "root@pam"
 
 
-class StoreList(Request, tag="store.list"):
-    """→ [{name, type: "file"|"dir", size, mtime_s, version, inode}]: what `user` may see; a lock's
-    inode is its fencing token. Raises NotFound, Forbidden."""
+class StoreList(Request[list[DirectoryEntry]], tag="store.list"):
+    """The entries that `user` may see."""
 
     path: str = ""
     user: str = "root@pam"
 
 
-class StoreWrite(Request, tag="store.write"):
-    """Replace (or create) a file. → {revision: [epoch, index]}.
-    `digest` is the SHA-1 the file must have now (empty: must not be there); `check` refuses what StoreCheck would.
-    With `lock` (a path `priv/lock/…`) and its `token` it is done only while that lock is still the same holder's.
-    Raises StoreRefusal (ESTALE when the digest is another, or the lock was lost), NoQuorum, OutcomeUnknown,
-    InvalidInput, Forbidden."""
+class StoreWrite(Request[Written], tag="store.write"):
+    """Creates or replaces a file. `check` refuses content that StoreCheck reports errors in.
+
+    The file must have `digest` (empty: must not exist), and `lock` (below `priv/lock/`) must still have `token`;
+    otherwise raises StoreRefusal with ESTALE. Also raises NoQuorum and OutcomeUnknown."""
 
     path: str
     data: bytes
@@ -52,19 +204,16 @@ class StoreWrite(Request, tag="store.write"):
     token: int = 0
 
 
-class StoreCheck(Request, tag="store.check"):
-    """Would this text do as that file? → {grammar: str, errors: [{line, sentence}], warnings: [{line, sentence}]};
-    `line` is 0 for the whole file, `grammar` is empty for a file without one."""
+class StoreCheck(Request[SyntaxReport], tag="store.check"):
+    """Validates `data` as the content of `path`."""
 
     path: str
     data: bytes
     user: str = "root@pam"
 
 
-class StoreHistory(Request, tag="store.history"):
-    """Changes of `path` and below, newest first, with an index less than `before`.
-    → {changes: [{revision, time_s, user, door, node, node_id, paths: [{path, kind}], held}], more: bool,
-    first: [epoch, index]}: contents can be told from `first` on; `held` says whether what the change did can be."""
+class StoreHistory(Request[HistoryPage], tag="store.history"):
+    """The changes at and below `path` with an index less than `before`, newest first."""
 
     path: str = ""
     limit: int = 50
@@ -72,18 +221,16 @@ class StoreHistory(Request, tag="store.history"):
     user: str = "root@pam"
 
 
-class StoreShow(Request, tag="store.show"):
-    """`path` right after `revision` ("epoch.index", or the index). → {path, revision, kind: "file"|"dir"|"absent",
-    data: bytes|null, digest}. Raises NotFound, NotHeld (a NotFound) for what is too old, Forbidden."""
+class StoreShow(Request[PastContent], tag="store.show"):
+    """`path` right after `revision`. Raises NotHeld if the revision is too old."""
 
     path: str
     revision: str
     user: str = "root@pam"
 
 
-class StoreDiff(Request, tag="store.diff"):
-    """`path` at two revisions. `older` empty: what the change `newer` did; `newer` empty: as it is now.
-    → {path, older, newer, lines: [str] (unified), binary: bool}. Raises NotFound, NotHeld, Forbidden."""
+class StoreDiff(Request[Diff], tag="store.diff"):
+    """`newer` defaults to the current revision, and `older` to the one before `newer`."""
 
     path: str
     older: str = ""
@@ -91,10 +238,9 @@ class StoreDiff(Request, tag="store.diff"):
     user: str = "root@pam"
 
 
-class StoreRestore(Request, tag="store.restore"):
-    """Make `path`, and all below it, what it was right after `revision`, in one change. The empty path is the whole
-    tree but for the cluster's membership and keys. → {revision, paths: [str]}; revision is null when nothing differs,
-    or with `dry_run`, which changes nothing. Raises what StoreWrite, StoreShow raise."""
+class StoreRestore(Request[Restored], tag="store.restore"):
+    """Restores `path` and everything below it to `revision`, in one change. The empty path is the whole tree except
+    the cluster's membership and keys."""
 
     path: str
     revision: str
@@ -106,36 +252,29 @@ class StoreRestore(Request, tag="store.restore"):
     dry_run: bool = False
 
 
-class StoreOutcome(Request, tag="store.outcome"):
-    """What became of the change that was asked for under this id, on any node, in the last 24 hours. → {request_id,
-    outcome: "ok"|"failed"|"unknown", revision: [epoch, index]|null, message}.
+class StoreOutcome(Request[ChangeOutcome], tag="store.outcome"):
+    """The outcome of a change that was requested on any node in the last 24 hours.
 
-    Failed means that it changed nothing and never will; its revision, where there is one, is where it was refused.
-    Unknown: it has not happened as far as this node can tell, and may be under way still; asking for it again with the
-    same id is safe and tells."""
+    A failed change has no effect and never will; its revision, if any, is where it was refused. An unknown one may
+    still be in progress, and is safe to retry with the same ID."""
 
     request_id: str
 
 
-class StoreConflicts(Request, tag="store.conflicts"):
-    """Changes that this node had and the cluster did not keep, newest first. → [{id, time_s, revision, user, door,
-    node, node_id, made_s, operations: [{what, path, size}]}]. For root@pam."""
+class StoreConflicts(Request[list[DiscardedChange]], tag="store.conflicts"):
+    """The changes that this node had and the cluster discarded, newest first."""
 
     limit: int = 100
     user: str = "root@pam"
 
 
-class StoreConflict(Request, tag="store.conflict"):
-    """One of them, with what it would have written. → as in StoreConflicts; each operation also has `data`: bytes|null.
-    Raises NotFound. For root@pam."""
-
+class StoreConflict(Request[DiscardedChange], tag="store.conflict"):
     id: str
     user: str = "root@pam"
 
 
-class StoreConflictRestore(Request, tag="store.conflict-restore"):
-    """Make such a change now, over whatever is there: as one change, by `user`. → {revision, paths: [str]}.
-    Raises what StoreWrite raises, NotFound, Conflict for one that holds nothing to make again."""
+class StoreConflictRestore(Request[Restored], tag="store.conflict-restore"):
+    """Reapplies a discarded change as `user`, overwriting the current content."""
 
     id: str
     request_id: str | None = None
@@ -144,35 +283,31 @@ class StoreConflictRestore(Request, tag="store.conflict-restore"):
     door: str = "api"
 
 
-class StoreVerify(Request, tag="store.verify"):
-    """→ {ok: bool, revision: [epoch, index], digest: str, entries: int, findings: [str]}"""
+class StoreVerify(Request[Verification], tag="store.verify"):
+    pass
 
 
-class StoreHealth(Request, tag="store.health"):
-    """This node's copy: what is wrong with it now, the last time all of it was read again, what was set aside.
-    → {trouble: str, scrub: {time_s, took_s, rows, findings: [str]}|null, quarantine: [{name, path, time_s, reason,
-    bytes}]}. With `scrub`, all of it is read again first."""
+class StoreHealth(Request[ReplicaHealth], tag="store.health"):
+    """With `scrub`, the whole store is read and verified first."""
 
     scrub: bool = False
 
 
-class StoreExchange(Request, tag="store.exchange"):
-    """→ {folder}: where files pass that StoreExport makes and StoreImport takes. For root@pam."""
+class StoreExchange(Request[ExchangeFolder], tag="store.exchange"):
+    """The directory that StoreExport writes to and StoreImport reads from."""
 
     user: str = "root@pam"
 
 
-class StoreExport(Request, tag="store.export"):
-    """The tree as a config.db of Proxmox VE. → {file: path in the folder of exchange, entries, revision}."""
+class StoreExport(Request[Exported], tag="store.export"):
+    """Writes the tree as a Proxmox VE config.db."""
 
     user: str = "root@pam"
 
 
-class StoreImport(Request, tag="store.import"):
-    """Replace a stand-alone node's store by a config.db that lies in the folder of exchange as `name`.
-    → {entries, bytes, backup: path, notes: [str]}. Raises InvalidInput with what is wrong with it, Conflict in a
-    cluster, or without `force` when the store is more than a new node's. With `dry_run` it is only read, and
-    `backup` is empty."""
+class StoreImport(Request[Imported], tag="store.import"):
+    """Replaces a standalone node's store with the config.db `name` in the exchange directory. Unless the store is
+    that of a new node, this needs `force`."""
 
     name: str
     force: bool = False

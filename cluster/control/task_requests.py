@@ -2,24 +2,35 @@
 
 from __future__ import annotations
 
+from typing import TypedDict
+
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
+
+
+class LogLine(TypedDict):
+    n: int  # counted from 1
+    t: str
+
+
+class LogPage(TypedDict):
+    total: int
+    lines: list[LogLine]
 
 
 class TaskList(Request, tag="task.list"):
-    """→ [TaskState]: running tasks first, then finished ones newest first."""
+    """This node's tasks: running ones first, then the newest."""
 
     limit: int = 50
 
 
 class TaskStatus(Request, tag="task.status"):
-    """→ TaskState. Raises NotFound, and Forbidden for somebody else's without Sys.Audit on the node, as TaskLog."""
-
     upid: str
     user: str = "root@pam"
 
 
-class TaskLog(Request, tag="task.log"):
-    """→ {total: int, lines: [{n: 1-based int, t: str}]}. limit 0 means all. Raises NotFound."""
+class TaskLog(Request[LogPage], tag="task.log"):
+    """A `limit` of 0 returns all lines."""
 
     upid: str
     start: int = 0
@@ -27,18 +38,18 @@ class TaskLog(Request, tag="task.log"):
     user: str = "root@pam"
 
 
-class TaskStop(Request, tag="task.stop"):
-    """→ null. The task's current step is cancelled and undone. Forbidden for somebody else's without Sys.Modify."""
+class TaskStop(Request[None], tag="task.stop"):
+    """Cancels the task's current step and rolls it back."""
 
     upid: str
     user: str = "root@pam"
 
 
-class HostShutdown(Request, tag="host.shutdown"):
-    """If the host is shutting down, migrate or shut down its guests. → {upid}, which is empty otherwise."""
+class HostShutdown(Request[TaskStarted], tag="host.shutdown"):
+    """If the host is shutting down, migrates or shuts down its guests. Otherwise the UPID is empty."""
 
     user: str = "root@pam"
 
 
 class ClusterTasks(Request, tag="task.cluster"):
-    """→ [TaskState]: recent tasks of all nodes, newest first, of nodes that are away as last heard."""
+    """The recent tasks of all nodes, newest first. For an offline node, the last known state."""

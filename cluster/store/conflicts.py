@@ -1,7 +1,7 @@
 """The journal of what this node had and the cluster did not keep: written here, in somebody's transaction.
 
 Bounded in rows and bytes, the oldest going first; none goes for its age. Whether an entry was dropped is the replica's
-word, how it is shown and made again `cluster/node/handlers/conflicts.py`'s.
+word, how it is shown and made again `cluster/node/store/conflict_handlers.py`'s.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Put together from the log (what each change did), `past` (what it overwrote that the log does not hold) and the tree as
 kept; all three are one moment of the file. It goes back as far as the log does; older contents are plainly said to be
-gone. Knows nothing of users and requests (`cluster/node/handlers/history.py`), and never writes.
+gone. Knows nothing of users and requests (`cluster/node/store/history_handlers.py`), and never writes.
 """
 
 from __future__ import annotations

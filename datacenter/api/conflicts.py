@@ -1,15 +1,15 @@
-"""/quire/store/conflicts: changes that this node had and the cluster did not keep; shown, and made again by hand."""
+"""/quire/store/conflicts: list, show and reapply the changes that the cluster discarded."""
 
 from __future__ import annotations
 
 from typing import Any, Literal
 
-from cluster.control.store_requests import StoreConflict, StoreConflictRestore, StoreConflicts
+from cluster.control.store_requests import DiscardedChange, StoreConflict, StoreConflictRestore, StoreConflicts
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters, Row
 from datacenter.api.permission import ROOT
-from datacenter.api.store import DoneRow, encoded, named
+from datacenter.api.store import DoneRow, encoded, named, origin
 from datacenter.api.types import ConflictId, Count, RequestId
 
 
@@ -21,7 +21,7 @@ class ConflictParameters(Parameters, kw_only=True):
     conflict: ConflictId
 
 
-class MakeParameters(ConflictParameters, kw_only=True, rename="kebab"):
+class ReapplyParameters(ConflictParameters, kw_only=True, rename="kebab"):
     request_id: RequestId | None = None
 
 
@@ -51,26 +51,27 @@ class WholeConflictRow(ConflictRow):
     operations: list[ContentRow]  # type: ignore[assignment]
 
 
-async def listing(call: Call, asked: ListParameters) -> list[dict[str, Any]]:
-    return [_row(one) for one in await gateway.call(StoreConflicts(asked.limit, call.user))]
+async def listing(call: Call, params: ListParameters) -> list[dict[str, Any]]:
+    return [_row(one) for one in await gateway.call(StoreConflicts(params.limit, call.user))]
 
 
-async def show(call: Call, asked: ConflictParameters) -> dict[str, Any]:
-    found = await gateway.call(StoreConflict(asked.conflict, call.user))
-    whole = [
-        {name: one[name] for name in ("what", "path", "size")} | encoded(one["data"]) for one in found["operations"]
+async def show(call: Call, params: ConflictParameters) -> dict[str, Any]:
+    found = await gateway.call(StoreConflict(params.conflict, call.user))
+    operations = [
+        {"what": each["what"], "path": each["path"], "size": each["size"], **encoded(each["data"])}
+        for each in found["operations"]
     ]
-    return _row(found) | {"operations": whole}
+    return _row(found) | {"operations": operations}
 
 
-async def make_again(call: Call, asked: MakeParameters) -> dict[str, Any]:
-    done = await gateway.call(StoreConflictRestore(asked.conflict, asked.request_id, call.user))
+async def reapply(call: Call, params: ReapplyParameters) -> dict[str, Any]:
+    done = await gateway.call(StoreConflictRestore(params.conflict, params.request_id, call.user))
     return {"revision": named(done["revision"]), "paths": done["paths"]}
 
 
-def _row(one: dict[str, Any]) -> dict[str, Any]:
-    kept = {name: one[name] for name in ("id", "user", "door", "node", "operations")}
-    return kept | {"time": one["time_s"], "made": one["made_s"], "revision": named(one["revision"])}
+def _row(change: DiscardedChange) -> dict[str, Any]:
+    times = {"time": change["time_s"], "made": change["made_s"]}
+    return {"id": change["id"], **origin(change), **times, "operations": change["operations"]}
 
 
 ENDPOINTS = (
@@ -85,6 +86,6 @@ ENDPOINTS = (
     ),
     Endpoint(
         "POST", "/quire/store/conflicts/{conflict}", "Reapply a discarded change, overwriting the current content.",
-        make_again, ROOT, MakeParameters, DoneRow,
+        reapply, ROOT, ReapplyParameters, DoneRow,
     ),
 )  # fmt: skip

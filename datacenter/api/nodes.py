@@ -143,17 +143,15 @@ class StoreCopy(Row):
 
 
 async def store(_call: Call, _asked: NodeParameters) -> dict[str, Any]:
-    known = await gateway.call(StoreHealth())
-    row = {"trouble": known["trouble"], "quarantine": [_set_aside(one) for one in known["quarantine"]]}
-    if (last := known["scrub"]) is not None:
-        names = {"time": "time_s", "took": "took_s", "rows": "rows", "findings": "findings"}
-        row["scrub"] = {name: last[key] for name, key in names.items()}
+    health = await gateway.call(StoreHealth())
+    quarantine = [
+        {"name": each.name, "path": each.path, "time": each.time_s, "reason": each.reason, "size": each.bytes}
+        for each in health["quarantine"]
+    ]
+    row: dict[str, Any] = {"trouble": health["trouble"], "quarantine": quarantine}
+    if (last := health["scrub"]) is not None:
+        row["scrub"] = {"time": last["time_s"], "took": last["took_s"], "rows": last["rows"], "findings": last["findings"]}
     return row
-
-
-def _set_aside(one: dict[str, Any]) -> dict[str, Any]:
-    names = {"name": "name", "path": "path", "time": "time_s", "reason": "reason", "size": "bytes"}
-    return {name: one[key] for name, key in names.items()}
 
 
 async def nodes(call: Call, _asked: NoParameters) -> list[dict[str, Any]]:

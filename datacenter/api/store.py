@@ -1,6 +1,6 @@
-"""/quire/store: the configuration's files, who changed what when, what was there, and bringing it back.
+"""/quire/store: the configuration's files, their history, and restoring them.
 
-Not of Proxmox VE, so below a prefix of our own. Contents are text, or base64 where they are none.
+Proxmox VE has no such endpoints, hence the prefix. Content is text, or base64 if it is not UTF-8.
 """
 
 from __future__ import annotations
@@ -9,7 +9,12 @@ import base64
 import errno
 from typing import Any, Literal
 
+from cluster.control.request import Request
+from cluster.control.responses import R
 from cluster.control.store_requests import (
+    FileContent,
+    Origin,
+    PastContent,
     StoreDiff,
     StoreHistory,
     StoreList,
@@ -120,7 +125,7 @@ class OutcomeRow(Row, rename="kebab"):
     message: str
 
 
-def named(revision: Any) -> str | None:
+def named(revision: list[int] | None) -> str | None:
     return None if revision is None else f"{revision[0]}.{revision[1]}"
 
 
@@ -133,69 +138,72 @@ def encoded(data: bytes | None) -> dict[str, Any]:
         return {"encoding": "base64", "content": base64.b64encode(data).decode()}
 
 
-async def listing(call: Call, asked: PathParameters) -> list[dict[str, Any]]:
-    rows = await gateway.call(StoreList(asked.path, user=call.user))
-    kept = ("name", "type", "size", "inode")
-    return [{name: row[name] for name in kept} | {"mtime": row["mtime_s"]} for row in rows]
-
-
-async def changes(call: Call, asked: ChangesParameters) -> list[dict[str, Any]]:
-    told = await gateway.call(StoreHistory(asked.path, asked.limit, asked.before, call.user))
-    kept = ("user", "door", "node", "paths")
+async def listing(call: Call, params: PathParameters) -> list[dict[str, Any]]:
     return [
-        {name: one[name] for name in kept}
-        | {"revision": named(one["revision"]), "time": one["time_s"], "held": int(one["held"])}
-        for one in told["changes"]
+        {"name": row["name"], "type": row["type"], "size": row["size"], "inode": row["inode"], "mtime": row["mtime_s"]}
+        for row in await gateway.call(StoreList(params.path, user=call.user))
     ]
 
 
-async def file(call: Call, asked: FileParameters) -> dict[str, Any]:
-    if asked.revision is None:
-        found = {"kind": "file", **await gateway.call(StoreRead(asked.path, user=call.user))}
+async def changes(call: Call, params: ChangesParameters) -> list[dict[str, Any]]:
+    history = await gateway.call(StoreHistory(params.path, params.limit, params.before, call.user))
+    return [
+        {**origin(change), "paths": change["paths"], "time": change["time_s"], "held": int(change["held"])}
+        for change in history["changes"]
+    ]
+
+
+def origin(change: Origin) -> dict[str, str | None]:
+    return {"user": change["user"], "door": change["door"], "node": change["node"], "revision": named(change["revision"])}
+
+
+async def file(call: Call, params: FileParameters) -> dict[str, Any]:
+    found: FileContent | PastContent
+    if params.revision is None:
+        found, kind = await gateway.call(StoreRead(params.path, user=call.user)), "file"
     else:
-        found = await gateway.call(StoreShow(asked.path, asked.revision, user=call.user))
-    told = {name: found[name] for name in ("path", "kind", "digest")}
-    return told | {"revision": named(found["revision"])} | encoded(found["data"])
+        found = await gateway.call(StoreShow(params.path, params.revision, user=call.user))
+        kind = found["kind"]
+    row = {"path": found["path"], "kind": kind, "digest": found["digest"], "revision": named(found["revision"])}
+    return row | encoded(found["data"])
 
 
-async def diff(call: Call, asked: DiffParameters) -> dict[str, Any]:
-    found = await gateway.call(StoreDiff(asked.path, asked.older or "", asked.newer or "", call.user))
-    return found | {"binary": int(found["binary"])}
+async def diff(call: Call, params: DiffParameters) -> dict[str, Any]:
+    found = await gateway.call(StoreDiff(params.path, params.older or "", params.newer or "", call.user))
+    return {**found, "binary": int(found["binary"])}
 
 
-async def write(call: Call, asked: WriteParameters) -> dict[str, Any]:
+async def write(call: Call, params: WriteParameters) -> dict[str, Any]:
+    content = params.content
     try:
-        data = base64.b64decode(asked.content, validate=True) if asked.encoding == "base64" else asked.content.encode()
+        data = base64.b64decode(content, validate=True) if params.encoding == "base64" else content.encode()
     except ValueError:
         raise InvalidInput(HEADLINE, fields={"content": "must be base64, as encoding says"}) from None
-    request = StoreWrite(
-        asked.path, data, digest=asked.digest, request_id=asked.request_id, user=call.user, check=asked.check
+    written = await _change(
+        StoreWrite(params.path, data, params.digest, params.request_id, user=call.user, check=params.check)
     )
-    done = await changed(request)
-    return {"revision": named(done["revision"]), "paths": [asked.path]}
+    return {"revision": named(written["revision"]), "paths": [params.path]}
 
 
-async def changed(request: StoreWrite | StoreRestore) -> Any:
-    """What the daemon answers. Raises Changed when somebody else was there first, so that it is told apart."""
+async def _change(request: Request[R]) -> R:
+    """Raises Changed if the digest no longer matches, so that clients can tell this from other refusals."""
     try:
         return await gateway.call(request)
     except StoreRefusal as refusal:
         if refusal.errno != errno.ESTALE:
             raise
-        raise Changed(refusal.message, fields={"digest": "is another by now"}) from refusal
+        raise Changed(refusal.message, fields={"digest": "does not match the current file"}) from refusal
 
 
-async def restore(call: Call, asked: RestoreParameters) -> dict[str, Any]:
-    request = StoreRestore(asked.path, asked.revision, digest=asked.digest, request_id=asked.request_id, user=call.user)
-    done = await changed(request)
-    return {"revision": named(done["revision"]), "paths": done["paths"]}
+async def restore(call: Call, params: RestoreParameters) -> dict[str, Any]:
+    restored = await _change(StoreRestore(params.path, params.revision, params.digest, params.request_id, call.user))
+    return {"revision": named(restored["revision"]), "paths": restored["paths"]}
 
 
-async def outcome(_call: Call, asked: OutcomeParameters) -> dict[str, Any]:
-    told = await gateway.call(StoreOutcome(asked.request))
-    return {"request-id": told["request_id"], "outcome": told["outcome"], "message": told["message"]} | {
-        "revision": named(told["revision"])
-    }
+async def outcome(_call: Call, params: OutcomeParameters) -> dict[str, Any]:
+    found = await gateway.call(StoreOutcome(params.request))
+    revision = named(found["revision"])
+    return {"request-id": params.request, "outcome": found["outcome"], "message": found["message"], "revision": revision}
 
 
 ENDPOINTS = (

@@ -1,4 +1,4 @@
-"""/version: what this node speaks."""
+"""/version: the API version that this node implements."""
 
 from __future__ import annotations
 
@@ -10,8 +10,6 @@ from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Row
 from datacenter.api.permission import SIGNED_IN
 
-SAID = ("version", "release", "repoid")
-
 
 class VersionRow(Row):
     version: str
@@ -21,7 +19,7 @@ class VersionRow(Row):
 
 async def version(_call: Call, _asked: NoParameters) -> dict[str, Any]:
     known = await gateway.call(Version())
-    return {name: known[name] for name in SAID}
+    return {"version": known["version"], "release": known["release"], "repoid": known["repoid"]}
 
 
 ENDPOINTS = (Endpoint("GET", "/version", "Get the API version.", version, SIGNED_IN, returns=VersionRow),)

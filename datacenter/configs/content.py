@@ -13,6 +13,8 @@ from typing import Any
 
 from django.utils.translation import gettext
 
+from cluster.control.store_requests import HistoryPage
+
 EDIT_BYTES_MAX = 128 << 10  # what a form can carry, encoded
 VIEW_BYTES_MAX = 512 << 10
 DIFF_LINES_MAX = 2000
@@ -121,9 +123,9 @@ def _diff_line(line: str) -> DiffLine:
     return DiffLine("place", "", line) if sign == "@" else DiffLine(_KINDS.get(sign, "same"), sign, line[1:])
 
 
-def history_of(answer: dict[str, Any]) -> tuple[dict[str, Any], ...]:
-    """The changes of a StoreHistory answer, each with its revision as people write it."""
-    return tuple({**change, "name": named(change["revision"])} for change in answer["changes"])
+def history_of(page: HistoryPage) -> tuple[dict[str, Any], ...]:
+    """The changes, each with its formatted revision as `name`."""
+    return tuple({**change, "name": named(change["revision"])} for change in page["changes"])
 
 
 def named(revision: Iterable[int]) -> str:

@@ -43,7 +43,7 @@ async def make_again(request: Any, conflict_id: str) -> HttpResponse:
         done = await gateway.call(asked)
     except QuireError as error:
         return await _dialog(request, conflict_id, problem=error.message)
-    return await _dialog(request, conflict_id, made=named(done["revision"]))
+    return await _dialog(request, conflict_id, made=named(done["revision"] or ()))
 
 
 async def _dialog(request: Any, conflict_id: str, problem: str = "", made: str = "") -> HttpResponse:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import errno
 import re
 import uuid
+from functools import partial
 from typing import Any
 from urllib.parse import urlencode
 
@@ -160,24 +161,23 @@ async def _context(request: Any, path: str) -> dict[str, Any]:
 
 async def _shown(request: Any, path: str, limit: int = 1) -> Shown:
     user = request.quire_user.username
-    told = await gateway.call(StoreHistory(path, limit=limit, user=user))
-    history = {"history": history_of(told), "more": told["more"]}
+    past = await gateway.call(StoreHistory(path, limit=limit, user=user))
+    shown = partial(Shown, path, history=history_of(past), more=past["more"])
     folder = path.rpartition("/")[0]
     beside = await _entries(folder, user)
     kind = next((one["type"] for one in beside if one["name"] == path.rpartition("/")[2]), "absent") if path else "dir"
     if kind == "dir":
-        return Shown(path, kind, path, await _entries(path, user) if path else beside, **history)
+        return shown(kind, path, await _entries(path, user) if path else beside)
     if kind == "file":
         try:
             read = await gateway.call(StoreRead(path, user=user))
         except NotFound:
             kind = "absent"  # removed a moment ago
         else:
-            kept = {"data": read["data"], "digest": read["digest"], "mtime_s": read["mtime_s"]}
-            return Shown(path, kind, folder, beside, **kept, **history)
-    if not history["history"]:
+            return shown(kind, folder, beside, data=read["data"], digest=read["digest"], mtime_s=read["mtime_s"])
+    if not past["changes"]:
         raise NotFound(gettext("Config file {path} does not exist.").format(path=path))
-    return Shown(path, kind, folder, beside, **history)
+    return shown(kind, folder, beside)
 
 
 async def _entries(folder: str, user: str) -> tuple[dict[str, Any], ...]:
@@ -186,8 +186,8 @@ async def _entries(folder: str, user: str) -> tuple[dict[str, Any], ...]:
         found = await gateway.call(StoreList(folder, user=user))
     except NotFound:
         return ()
-    named = ({**one, "path": f"{folder}/{one['name']}".lstrip("/")} for one in found)
-    return tuple(sorted(named, key=lambda one: (one["type"] != "dir", one["name"])))
+    found.sort(key=lambda entry: (entry["type"] != "dir", entry["name"]))
+    return tuple({**entry, "path": f"{folder}/{entry['name']}".lstrip("/")} for entry in found)
 
 
 async def _review(request: Any) -> HttpResponse:

@@ -13,7 +13,7 @@ from django.test import AsyncClient
 from cluster.control.access_requests import AclChange, UserAdd
 from cluster.control.store_requests import StoreHistory, StoreRead
 from cluster.errors import NotFound
-from cluster.node.handlers.conflicts import id_of
+from cluster.node.store.conflict_handlers import id_of
 from cluster.replica.log import chained
 from cluster.replica.messages import Point
 from cluster.replica.operations import Command, Mkdir, Remove, Write, digest_of, encode_body

@@ -54,7 +54,7 @@ class Archive(NodeService):
         for ring in self.rings(name).values():
             ring.add(time_s, values)
 
-    def history(self, name: str, frame: str, *, maximum: bool) -> list[dict[str, Any]]:
+    def history(self, name: str, frame: str, *, maximum: bool) -> list[dict[str, float]]:
         """A row per step of the timeframe, oldest first; what was not measured is absent from its row."""
         shape, count = FRAMES[frame]
         last = int(self._now_s()) // shape.step_s * shape.step_s

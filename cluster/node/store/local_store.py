@@ -84,6 +84,12 @@ class LocalStore(NodeService):
         return self.replica.machine.tree
 
     @property
+    def revision(self) -> list[int]:
+        """The epoch and index of the last commit."""
+        commit = self.replica.machine.log.commit
+        return [commit.epoch, commit.index]
+
+    @property
     def clustered(self) -> bool:
         """Does the store belong to a cluster, or wait to be filled by one? Its own number says so, whatever becomes of
         corosync.conf."""
@@ -93,6 +99,11 @@ class LocalStore(NodeService):
         """Of the configuration that holds; none on a stand-alone node."""
         document = self.document()
         return document.nodes() if document is not None else ()
+
+    def node_name(self, node_id: int) -> str:
+        """For the history, which also has changes by former members, and by this node before it had an ID."""
+        fallback = self._name if node_id in (0, self.replica.node_id) else f"node {node_id}"
+        return next((node.name for node in self.nodes() if node.node_id == node_id), fallback)
 
     def document(self) -> conf.Document | None:
         """The committed corosync.conf, or the last one that could be read; None on a stand-alone node."""

@@ -10,8 +10,8 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
 
+from cluster.control.store_requests import ScrubReport
 from cluster.errors import Unavailable
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.replica import Phase
@@ -21,16 +21,6 @@ REST_PER_WORK = 4.0  # so many times as long as a slice took
 REST_MIN_S = 0.01
 
 log = logging.getLogger(__name__)
-
-
-@dataclass(frozen=True, slots=True)
-class Report:
-    """One pass. `time_s` (unix) is when it ended; no findings mean that all was as it should be."""
-
-    time_s: float
-    took_s: float
-    rows: int
-    findings: tuple[str, ...] = ()
 
 
 class Scrubbing:
@@ -45,7 +35,7 @@ class Scrubbing:
         sleep: Callable[[float], Awaitable[None]],
         passed: Callable[[], None],
     ) -> None:
-        self.last: Report | None = None
+        self.last: ScrubReport | None = None
         self._local_store, self._every_s, self._passed = local_store, every_s, passed
         self._now_s, self._monotonic_s, self._sleep = now_s, monotonic_s, sleep
 
@@ -56,7 +46,7 @@ class Scrubbing:
             if self._local_store.is_open and self._local_store.replica.phase is not Phase.FAILED:
                 await self.scrub()
 
-    async def scrub(self) -> Report | None:
+    async def scrub(self) -> ScrubReport | None:
         """One pass; None when the store changed hands meanwhile, or could not be read."""
         local_store, disk, began_s = self._local_store, self._local_store.disk, self._monotonic_s()
         scrub = Scrub(local_store.path, lambda inode: local_store.tree.entries.get(inode))
@@ -69,7 +59,9 @@ class Scrubbing:
             return None
         if local_store.disk is not disk:
             return None
-        self.last = Report(self._now_s(), self._monotonic_s() - began_s, scrub.rows, tuple(scrub.findings))
+        self.last = ScrubReport(
+            time_s=self._now_s(), took_s=self._monotonic_s() - began_s, rows=scrub.rows, findings=scrub.findings
+        )
         if scrub.findings:
             log.error("The store does not hold what was written to it: %s", scrub.findings[0])
             local_store.fail(scrub.findings[0], damaged=True)

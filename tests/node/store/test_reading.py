@@ -9,8 +9,8 @@ import pytest
 
 from cluster.control.store_requests import StorePoint
 from cluster.errors import NoQuorum, Unavailable
-from cluster.node.handlers import store
 from cluster.node.store import driver as drivers
+from cluster.node.store import handlers
 from cluster.replica.events import ViewLost
 from tests.node.alone import Alone, alone
 
@@ -34,7 +34,7 @@ async def test_a_point_grows_with_every_change_and_is_waited_for(tmp_path: Path)
 
 
 async def test_a_node_that_stays_behind_says_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(store, "CATCH_UP_S", 0.01)
+    monkeypatch.setattr(handlers, "CATCH_UP_S", 0.01)
     async with alone(tmp_path / "alpha") as node:
         told = await node.ask(StorePoint())
         name, index = told["point"].partition("-")[0], told["revision"][1]

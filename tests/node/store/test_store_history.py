@@ -27,8 +27,8 @@ from cluster.control.store_requests import (
 )
 from cluster.errors import Conflict as Contradiction
 from cluster.errors import Forbidden, InvalidInput, NotFound, StoreRefusal, Unavailable
-from cluster.node.handlers import history
-from cluster.node.handlers.conflicts import id_of
+from cluster.node.store import history_handlers
+from cluster.node.store.conflict_handlers import id_of
 from cluster.replica.log import chained
 from cluster.replica.messages import Point
 from cluster.replica.operations import (
@@ -87,7 +87,7 @@ async def test_an_acknowledged_change_is_in_the_history_at_once_however_long_the
 async def test_a_history_that_lacks_an_acknowledged_change_is_refused_rather_than_shown(
     node: Alone, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(history, "CATCH_UP_S", 0.05)
+    monkeypatch.setattr(history_handlers, "CATCH_UP_S", 0.05)
     revision = await node.write("a.cfg", "one\n")
     with closing(connect(node.daemon.local_store.path)) as other:
         other.execute("BEGIN IMMEDIATE")  # the disk is busy: nothing can be written

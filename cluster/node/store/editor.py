@@ -1,0 +1,58 @@
+"""Validates and commits the changes that users request: writes, restores and reapplied changes."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from dataclasses import dataclass
+
+from cluster.access import user_cfg
+from cluster.control.store_requests import StoreConflictRestore, StoreRestore, StoreWrite, SyntaxNote, SyntaxReport
+from cluster.errors import InvalidInput
+from cluster.node.engine.configuration_check import ConfigurationCheck
+from cluster.node.store.local_store import LocalStore
+from cluster.replica.entry import clean
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import AnyOperation, Remove, Write
+from cluster.store import syntax
+
+DOORS = ("api", "cli", "page")
+
+
+@dataclass(frozen=True)
+class Editor:
+    store: LocalStore
+    check: ConfigurationCheck
+    activate_configuration: Callable[[], Awaitable[None]]
+
+    async def validate(self, path: str, data: bytes) -> SyntaxReport:
+        path = clean(path)
+        if path == user_cfg.PATH:
+            warnings = _whole_file(map(str, user_cfg.parse(data).notes))
+            return {"grammar": "users and rights", "errors": [], "warnings": warnings}
+        if path == CONFIGURATION:
+            verdict = await self.check.judge(data)
+            return {"grammar": path, "errors": _whole_file(verdict.errors), "warnings": _whole_file(verdict.warnings)}
+        errors = [SyntaxNote(line=error.line, sentence=error.sentence) for error in syntax.check(path, data)]
+        return {"grammar": syntax.kind_of(path), "errors": errors, "warnings": []}
+
+    async def commit(
+        self, operations: Sequence[AnyOperation], request: StoreWrite | StoreRestore | StoreConflictRestore
+    ) -> list[int]:
+        """Returns the revision. A new corosync.conf is always validated, and then activated."""
+        if request.door not in DOORS:
+            raise InvalidInput(f"{request.door} is not an entry point of the store.")
+        revision = await self.store.driver.propose(
+            await self.check.admit(operations),
+            user=request.user,
+            door=request.door,
+            request_id=request.request_id,
+            timeout_s=request.timeout_s,
+        )
+        written = {clean(each.path) for each in operations if isinstance(each, Write | Remove)}
+        if CONFIGURATION in written and self.store.document() is not None:
+            await self.activate_configuration()
+        return [revision.epoch, revision.index]
+
+
+def _whole_file(sentences: Iterable[str]) -> list[SyntaxNote]:
+    return [{"line": 0, "sentence": sentence} for sentence in sentences]

@@ -1,0 +1,171 @@
+"""Handlers for the store's history: list changes, show and compare revisions, and restore."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import difflib
+from collections.abc import Callable
+from dataclasses import dataclass
+from itertools import islice
+from typing import TypeVar
+
+from cluster.control import store_requests as requests
+from cluster.corosync import conf
+from cluster.deadline import time_limit
+from cluster.errors import Conflict, NotFound, Unavailable
+from cluster.message import Message
+from cluster.node.access import require
+from cluster.node.certificates import first_start
+from cluster.node.dispatch import handles
+from cluster.node.store import permissions
+from cluster.node.store.editor import Editor
+from cluster.node.store.local_store import LocalStore
+from cluster.replica.entry import clean
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
+from cluster.store.base import Change
+from cluster.store.history import History, State, reading
+from cluster.store.restore import plan
+
+CATCH_UP_S = 8.0  # below the callers' timeout, so that they receive the reason
+LIMIT_MAX = 500
+DIFF_BYTES_MAX = 256 << 10
+DIFF_LINES_MAX = 4000
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class HistoryHandlers:
+    store: LocalStore
+    editor: Editor
+
+    @handles(requests.StoreHistory, require.audit)
+    async def list_changes(self, request: requests.StoreHistory) -> requests.HistoryPage:
+        path, limit = permissions.visible_path(request.user, request.path), min(max(request.limit, 1), LIMIT_MAX)
+        changes, first = await self._read(lambda past: (past.changes(path, limit + 1, request.before), past.first))
+        entries = (self._entry(change, request.user, first.index) for change in changes[:limit])
+        return {
+            "changes": [entry for entry in entries if entry["paths"]],
+            "more": len(changes) > limit,
+            "first": [first.epoch, first.index],
+        }
+
+    @handles(requests.StoreShow, require.audit)
+    async def show(self, request: requests.StoreShow) -> requests.PastContent:
+        path = permissions.visible_path(request.user, request.path)
+
+        def query(history: History) -> requests.PastContent:
+            point = history.point(request.revision)
+            state = history.at(path, point.index)
+            digest = digest_of(state.data) if state.data is not None else ""
+            revision = [point.epoch, point.index]
+            return {"path": path, "revision": revision, "kind": state.kind, "data": state.data, "digest": digest}
+
+        return await self._read(query)
+
+    @handles(requests.StoreDiff, require.audit)
+    async def diff(self, request: requests.StoreDiff) -> requests.Diff:
+        path = permissions.visible_path(request.user, request.path)
+        return await self._read(lambda history: _diff(history, path, request.older, request.newer))
+
+    @handles(requests.StoreRestore, permissions.root)
+    async def restore(self, request: requests.StoreRestore) -> requests.Restored:
+        path = clean(request.path)
+
+        def query(history: History) -> list[AnyOperation]:
+            index = history.point(request.revision).index
+            if path and history.at(path, index).kind == history.now(path).kind == "absent":
+                raise NotFound(
+                    Message("{path} did not exist at revision {revision}.", path=path, revision=request.revision)
+                )
+            return plan(history, index, path, _is_excluded if not path else lambda _: False)
+
+        operations = await self._read(query)
+        if path == CONFIGURATION:
+            operations = [await self._with_new_version(each) for each in operations]
+        paths = sorted({each.path for each in operations if isinstance(each, Write | Remove | Mkdir)})
+        if not operations or request.dry_run:
+            return {"revision": None, "paths": paths}
+        if request.digest is not None:
+            operations.insert(0, Expect(path, request.digest))
+        return {"revision": await self.editor.commit(operations, request), "paths": paths}
+
+    async def _read(self, query: Callable[[History], T]) -> T:
+        """Runs `query` in a thread, once the file on disk holds everything that is committed now."""
+        committed = self.store.replica.machine.log.commit.index
+
+        def attempt() -> list[T]:
+            with reading(self.store.path) as history:
+                return [query(history)] if history.last.index >= committed else []
+
+        if not (results := await asyncio.to_thread(attempt)):
+            written = asyncio.Event()
+            self.store.disk.write_out(written.set)  # the writer would wait for a larger batch
+            with contextlib.suppress(TimeoutError):
+                async with time_limit(CATCH_UP_S):
+                    await written.wait()
+            results = await asyncio.to_thread(attempt)
+        if not results:
+            raise Unavailable(
+                Message("The latest changes are not on this node's disk yet. Retry, or use another node.")
+            )
+        return results[0]
+
+    async def _with_new_version(self, operation: AnyOperation) -> AnyOperation:
+        """Nodes accept a restored corosync.conf only if its version is higher than the active one."""
+        if isinstance(operation, Remove):
+            raise Conflict(Message("The restore would delete corosync.conf. Choose a later revision."))
+        if not isinstance(operation, Write) or (active := self.store.document()) is None:
+            return operation
+        text = conf.render(conf.raise_version(conf.parse(operation.data), active.config_version)).encode()
+        if errors := (await self.editor.validate(operation.path, text))["errors"]:
+            raise Conflict(Message("That corosync.conf is no longer valid: {error}", error=errors[0]["sentence"]))
+        return Write(operation.path, text)
+
+    def _entry(self, change: Change, user: str, first: int) -> requests.HistoryEntry:
+        return {
+            "revision": [change.point.epoch, change.point.index],
+            "time_s": change.time_ms / 1000,
+            "user": change.user,
+            "door": change.door,
+            "node": self.store.node_name(change.node_id),
+            "node_id": change.node_id,
+            "paths": [
+                {"path": path, "kind": kind} for path, kind in change.paths if permissions.is_visible(user, path)
+            ],
+            "held": change.point.index > first,
+        }
+
+
+def _is_excluded(path: str) -> bool:
+    """Restoring the whole tree leaves the membership and all keys as they are."""
+    node = path.split("/")[1] if path.startswith("nodes/") else ""
+    return path == CONFIGURATION or first_start.is_pristine([path], node)
+
+
+def _diff(history: History, path: str, older: str, newer: str) -> requests.Diff:
+    new = history.point(newer) if newer else history.last
+    new_name = f"{new.epoch}.{new.index}"
+    if older:
+        old = history.point(older)
+        before, old_name = history.at(path, old.index), f"{old.epoch}.{old.index}"
+    elif new.index <= history.first.index:
+        before, old_name = history.at(path, -1), ""  # raises NotHeld
+    else:
+        before, old_name = history.at(path, new.index - 1), f"before {new_name}"
+    old_lines, new_lines = _lines(before), _lines(history.at(path, new.index))
+    if old_lines is None or new_lines is None:
+        return {"path": path, "older": old_name, "newer": new_name, "lines": [], "binary": True}
+    lines = islice(difflib.unified_diff(old_lines, new_lines, old_name, new_name, lineterm=""), DIFF_LINES_MAX)
+    return {"path": path, "older": old_name, "newer": new_name, "lines": list(lines), "binary": False}
+
+
+def _lines(state: State) -> list[str] | None:
+    """None if the content is binary or too long."""
+    data = state.data or b""
+    try:
+        return None if len(data) > DIFF_BYTES_MAX or b"\0" in data else data.decode().splitlines()
+    except UnicodeDecodeError:
+        return None
