@@ -150,7 +150,12 @@ async def store(_call: Call, _asked: NodeParameters) -> dict[str, Any]:
     ]
     row: dict[str, Any] = {"trouble": health["trouble"], "quarantine": quarantine}
     if (last := health["scrub"]) is not None:
-        row["scrub"] = {"time": last["time_s"], "took": last["took_s"], "rows": last["rows"], "findings": last["findings"]}
+        row["scrub"] = {
+            "time": last["time_s"],
+            "took": last["took_s"],
+            "rows": last["rows"],
+            "findings": last["findings"],
+        }
     return row
 
 

@@ -154,7 +154,12 @@ async def changes(call: Call, params: ChangesParameters) -> list[dict[str, Any]]
 
 
 def origin(change: Origin) -> dict[str, str | None]:
-    return {"user": change["user"], "door": change["door"], "node": change["node"], "revision": named(change["revision"])}
+    return {
+        "user": change["user"],
+        "door": change["door"],
+        "node": change["node"],
+        "revision": named(change["revision"]),
+    }
 
 
 async def file(call: Call, params: FileParameters) -> dict[str, Any]:
@@ -162,8 +167,8 @@ async def file(call: Call, params: FileParameters) -> dict[str, Any]:
     if params.revision is None:
         found, kind = await gateway.call(StoreRead(params.path, user=call.user)), "file"
     else:
-        found = await gateway.call(StoreShow(params.path, params.revision, user=call.user))
-        kind = found["kind"]
+        past = await gateway.call(StoreShow(params.path, params.revision, user=call.user))
+        found, kind = past, past["kind"]
     row = {"path": found["path"], "kind": kind, "digest": found["digest"], "revision": named(found["revision"])}
     return row | encoded(found["data"])
 
@@ -203,7 +208,12 @@ async def restore(call: Call, params: RestoreParameters) -> dict[str, Any]:
 async def outcome(_call: Call, params: OutcomeParameters) -> dict[str, Any]:
     found = await gateway.call(StoreOutcome(params.request))
     revision = named(found["revision"])
-    return {"request-id": params.request, "outcome": found["outcome"], "message": found["message"], "revision": revision}
+    return {
+        "request-id": params.request,
+        "outcome": found["outcome"],
+        "message": found["message"],
+        "revision": revision,
+    }
 
 
 ENDPOINTS = (

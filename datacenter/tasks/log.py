@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+
+from cluster.control.task_requests import LogPage
 
 LINES_MAX = 1000  # shown at once; the daemon keeps more
 EMPTY = "no content"  # what the daemon says for a log without lines
@@ -50,7 +51,7 @@ class Shown:
         return new
 
 
-def read_log(result: dict[str, Any]) -> list[Line]:
-    """The end of a log, from the result of the TaskLog request."""
-    lines = [Line(int(line["n"]), str(line["t"])) for line in result["lines"]][-LINES_MAX:]
+def read_log(page: LogPage) -> list[Line]:
+    """The end of a log."""
+    lines = [Line(line["n"], line["t"]) for line in page["lines"][-LINES_MAX:]]
     return [] if [line.text for line in lines] == [EMPTY] else lines

@@ -91,7 +91,7 @@ async def test_a_history_that_lacks_an_acknowledged_change_is_refused_rather_tha
     revision = await node.write("a.cfg", "one\n")
     with closing(connect(node.daemon.local_store.path)) as other:
         other.execute("BEGIN IMMEDIATE")  # the disk is busy: nothing can be written
-        with pytest.raises(Unavailable, match="does not hold the newest changes yet; ask again"):
+        with pytest.raises(Unavailable, match="are not on this node's disk yet. Retry"):
             await changes(node)
         other.execute("ROLLBACK")
     monkeypatch.undo()
@@ -364,7 +364,7 @@ async def test_what_became_of_a_request_can_be_asked_later(node: Alone) -> None:
     assert failed["outcome"] == "failed" and "by someone else" in failed["message"]
     assert failed["revision"] > [int(part) for part in revision.split(".")], "where it was looked at, and refused"
     unknown = await node.ask(StoreOutcome("never-asked-for"))
-    assert (unknown["outcome"], unknown["message"]) == ("unknown", "This node knows of no such change.")
+    assert (unknown["outcome"], unknown["message"]) == ("unknown", "This node has no record of the change.")
 
 
 async def test_the_same_request_id_is_done_once_and_answered_alike(node: Alone) -> None:
@@ -394,7 +394,7 @@ async def test_what_does_not_follow_its_grammar_is_not_saved_when_asked_to_check
     with pytest.raises(InvalidInput) as caught:
         await node.write("datacenter.cfg", "keyboard de\n", check=True)
     assert "text" in caught.value.fields
-    with pytest.raises(InvalidInput, match="not a door"):
+    with pytest.raises(InvalidInput, match="not an entry point"):
         await node.write("datacenter.cfg", "", door="window")
     with pytest.raises(NotFound):
         await node.ask(StoreRead("datacenter.cfg"))
