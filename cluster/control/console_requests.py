@@ -1,19 +1,23 @@
-"""Requests about consoles of machines: typed as in `requests.py`, whose rules hold here too.
-
-Each node answers for every machine of the cluster. The last three open a line (`client.line`), the others answer.
-"""
+"""Requests about guest consoles. Any node handles them for any guest."""
 
 from __future__ import annotations
 
 from cluster.control.line import Line
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 from cluster.secret import Secret
 
 
-class OfferConsole(Request, tag="console.offer"):
-    """→ {port, ticket, upid, cert}: a console that waits ten seconds for `TakeConsole`. With `text` a serial port, the
-    one named by `serial` if any, else the screen. Raises NotFound, Conflict (the machine has none), NotRunning,
-    PeerError."""
+class ConsoleOffer(TaskStarted):
+    port: int
+    ticket: str
+    cert: str
+
+
+class OfferConsole(Request[ConsoleOffer], tag="console.offer"):
+    """Open a console that waits ten seconds for `TakeConsole`: a serial port with `text`, otherwise the display.
+
+    Raises NotFound, Conflict (no such device), NotRunning, PeerError."""
 
     vmid: int
     text: bool = False
@@ -22,7 +26,7 @@ class OfferConsole(Request, tag="console.offer"):
 
 
 class TakeConsole(Request[Line], tag="console.take"):
-    """A line: what was offered. Raises Unauthenticated, NotFound."""
+    """Raises Unauthenticated, NotFound."""
 
     vmid: int
     port: int
@@ -31,7 +35,7 @@ class TakeConsole(Request[Line], tag="console.take"):
 
 
 class OpenConsole(Request[Line], tag="console.open"):
-    """A line, without an offer before it. Raises as `OfferConsole`."""
+    """Open a console without a ticket. Raises like `OfferConsole`."""
 
     vmid: int
     text: bool = False
@@ -40,7 +44,7 @@ class OpenConsole(Request[Line], tag="console.open"):
 
 
 class PeerLine(Request[Line], tag="peer.line"):
-    """A line, for another node of the cluster, which proves that it is one. `body` says what, and for whom."""
+    """A stream for another node, which proves its membership. `body` is the encoded request."""
 
     node_id: int
     proof: Secret

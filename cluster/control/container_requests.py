@@ -1,20 +1,38 @@
-"""Requests about containers alone. Those of `guest_requests.py` are for both kinds, and its rules hold here."""
+"""Requests that only apply to containers. Those in `guest_requests.py` apply to both kinds of guest."""
 
 from __future__ import annotations
 
+from typing import NotRequired, TypedDict
+
+from cluster.control.guest_requests import GuestCreated
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 from cluster.secret import Secret
 
 
-class GuestKind(Request, tag="guest.kind"):
-    """→ qemu, lxc, or null where no guest has the id."""
+class InterfaceAddress(TypedDict):
+    family: str
+    local: str
+    prefixlen: int
+
+
+class Interface(TypedDict):
+    """The fields of `ip -json address` that are used."""
+
+    ifname: str
+    address: NotRequired[str]
+    addr_info: NotRequired[list[InterfaceAddress]]
+
+
+class GuestKind(Request[str | None], tag="guest.kind"):
+    """"qemu" or "lxc"; None if there is no such guest."""
 
     vmid: int
     user: str = "root@pam"
 
 
-class CreateContainer(Request, tag="container.create"):
-    """→ {upid, vmid}, as `CreateGuest`. `template` is a volume; `storage` has those that are given as a size alone."""
+class CreateContainer(Request[GuestCreated], tag="container.create"):
+    """Like `CreateGuest`. `template` is a volume; `storage` is used if `rootfs` is only a size."""
 
     template: str
     values: dict[str, str]
@@ -30,15 +48,15 @@ class CreateContainer(Request, tag="container.create"):
         return self.values | {"rootfs": f"{self.storage}:{root}" if root[:1].isdecimal() else root}
 
 
-class ContainerInterfaces(Request, tag="container.interfaces"):
-    """→ what `ip -json address` says in it; null for a stopped one."""
+class ContainerInterfaces(Request[list[Interface] | None], tag="container.interfaces"):
+    """None if the container is stopped."""
 
     vmid: int
     user: str = "root@pam"
 
 
-class PullImage(Request, tag="storage.pull"):
-    """→ {upid}: an image of an OCI registry becomes a template on this node's storage."""
+class PullImage(Request[TaskStarted], tag="storage.pull"):
+    """Download an OCI image to this node's storage as a template."""
 
     storage: str
     reference: str

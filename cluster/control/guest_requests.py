@@ -1,60 +1,159 @@
-"""Requests about guests: typed as in `requests.py`, whose rules hold here too.
+"""Requests about VMs and containers. A request that changes a guest must be sent to the guest's node.
 
-`vmid` is a guest's id in the cluster. What changes a guest is asked of the node it lies on; the API carries it there.
-Refusals begin with the words programs look for: `VM 100 already exists`, `VM is locked (backup)`. A request that
-answers {upid} has begun a task; unless it says otherwise it raises NotFound, Conflict (locked, protected), InvalidInput
-by key, Unavailable (this node runs no machines) and NoQuorum.
+Such a request may raise NotFound, Conflict (locked, protected), InvalidInput, Unavailable (no hypervisor) or NoQuorum.
 """
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Literal, NotRequired, Required, TypedDict
 
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 from cluster.secret import Secret
 
-# --- what there is ----------------------------------------------------------------------------------------------------
+
+class GuestStatus(TypedDict, total=False):
+    """If the guest's node is offline, `status` is "unknown" and the fields from `qmpstatus` on are absent."""
+
+    vmid: Required[int]
+    type: Required[str]
+    node: Required[str]
+    name: Required[str]
+    template: Required[int]
+    status: Required[str]
+    lock: str
+    tags: str
+    pool: str
+    hastate: str
+    adopted: int
+    qmpstatus: str
+    cpus: int
+    cpu: float
+    maxmem: int
+    maxswap: int
+    maxdisk: int
+    disk: int
+    mem: int
+    memhost: int
+    uptime: int
+    diskread: int
+    diskwrite: int
+    netin: int
+    netout: int
 
 
-class Guests(Request, tag="guests"):
-    """→ [row]: every guest of the cluster that `user` may see (VM.Audit on /vms/ID), by id, as the API's lists have
-    them: {vmid, type: qemu|lxc, node, name, status: running|stopped|unknown, qmpstatus, cpus, cpu, mem, maxmem, disk,
-    maxdisk, netin, netout, diskread, diskwrite, uptime, template: 0|1, tags, lock?, pool?, hastate?, problem?}. Of a
-    guest whose node tells nothing only vmid, type, node, name and status "unknown" are there."""
+class ConfiguredGuest(TypedDict):
+    vmid: int
+    type: str
+    name: str
+    template: bool
+    lock: str
+    tags: list[str]
+    cpus: int
+    maxmem: int
+    maxdisk: int
+    addresses: tuple[str, ...]
+
+
+class InventoryRow(ConfiguredGuest):
+    node: str
+    pool: str
+    adopted: bool
+    ha: str
+    backup_s: int
+    backup_status: str
+
+
+class StoredConfig(TypedDict):
+    type: str
+    node: str
+    values: dict[str, str]
+    pending: dict[str, str]
+    digest: str
+    notes: list[str]  # warnings about the file
+    lxc: NotRequired[list[tuple[str, str]]]
+    lxc_name: NotRequired[str]
+
+
+class Snapshot(TypedDict, total=False):
+    name: Required[str]
+    description: Required[str]
+    snaptime: int
+    vmstate: int
+    parent: str
+    snapstate: str
+    digest: str  # only in `current`, like `running`
+    running: int
+
+
+class GuestId(TypedDict):
+    vmid: int
+
+
+class GuestCreated(TaskStarted, GuestId):
+    pass
+
+
+class ConfigChanged(TypedDict, total=False):
+    upid: str  # the only field with `background`
+    pending: list[str]  # the keys that take effect at the next start
+    warnings: list[str]
+
+
+class DeletedGuest(GuestId):
+    name: str
+    deleted: int
+    until: int
+    used: int  # bytes on storages
+
+
+class RemovedLock(TypedDict):
+    lock: str
+
+
+class FeatureSupport(TypedDict):
+    has: bool
+    nodes: list[str]
+
+
+class UnmanagedGuest(TypedDict):
+    uuid: str
+    type: str
+    name: str
+    status: str
+    obstacles: list[str]  # why it cannot be adopted
+
+
+class Guests(Request[list[GuestStatus]], tag="guests"):
+    """The guests that `user` may audit, in ID order."""
 
     user: str = "root@pam"
 
 
-class GuestInventory(Request, tag="guest.inventory"):
-    """→ [{vmid, type, node, name, template, adopted, lock, tags, pool, cpus, maxmem, maxdisk, addresses, ha, backup_s,
-    backup_status}] by ID: the guests that `user` may see, without status and usage. With `vmid` only that guest."""
+class GuestInventory(Request[list[InventoryRow]], tag="guest.inventory"):
+    """The guests that `user` may audit, without status and usage. With `vmid`, only that guest."""
 
     vmid: int = 0
     user: str = "root@pam"
 
 
-class GuestConfig(Request, tag="guest.config"):
-    """→ {type, node, values: {key: text}, pending: {key: text}, digest, notes: [sentence]}: the guest's file. With
-    `snapshot` what it was then. Passwords are masked. Of a container also {lxc: [[key, text]], lxc_name}. Raises
-    NotFound."""
+class GuestConfig(Request[StoredConfig], tag="guest.config"):
+    """The current config, or that of `snapshot`. Passwords are masked."""
 
     vmid: int
     snapshot: str = ""
     user: str = "root@pam"
 
 
-class GuestSnapshots(Request, tag="guest.snapshots"):
-    """→ [{name, description, snaptime, vmstate: 0|1, parent?, snapstate?}], oldest first, and at the end {name:
-    "current", description, digest, running: 0|1, parent?}. Raises NotFound."""
+class GuestSnapshots(Request[list[Snapshot]], tag="guest.snapshots"):
+    """Oldest first. The last entry, `current`, is the current state."""
 
     vmid: int
     user: str = "root@pam"
 
 
-class GuestUsage(Request, tag="guest.usage"):
-    """What a machine used over time, as its node measured it. `frame` as in NodeHistory. → [{time, cpu, maxcpu, mem,
-    maxmem, memhost, netin, netout, diskread, diskwrite}]: shares, bytes, bytes per second; what was not measured is
-    absent. Raises NotFound, InvalidInput."""
+class GuestUsage(Request[list[dict[str, float]]], tag="guest.usage"):
+    """A row for each step of `frame` (as in NodeHistory). A value that was not measured is absent."""
 
     vmid: int
     frame: str
@@ -62,20 +161,17 @@ class GuestUsage(Request, tag="guest.usage"):
     user: str = "root@pam"
 
 
-class NextGuestId(Request, tag="guest.next-id"):
-    """→ {vmid}: the lowest free id that nobody was told in the last minutes; with `vmid` that one. Raises Conflict."""
+class NextGuestId(Request[GuestId], tag="guest.next-id"):
+    """The lowest free ID that was not returned in the last minutes. With `vmid`, checks that this ID is free."""
 
     vmid: int | None = None
     user: str = "root@pam"
 
 
-# --- making and changing ----------------------------------------------------------------------------------------------
+class CreateGuest(Request[GuestCreated], tag="guest.create"):
+    """The ID is reserved when this returns. Without `vmid`, the next free one is used.
 
-
-class CreateGuest(Request, tag="guest.create"):
-    """→ {upid, vmid}. The file with `lock: create` is there when this answers, so no two get one id. `values` are
-    config keys as the API takes them: `scsi0: STORE:32`, `STORE:0,import-from=VOLUME`, `STORE:cloudinit`. Without
-    `vmid` the next free one is taken."""
+    `values` are in the API's format: `scsi0: STORE:32`, `STORE:0,import-from=VOLUME`, `STORE:cloudinit`."""
 
     values: dict[str, str]
     vmid: int | None = None
@@ -83,9 +179,8 @@ class CreateGuest(Request, tag="guest.create"):
     user: str = "root@pam"
 
 
-class ChangeGuest(Request, tag="guest.change"):
-    """→ {upid?: when `background`, pending: [key], warnings: [sentence]}: set, delete and revert keys; what cannot
-    change while the machine runs is pending until its next start. Raises Changed when `digest` is stale."""
+class ChangeGuest(Request[ConfigChanged], tag="guest.change"):
+    """Set, delete and revert keys. Raises Changed if `digest` is stale."""
 
     vmid: int
     set: dict[str, str] = {}
@@ -97,39 +192,38 @@ class ChangeGuest(Request, tag="guest.change"):
     user: str = "root@pam"
 
 
-class DestroyGuest(Request, tag="guest.destroy"):
-    """→ {upid}. It is kept for seven days with its disks, unless it goes `for_good`. `force` stops a container."""
+class DestroyGuest(Request[TaskStarted], tag="guest.destroy"):
+    """Move the guest to the trash, or delete it permanently with `for_good`. `force` stops a container."""
 
     vmid: int
     for_good: bool = False
     force: bool = False
     user: str = "root@pam"
-    purge: bool = False  # takes it out of backup jobs
+    purge: bool = False  # also remove it from backup jobs
 
 
-class DeletedGuests(Request, tag="guest.deleted"):
-    """→ [{vmid, name, deleted, until, used}]: this node's, as far as `user` may make guests of their ids."""
+class DeletedGuests(Request[list[DeletedGuest]], tag="guest.deleted"):
+    """This node's trash, limited to the IDs that `user` may allocate."""
 
     user: str = "root@pam"
 
 
-class RestoreGuest(Request, tag="guest.restore"):
-    """→ null: the guest is there again, as it was. Raises Conflict when its id is another's now."""
+class RestoreGuest(Request[None], tag="guest.restore"):
+    """Restore a guest from the trash. Raises Conflict if its ID is in use."""
 
     vmid: int
     user: str = "root@pam"
 
 
-class PurgeGuest(Request, tag="guest.purge"):
-    """→ {upid}: a deleted guest and its disks are gone for good."""
+class PurgeGuest(Request[TaskStarted], tag="guest.purge"):
+    """Permanently delete a guest from the trash."""
 
     vmid: int
     user: str = "root@pam"
 
 
-class CloneGuest(Request, tag="guest.clone"):
-    """→ {upid, vmid}. `full` null: a template is linked to, anything else copied, as it is or was at
-    `snapshot`. With `target` the clone is that node's, which takes a shared storage."""
+class CloneGuest(Request[GuestCreated], tag="guest.clone"):
+    """Without `full`, a template gets a linked clone and any other guest a full one. `target` needs shared storage."""
 
     vmid: int
     newid: int | None = None
@@ -143,26 +237,22 @@ class CloneGuest(Request, tag="guest.clone"):
     user: str = "root@pam"
 
 
-class MakeTemplate(Request, tag="guest.template"):
-    """→ {upid}: the guest becomes a template, which is never started. A container at once, → null."""
+class MakeTemplate(Request[TaskStarted | None], tag="guest.template"):
+    """A container is converted immediately, without a task."""
 
     vmid: int
     user: str = "root@pam"
 
 
-class UnlockGuest(Request, tag="guest.unlock"):
-    """→ {lock}: the lock that was taken away. Raises Conflict while a running task holds it, NotFound when
-    there is none."""
+class UnlockGuest(Request[RemovedLock], tag="guest.unlock"):
+    """Raises Conflict while a task holds the lock, and NotFound if there is none."""
 
     vmid: int
     user: str = "root@pam"
 
 
-# --- its disks and snapshots ------------------------------------------------------------------------------------------
-
-
-class ResizeDisk(Request, tag="guest.resize"):
-    """→ {upid}. `size` is the new one or begins with `+`; shrinking is refused."""
+class ResizeDisk(Request[TaskStarted], tag="guest.resize"):
+    """`size` is the new size, or an increment with `+`. Shrinking is refused."""
 
     vmid: int
     disk: str
@@ -171,9 +261,10 @@ class ResizeDisk(Request, tag="guest.resize"):
     user: str = "root@pam"
 
 
-class MoveDisk(Request, tag="guest.move-disk"):
-    """→ {upid}: to another storage or in another format, also while the machine runs; or with `other` to that guest, as
-    its `other_disk`. The former volume stays as an unused disk unless `delete`."""
+class MoveDisk(Request[TaskStarted], tag="guest.move-disk"):
+    """Move a disk to another storage or format, or reassign it to the guest `other` as `other_disk`.
+
+    The source volume is kept as an unused disk unless `delete` is set."""
 
     vmid: int
     disk: str
@@ -186,8 +277,8 @@ class MoveDisk(Request, tag="guest.move-disk"):
     user: str = "root@pam"
 
 
-class ImportDisk(Request, tag="guest.import-disk"):
-    """→ {upid}: a copy of the image file at `path` on this host becomes an unused disk."""
+class ImportDisk(Request[TaskStarted], tag="guest.import-disk"):
+    """Copy the image file at `path` on this host to a new unused disk."""
 
     vmid: int
     path: str
@@ -196,18 +287,14 @@ class ImportDisk(Request, tag="guest.import-disk"):
     user: str = "root@pam"
 
 
-class GuestFeature(Request, tag="guest.feature"):
-    """→ {has}: could this guest, or its `snapshot`, be treated so now?"""
-
+class GuestFeature(Request[FeatureSupport], tag="guest.feature"):
     vmid: int
     feature: Literal["snapshot", "clone", "copy"]
     snapshot: str = ""
     user: str = "root@pam"
 
 
-class TakeSnapshot(Request, tag="guest.snapshot"):
-    """→ {upid}. With `memory` a running machine goes on from there after a rollback."""
-
+class TakeSnapshot(Request[TaskStarted], tag="guest.snapshot"):
     vmid: int
     name: str
     description: str = ""
@@ -215,17 +302,15 @@ class TakeSnapshot(Request, tag="guest.snapshot"):
     user: str = "root@pam"
 
 
-class DescribeSnapshot(Request, tag="guest.describe-snapshot"):
-    """→ null."""
-
+class DescribeSnapshot(Request[None], tag="guest.describe-snapshot"):
     vmid: int
     name: str
     description: str
     user: str = "root@pam"
 
 
-class DeleteSnapshot(Request, tag="guest.delete-snapshot"):
-    """→ {upid}. `force`: also when a disk's part of it cannot be removed."""
+class DeleteSnapshot(Request[TaskStarted], tag="guest.delete-snapshot"):
+    """`force` skips disks from which the snapshot cannot be deleted."""
 
     vmid: int
     name: str
@@ -233,8 +318,8 @@ class DeleteSnapshot(Request, tag="guest.delete-snapshot"):
     user: str = "root@pam"
 
 
-class RollBack(Request, tag="guest.rollback"):
-    """→ {upid}. `start`: run afterwards also when the snapshot has no memory."""
+class RollBack(Request[TaskStarted], tag="guest.rollback"):
+    """`start` also starts the guest if the snapshot has no RAM."""
 
     vmid: int
     name: str
@@ -242,46 +327,36 @@ class RollBack(Request, tag="guest.rollback"):
     user: str = "root@pam"
 
 
-# --- what its system reads at its first start ---------------------------------------------------------------------
-
-
-class CloudInitChanges(Request, tag="guest.cloud-init"):
-    """→ [{key, value?, pending?, delete?: 1}]: the settings as the disc has them, and what differs since. Raises
-    NotFound."""
+class CloudInitChanges(Request[list[dict[str, str | int]]], tag="guest.cloud-init"):
+    """A row for each setting: `key`, the `value` on the drive, and `pending` or `delete` if it has changed since."""
 
     vmid: int
     user: str = "root@pam"
 
 
-class CloudInitDocument(Request, tag="guest.cloud-init-document"):
-    """→ the text of one of the disc's documents, as the next disc has it. Raises NotFound, InvalidInput."""
+class CloudInitDocument(Request[str], tag="guest.cloud-init-document"):
+    """A document as it will be on the next cloud-init drive."""
 
     vmid: int
     part: Literal["user", "network", "meta", "vendor"]
     user: str = "root@pam"
 
 
-class RenewCloudInit(Request, tag="guest.renew-cloud-init"):
-    """→ null: the disc is made anew, with what waits for the next start. Raises Conflict when there is none."""
+class RenewCloudInit(Request[None], tag="guest.renew-cloud-init"):
+    """Regenerate the cloud-init drive, including pending changes."""
 
     vmid: int
     user: str = "root@pam"
 
 
-# --- its life ---------------------------------------------------------------------------------------------------------
-
-
-class StartGuest(Request, tag="guest.start"):
-    """→ {upid}. The task fails with `VM 100 already running`."""
-
+class StartGuest(Request[TaskStarted], tag="guest.start"):
     vmid: int
     timeout_s: int | None = None
     user: str = "root@pam"
 
 
-class EndGuest(Request, tag="guest.end"):
-    """→ {upid}. `how`: shutdown asks the guest, and with `force` pulls the plug once `timeout_s` is over; stop pulls it
-    now; reboot is shutdown and start, which brings pending changes; reset is the button."""
+class EndGuest(Request[TaskStarted], tag="guest.end"):
+    """With `force`, a shutdown stops the guest after `timeout_s`. A reboot applies pending changes."""
 
     vmid: int
     how: Literal["shutdown", "stop", "reboot", "reset"]
@@ -296,8 +371,8 @@ class EndGuest(Request, tag="guest.end"):
         return self.skip_lock and self.user == "root@pam"
 
 
-class SuspendGuest(Request, tag="guest.suspend"):
-    """→ {upid}: it waits, and keeps its memory; `to_disk`, on `storage` or beside its first disk, and ends."""
+class SuspendGuest(Request[TaskStarted], tag="guest.suspend"):
+    """Pause the guest, or with `to_disk` hibernate it to `storage` (default: that of its first disk)."""
 
     vmid: int
     to_disk: bool = False
@@ -305,47 +380,37 @@ class SuspendGuest(Request, tag="guest.suspend"):
     user: str = "root@pam"
 
 
-class ResumeGuest(Request, tag="guest.resume"):
-    """→ {upid}"""
-
+class ResumeGuest(Request[TaskStarted], tag="guest.resume"):
     vmid: int
     user: str = "root@pam"
 
 
-# --- what is said to it -----------------------------------------------------------------------------------------------
-
-
-class AskAgent(Request, tag="guest.agent"):
-    """→ what QEMU's agent in the guest answers to a command that tells something, or to `ping`; names without their
-    `guest-`. Raises TaskFailed in the words programs look for where it cannot answer."""
+class AskAgent(Request[object], tag="guest.agent"):
+    """The guest agent's response to a read-only command, which is named without `guest-`."""
 
     vmid: int
     command: str
     user: str = "root@pam"
 
 
-class SendKey(Request, tag="guest.key"):
-    """→ null. `key` as QEMU names them: `ret`, `ctrl-alt-delete`. A secret, for so are passwords typed."""
+class SendKey(Request[None], tag="guest.key"):
+    """`key` is a QEMU key name such as `ctrl-alt-delete`. It is secret because it may be part of a password."""
 
     vmid: int
     key: Secret
     user: str = "root@pam"
 
 
-# --- all of a node ----------------------------------------------------------------------------------------------------
-
-
-class StartGuests(Request, tag="guest.start-all"):
-    """→ {upid}: those of this node that are to start with it, or `vmids`, in their order; with `force` also others."""
+class StartGuests(Request[TaskStarted], tag="guest.start-all"):
+    """Start this node's guests, or `vmids`, in startup order. Without `force`, only those with `onboot`."""
 
     vmids: list[int] = []
     force: bool = False
     user: str = "root@pam"
 
 
-class EndGuests(Request, tag="guest.end-all"):
-    """→ {upid}: those of this node that run, or `vmids`, in their order backwards. `force` pulls the plug of those that
-    did not end in time."""
+class EndGuests(Request[TaskStarted], tag="guest.end-all"):
+    """Shut down this node's guests, or `vmids`, in reverse order. `force` stops those that time out."""
 
     vmids: list[int] = []
     timeout_s: int = 180
@@ -353,32 +418,27 @@ class EndGuests(Request, tag="guest.end-all"):
     user: str = "root@pam"
 
 
-# --- those made in libvirt --------------------------------------------------------------------------------------------
-
-
-class ForeignGuests(Request, tag="guest.foreign"):
-    """→ [{uuid, name, status, obstacles: [sentence]}]: the machines of this host's libvirt that are no guests."""
-
+class ForeignGuests(Request[list[UnmanagedGuest]], tag="guest.foreign"):
     user: str = "root@pam"
 
 
-class AdoptGuest(Request, tag="guest.adopt"):
-    """→ {vmid}: it is a guest now, and was not touched. Its hardware cannot be changed until it is converted."""
+class AdoptGuest(Request[GuestId], tag="guest.adopt"):
+    """Manage a libvirt VM or LXC container as it is. Its hardware is read-only until it is converted."""
 
     uuid: str
     vmid: int | None = None
     user: str = "root@pam"
 
 
-class GiveGuestBack(Request, tag="guest.give-back"):
-    """→ {upid}: an adopted machine is libvirt's again, and runs on."""
+class GiveGuestBack(Request[TaskStarted], tag="guest.give-back"):
+    """Return an adopted guest to libvirt or LXC. It keeps running."""
 
     vmid: int
     user: str = "root@pam"
 
 
-class ConvertGuest(Request, tag="guest.convert"):
-    """→ {upid}: a stopped adopted machine becomes one like any other; its files are copied to `storage`."""
+class ConvertGuest(Request[TaskStarted], tag="guest.convert"):
+    """Convert a stopped, adopted VM to a regular one. Its disks are copied to `storage`."""
 
     vmid: int
     storage: str = "local"

@@ -1,27 +1,84 @@
-"""Requests that move machines between nodes, each asked of the node they are on. Rules as in `guest_requests.py`.
-
-A hindrance is {cause, way_out}, a forecast {size, duration_s, pause_s, slowed}. Sizes are in bytes.
-"""
+"""Requests that migrate guests. Each must be sent to the source node. Sizes are in bytes."""
 
 from __future__ import annotations
 
+from typing import Literal, TypedDict
+
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 
 
-class PlanMigration(Request, tag="guest.migration-plan"):
-    """→ {running, local_disks: [{volid, size, cdrom}], devices: [key], common_cpu, has_cpu, nodes: [{node, memory_free,
-    hindrances, warnings, missing_storages}], target, forecast}. The best node is first, and the `target` where none is
-    given; the forecast is null where something hinders."""
+class Blocker(TypedDict):
+    cause: str
+    way_out: str
 
+
+class LocalDisk(TypedDict):
+    volid: str
+    size: int
+    cdrom: int
+
+
+class TargetNode(TypedDict):
+    node: str
+    memory_free: int
+    missing_storages: list[str]
+    hindrances: list[Blocker]
+    warnings: list[Blocker]
+
+
+class Estimate(TypedDict):
+    size: int
+    duration_s: float
+    pause_s: float
+    slowed: bool  # the guest would be throttled
+
+
+class MigrationPlan(TypedDict):
+    running: bool
+    devices: list[str]
+    has_cpu: bool
+    local_disks: list[LocalDisk]
+    common_cpu: str
+    nodes: list[TargetNode]  # the best first
+    target: str  # the requested node, or else the best
+    forecast: Estimate | None  # None if the migration is blocked
+
+
+class Recommendation(TypedDict):
+    vmid: int
+    target: str
+    frees: int
+
+
+class PlacementStatus(TypedDict):
+    memory: float  # the share in use
+    automatic: bool
+    maintenance: Literal["", "on", "ending"]
+    advice: Recommendation | None
+
+
+class PlannedMigration(TypedDict):
+    vmid: int
+    name: str
+    running: int
+    restarts: int
+    target: str
+    size: int
+    hindrances: list[Blocker]
+
+
+class PlanMigration(Request[MigrationPlan], tag="guest.migration-plan"):
     vmid: int
     target: str = ""
     storages: str = ""
     user: str = "root@pam"
 
 
-class MigrateGuest(Request, tag="guest.migrate"):
-    """→ {upid}. A running machine takes `online`. `storages`: one for all its local disks, or pairs like `local:fast`.
-    A running container is restarted, and has `shutdown_s` to end. Raises Conflict with all that hinders."""
+class MigrateGuest(Request[TaskStarted], tag="guest.migrate"):
+    """A running guest requires `online`; a container is then restarted. Raises Conflict with all blockers.
+
+    `storages` is one storage for all local disks, or pairs like `local:fast`."""
 
     vmid: int
     target: str
@@ -32,8 +89,8 @@ class MigrateGuest(Request, tag="guest.migrate"):
     shutdown_s: int = 180
 
 
-class MigrateGuests(Request, tag="guest.migrate-all"):
-    """→ {upid}: `vmids`, or all that `user` may migrate, `workers` at a time."""
+class MigrateGuests(Request[TaskStarted], tag="guest.migrate-all"):
+    """Migrate `vmids`, or all guests that `user` may migrate, `workers` at a time."""
 
     target: str
     vmids: list[int] = []
@@ -41,29 +98,27 @@ class MigrateGuests(Request, tag="guest.migrate-all"):
     user: str = "root@pam"
 
 
-class Placement(Request, tag="placement"):
-    """→ {memory: the share in use, maintenance: ""|on|ending, automatic, advice: null | {vmid, target, frees}}."""
-
+class Placement(Request[PlacementStatus], tag="placement"):
     user: str = "root@pam"
 
 
-class SwitchBalance(Request, tag="placement.balance"):
-    """→ null: whether this node follows its own advice."""
+class SwitchBalance(Request[None], tag="placement.balance"):
+    """Set whether this node applies its own recommendation."""
 
     automatic: bool
     user: str = "root@pam"
 
 
-class PlanMaintenance(Request, tag="maintenance.plan"):
-    """→ [{vmid, name, running, restarts, target, size, hindrances}], in the order in which they would go."""
+class PlanMaintenance(Request[list[PlannedMigration]], tag="maintenance.plan"):
+    """In the order in which the guests would migrate."""
 
     stopped: bool = False
     restart: bool = False
     user: str = "root@pam"
 
 
-class BeginMaintenance(Request, tag="maintenance.begin"):
-    """→ {upid}: the running machines leave, with `stopped` all. The task fails when one has not by the deadline."""
+class BeginMaintenance(Request[TaskStarted], tag="maintenance.begin"):
+    """Migrate the running guests away, or all with `stopped`. The task fails if any is left at the deadline."""
 
     stopped: bool = False
     restart: bool = False  # running containers as well
@@ -72,8 +127,8 @@ class BeginMaintenance(Request, tag="maintenance.begin"):
     user: str = "root@pam"
 
 
-class EndMaintenance(Request, tag="maintenance.end"):
-    """→ {upid}. Raises Conflict for a node that is not in maintenance."""
+class EndMaintenance(Request[TaskStarted], tag="maintenance.end"):
+    """Raises Conflict if the node is not in maintenance mode."""
 
     bring_back: bool = True
     workers: int | None = None

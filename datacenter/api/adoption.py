@@ -1,10 +1,10 @@
-"""/nodes/{node}/foreign-guests: what was made in the host's libvirt or LXC, and its adoption. Quire's own."""
+"""/nodes/{node}/foreign-guests: unmanaged libvirt and LXC guests, and their adoption. A Quire extension."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow
@@ -33,21 +33,21 @@ class ForeignRow(OpenRow, kw_only=True):
     obstacles: list[str]
 
 
-async def listing(call: Call, _asked: OfNode) -> Any:
-    return await gateway.call(ask.ForeignGuests(call.user), timeout_s=TASK_TIMEOUT_S)
+async def listing(call: Call, _params: OfNode) -> list[requests.UnmanagedGuest]:
+    return await gateway.call(requests.ForeignGuests(call.user), timeout_s=TASK_TIMEOUT_S)
 
 
-async def adopt(call: Call, asked: AdoptParameters) -> int:
-    told = await gateway.call(ask.AdoptGuest(asked.uuid, asked.vmid, call.user), timeout_s=TASK_TIMEOUT_S)
-    return int(told["vmid"])
+async def adopt(call: Call, params: AdoptParameters) -> int:
+    result = await gateway.call(requests.AdoptGuest(params.uuid, params.vmid, call.user), timeout_s=TASK_TIMEOUT_S)
+    return result["vmid"]
 
 
-async def give_back(call: Call, asked: OfGuest) -> str:
-    return await begun(ask.GiveGuestBack(asked.vmid, call.user))
+async def give_back(call: Call, params: OfGuest) -> str:
+    return await begun(requests.GiveGuestBack(params.vmid, call.user))
 
 
-async def convert(call: Call, asked: ConvertParameters) -> str:
-    return await begun(ask.ConvertGuest(asked.vmid, asked.storage, call.user))
+async def convert(call: Call, params: ConvertParameters) -> str:
+    return await begun(requests.ConvertGuest(params.vmid, params.storage, call.user))
 
 
 ENDPOINTS = (

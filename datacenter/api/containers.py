@@ -1,13 +1,15 @@
-"""/nodes/{node}/lxc: the calls in which containers differ from machines, and those that are the same."""
+"""/nodes/{node}/lxc: container endpoints, derived from those for VMs where they are the same."""
 
 from __future__ import annotations
+
+from cluster.control.container_requests import Interface
 
 from dataclasses import replace
 from typing import Any
 
 import msgspec
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from cluster.control.container_requests import ContainerInterfaces, CreateContainer
 from cluster.control.migration_requests import MigrateGuest
 from cluster.secret import Secret
@@ -96,73 +98,73 @@ class ContainerInterface(OpenRow, kw_only=True):
     hwaddr: str
 
 
-async def listing(call: Call, asked: guests.ListParameters) -> list[dict[str, Any]]:
-    return [row | {"type": "lxc"} for row in await guests.machines(call, asked, "lxc")]
+async def listing(call: Call, params: guests.ListParameters) -> list[dict[str, Any]]:
+    return [row | {"type": "lxc"} for row in await guests.machines(call, params, "lxc")]
 
 
-async def current(call: Call, asked: OfGuest) -> dict[str, Any]:
-    row = await guests.current(call, asked)
+async def current(call: Call, params: OfGuest) -> dict[str, Any]:
+    row = await guests.current(call, params)
     del row["qmpstatus"]
     return row | {"type": "lxc"}
 
 
-async def create(call: Call, asked: Any) -> str:
-    if asked.restore:
+async def create(call: Call, params: Any) -> str:
+    if params.restore:
         return await guest_settings.restore(
-            call, asked, asked.ostemplate, "lxc", ignore_errors=asked.ignore_unpack_errors
+            call, params, params.ostemplate, "lxc", ignore_errors=params.ignore_unpack_errors
         )
     request = CreateContainer(
-        asked.ostemplate, given(asked), asked.vmid, asked.storage or "local", Secret(asked.password or ""),
-        asked.ssh_public_keys or "", asked.start, call.user,
+        params.ostemplate, given(params), params.vmid, params.storage or "local", Secret(params.password or ""),
+        params.ssh_public_keys or "", params.start, call.user,
     )  # fmt: skip
-    return await made_in_pool(call, request, asked.pool)
+    return await made_in_pool(call, request, params.pool)
 
 
-async def clone(call: Call, asked: ContainerClone) -> str:
-    return await guest_settings.clone(call, msgspec.structs.replace(asked, name=asked.hostname or asked.name))
+async def clone(call: Call, params: ContainerClone) -> str:
+    return await guest_settings.clone(call, msgspec.structs.replace(params, name=params.hostname or params.name))
 
 
-async def template(call: Call, asked: OfGuest) -> None:
-    await gateway.call(ask.MakeTemplate(asked.vmid, call.user))
+async def template(call: Call, params: OfGuest) -> None:
+    await gateway.call(requests.MakeTemplate(params.vmid, call.user))
 
 
-async def destroy(call: Call, asked: ContainerDestruction) -> str:
-    return await begun(ask.DestroyGuest(asked.vmid, asked.for_good, asked.force, call.user, asked.purge))
+async def destroy(call: Call, params: ContainerDestruction) -> str:
+    return await begun(requests.DestroyGuest(params.vmid, params.for_good, params.force, call.user, params.purge))
 
 
-async def move(call: Call, asked: VolumeMove) -> str:
-    same = {name: value for name, value in msgspec.structs.asdict(asked).items() if not name.endswith("volume")}
-    moved = guest_disks.MoveParameters(disk=asked.volume, target_disk=asked.target_volume, **same)
+async def move(call: Call, params: VolumeMove) -> str:
+    same = {name: value for name, value in msgspec.structs.asdict(params).items() if not name.endswith("volume")}
+    moved = guest_disks.MoveParameters(disk=params.volume, target_disk=params.target_volume, **same)
     return await guest_disks.move(call, moved)
 
 
-async def planned(call: Call, asked: migration.PlanParameters) -> dict[str, Any]:
-    told = await migration.planned(call, asked)
-    return told | {"allowed-nodes": told["allowed_nodes"], "not-allowed-nodes": told["not_allowed_nodes"]}
+async def planned(call: Call, params: migration.PlanParameters) -> dict[str, Any]:
+    found = await migration.planned(call, params)
+    return found | {"allowed-nodes": found["allowed_nodes"], "not-allowed-nodes": found["not_allowed_nodes"]}
 
 
-async def migrate(call: Call, asked: ContainerMigration) -> str:
-    storages = asked.target_storage or ""
+async def migrate(call: Call, params: ContainerMigration) -> str:
+    storages = params.target_storage or ""
     return await begun(
-        MigrateGuest(asked.vmid, asked.target, asked.restart, storages, asked.bwlimit, call.user, asked.timeout or 180)
+        MigrateGuest(params.vmid, params.target, params.restart, storages, params.bwlimit, call.user, params.timeout or 180)
     )
 
 
-async def interfaces(call: Call, asked: OfGuest) -> list[dict[str, Any]] | None:
-    found = await gateway.call(ContainerInterfaces(asked.vmid, call.user), timeout_s=TASK_TIMEOUT_S)
+async def interfaces(call: Call, params: OfGuest) -> list[dict[str, Any]] | None:
+    found = await gateway.call(ContainerInterfaces(params.vmid, call.user), timeout_s=TASK_TIMEOUT_S)
     return None if found is None else list(map(_interface, found))
 
 
-def _interface(told: dict[str, Any]) -> dict[str, Any]:
-    addresses, hardware = told.get("addr_info", []), told.get("address", "")
+def _interface(found: Interface) -> dict[str, Any]:
+    addresses, hardware = found.get("addr_info", []), found.get("address", "")
     return {
-        "name": told["ifname"], "hwaddr": hardware, "hardware-address": hardware,
+        "name": found["ifname"], "hwaddr": hardware, "hardware-address": hardware,
         **{each["family"]: f"{each['local']}/{each['prefixlen']}" for each in reversed(addresses)},
         "ip-addresses": [
             {"ip-address": each["local"], "ip-address-type": each["family"], "prefix": each["prefixlen"]}
             for each in addresses
         ],
-    }  # fmt: skip
+    }
 
 
 def _as_for_machines(method: str, below: str, **different: Any) -> Endpoint:

@@ -1,12 +1,12 @@
-"""/nodes/{node}/deleted-guests: machines that were deleted lately, what they cost, and how they come back."""
+"""/nodes/{node}/deleted-guests: the trash."""
 
 from __future__ import annotations
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Row
-from datacenter.api.guests import TASK_TIMEOUT_S, OfGuest, OfNode
+from datacenter.api.guests import begun, TASK_TIMEOUT_S, OfGuest, OfNode
 from datacenter.api.permission import SIGNED_IN, perm
 from datacenter.api.types import Upid
 
@@ -25,16 +25,16 @@ class DeletedRow(Row, kw_only=True):
     used: int
 
 
-async def listing(call: Call, _asked: OfNode) -> list[DeletedRow]:
-    return [DeletedRow(**row) for row in await gateway.call(ask.DeletedGuests(call.user), timeout_s=TASK_TIMEOUT_S)]
+async def listing(call: Call, _params: OfNode) -> list[DeletedRow]:
+    return [DeletedRow(**row) for row in await gateway.call(requests.DeletedGuests(call.user), timeout_s=TASK_TIMEOUT_S)]
 
 
-async def restore(call: Call, asked: OfGuest) -> None:
-    await gateway.call(ask.RestoreGuest(asked.vmid, user=call.user), timeout_s=TASK_TIMEOUT_S)
+async def restore(call: Call, params: OfGuest) -> None:
+    await gateway.call(requests.RestoreGuest(params.vmid, user=call.user), timeout_s=TASK_TIMEOUT_S)
 
 
-async def purge(call: Call, asked: OfGuest) -> str:
-    return str((await gateway.call(ask.PurgeGuest(asked.vmid, user=call.user)))["upid"])
+async def purge(call: Call, params: OfGuest) -> str:
+    return await begun(requests.PurgeGuest(params.vmid, user=call.user))
 
 
 ENDPOINTS = (

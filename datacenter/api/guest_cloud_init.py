@@ -1,4 +1,4 @@
-"""/nodes/{node}/qemu/{vmid}/cloudinit: the disc that a new system reads at its first start."""
+"""/nodes/{node}/qemu/{vmid}/cloudinit: the cloud-init drive."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 from msgspec import UNSET, UnsetType
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Row
@@ -30,20 +30,20 @@ class ChangeRow(Row, kw_only=True):
     delete: int | UnsetType = UNSET
 
 
-async def changes(call: Call, asked: OfGuest) -> list[dict[str, Any]]:
-    rows = await gateway.call(ask.CloudInitChanges(asked.vmid, user=call.user))
+async def changes(call: Call, params: OfGuest) -> list[dict[str, Any]]:
+    rows = await gateway.call(requests.CloudInitChanges(params.vmid, user=call.user))
     return [
-        {name: typed(row["key"], told) if name in ("value", "pending") else told for name, told in row.items()}
+        {name: typed(str(row["key"]), str(value)) if name in ("value", "pending") else value for name, value in row.items()}
         for row in rows
     ]
 
 
-async def renew(call: Call, asked: OfGuest) -> None:
-    await gateway.call(ask.RenewCloudInit(asked.vmid, user=call.user), timeout_s=TASK_TIMEOUT_S)
+async def renew(call: Call, params: OfGuest) -> None:
+    await gateway.call(requests.RenewCloudInit(params.vmid, user=call.user), timeout_s=TASK_TIMEOUT_S)
 
 
-async def dump(call: Call, asked: DumpParameters) -> str:
-    return str(await gateway.call(ask.CloudInitDocument(asked.vmid, asked.type, user=call.user)))
+async def dump(call: Call, params: DumpParameters) -> str:
+    return await gateway.call(requests.CloudInitDocument(params.vmid, params.type, user=call.user))
 
 
 ENDPOINTS = (

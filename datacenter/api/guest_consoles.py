@@ -1,7 +1,7 @@
-"""/nodes/{node}/qemu/{vmid}/vncproxy, termproxy, spiceproxy and vncwebsocket: consoles as clients of the API open them.
+"""/nodes/{node}/qemu/{vmid}/vncproxy, termproxy, spiceproxy and vncwebsocket.
 
-A client asks for one, is told a port and a ticket, and comes with both to the same node's `vncwebsocket` within seconds
-(`datacenter/consoles/sockets.py`). Any node does, whichever has the machine; nothing listens at the port itself.
+A client gets a port and a ticket, and opens `vncwebsocket` on the same node with them within seconds
+(`datacenter/consoles/sockets.py`). Any node serves any guest. Nothing listens on the port itself.
 """
 
 from __future__ import annotations
@@ -59,24 +59,24 @@ class Port(Row, kw_only=True):
     port: str
 
 
-async def screen(call: Call, asked: ScreenParameters) -> Screen:
-    found = await gateway.call(OfferConsole(asked.vmid, user=call.user))
-    password = secrets.token_urlsafe(PASSWORD_CHARS)[:PASSWORD_CHARS] if asked.generate_password else UNSET
+async def screen(call: Call, params: ScreenParameters) -> Screen:
+    found = await gateway.call(OfferConsole(params.vmid, user=call.user))
+    password = secrets.token_urlsafe(PASSWORD_CHARS)[:PASSWORD_CHARS] if params.generate_password else UNSET
     if password:
         found["ticket"] = f"{password}:{found['ticket']}"
     return Screen(user=call.user, password=password, **found)
 
 
-async def terminal(call: Call, asked: TerminalParameters) -> Terminal:
-    found = await gateway.call(OfferConsole(asked.vmid, text=True, serial=asked.serial or "", user=call.user))
+async def terminal(call: Call, params: TerminalParameters) -> Terminal:
+    found = await gateway.call(OfferConsole(params.vmid, text=True, serial=params.serial or "", user=call.user))
     return Terminal(user=call.user, ticket=found["ticket"], port=found["port"], upid=found["upid"])
 
 
-async def spice(_call: Call, _asked: SpiceParameters) -> Any:
+async def spice(_call: Call, _params: SpiceParameters) -> Any:
     raise Conflict("no spice port: Quire shows screens by VNC alone, use vncproxy")
 
 
-async def no_socket(_call: Call, _asked: SocketParameters) -> Any:
+async def no_socket(_call: Call, _params: SocketParameters) -> Any:
     raise InvalidInput("this address is opened as a WebSocket: the headers Upgrade and Connection are missing")
 
 

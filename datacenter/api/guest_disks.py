@@ -1,4 +1,4 @@
-"""/nodes/{node}/qemu/{vmid}: its disks made larger, moved and taken out; and what can be done with them as they are."""
+"""/nodes/{node}/qemu/{vmid}: resizing, moving and detaching disks."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from typing import Literal
 
 import msgspec
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Row
-from datacenter.api.guests import AUDIT, GUEST, TASK_TIMEOUT_S, OfGuest, post
+from datacenter.api.guests import begun, AUDIT, GUEST, TASK_TIMEOUT_S, OfGuest, post
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import perm
@@ -56,28 +56,27 @@ class Feature(Row, kw_only=True):
     nodes: list[str]
 
 
-async def resize(call: Call, asked: ResizeParameters) -> str:
-    request = ask.ResizeDisk(asked.vmid, asked.disk, asked.size, asked.digest or "", user=call.user)
-    return str((await gateway.call(request))["upid"])
+async def resize(call: Call, params: ResizeParameters) -> str:
+    return await begun(requests.ResizeDisk(params.vmid, params.disk, params.size, params.digest or "", user=call.user))
 
 
-async def unlink(call: Call, asked: UnlinkParameters) -> None:
-    request = ask.ChangeGuest(asked.vmid, delete=listed(asked.idlist), force=asked.force, user=call.user)
+async def unlink(call: Call, params: UnlinkParameters) -> None:
+    request = requests.ChangeGuest(params.vmid, delete=listed(params.idlist), force=params.force, user=call.user)
     await gateway.call(request, timeout_s=TASK_TIMEOUT_S)
 
 
-async def move(call: Call, asked: MoveParameters) -> str:
-    if (asked.storage is None) == (asked.target_vmid is None):
+async def move(call: Call, params: MoveParameters) -> str:
+    if (params.storage is None) == (params.target_vmid is None):
         raise InvalidInput(HEADLINE, fields={"storage": "either a storage or a target-vmid is needed"})
-    request = ask.MoveDisk(
-        asked.vmid, asked.disk, asked.storage or "", asked.format or "", asked.delete, asked.target_vmid,
-        asked.target_disk or "", asked.digest or "", user=call.user,
+    request = requests.MoveDisk(
+        params.vmid, params.disk, params.storage or "", params.format or "", params.delete, params.target_vmid,
+        params.target_disk or "", params.digest or "", user=call.user,
     )  # fmt: skip
-    return str((await gateway.call(request))["upid"])
+    return await begun(request)
 
 
-async def feature(call: Call, asked: FeatureParameters) -> Feature:
-    found = await gateway.call(ask.GuestFeature(asked.vmid, asked.feature, asked.snapname or "", user=call.user))
+async def feature(call: Call, params: FeatureParameters) -> Feature:
+    found = await gateway.call(requests.GuestFeature(params.vmid, params.feature, params.snapname or "", user=call.user))
     return Feature(has=1 if found["has"] else 0, nodes=found["nodes"])
 
 

@@ -1,13 +1,15 @@
-"""/nodes/{node}/qemu/{vmid}/config, and what makes, clones and deletes machines. Each key is a parameter."""
+"""/nodes/{node}/qemu/{vmid}/config, and creating, cloning and deleting VMs. Each config key is a parameter."""
 
 from __future__ import annotations
+
+from cluster.control.request import Request
 
 from typing import Any, Literal
 
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from cluster.control.backup_requests import RestoreBackup
 from cluster.control.storage_requests import PoolChange
 from cluster.errors import InvalidInput
@@ -16,7 +18,7 @@ from cluster.guests.keys import Kind
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
-from datacenter.api.guests import AUDIT, GUEST, PATH, TASK_TIMEOUT_S, OfGuest, OfNode, post
+from datacenter.api.guests import begun, AUDIT, GUEST, PATH, TASK_TIMEOUT_S, OfGuest, OfNode, post
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import Within, perm
@@ -135,41 +137,41 @@ class PendingRow(Row, kw_only=True):
     delete: int | UnsetType = UNSET
 
 
-async def create(call: Call, asked: Any) -> str:
-    if asked.archive:
-        return await restore(call, asked, asked.archive, "qemu", live=asked.live_restore)
-    request = ask.CreateGuest(given(asked), asked.vmid, asked.start, user=call.user)
-    return await made_in_pool(call, request, asked.pool)
+async def create(call: Call, params: Any) -> str:
+    if params.archive:
+        return await restore(call, params, params.archive, "qemu", live=params.live_restore)
+    request = requests.CreateGuest(given(params), params.vmid, params.start, user=call.user)
+    return await made_in_pool(call, request, params.pool)
 
 
-async def restore(call: Call, asked: Any, archive: str, type_: str, **more: Any) -> str:
+async def restore(call: Call, params: Any, archive: str, type_: str, **more: Any) -> str:
     request = RestoreBackup(
-        archive, type_, asked.vmid, given(asked), asked.storage or "", asked.force, asked.unique, asked.start,
-        limit_kib_s=asked.bwlimit or 0, user=call.user, **more,
+        archive, type_, params.vmid, given(params), params.storage or "", params.force, params.unique, params.start,
+        limit_kib_s=params.bwlimit or 0, user=call.user, **more,
     )  # fmt: skip
-    return await made_in_pool(call, request, asked.pool)
+    return await made_in_pool(call, request, params.pool)
 
 
-async def made_in_pool(call: Call, request: Any, pool: str | None) -> str:
+async def made_in_pool(call: Call, request: Request[requests.GuestCreated], pool: str | None) -> str:
     made = await gateway.call(request, timeout_s=TASK_TIMEOUT_S)
     if pool:
         await gateway.call(PoolChange(call.user, pool, vms=[str(made["vmid"])]))
-    return str(made["upid"])
+    return made["upid"]
 
 
-async def config(call: Call, asked: ConfigParameters) -> dict[str, Any]:
-    found = await gateway.call(ask.GuestConfig(asked.vmid, asked.snapshot or "", user=call.user))
+async def config(call: Call, params: ConfigParameters) -> dict[str, Any]:
+    found = await gateway.call(requests.GuestConfig(params.vmid, params.snapshot or "", user=call.user))
     values = dict(found["values"])
-    if not asked.current and not asked.snapshot:
+    if not params.current and not params.snapshot:
         for key in listed(found["pending"].get("delete", "")):
             values.pop(key, None)
         values |= {key: value for key, value in found["pending"].items() if key != "delete"}
-    more = {name: found[name] for name in ("digest", "lxc") if found.get(name)}
+    more = {name: found.get(name) for name in ("digest", "lxc") if found.get(name)}
     return {key: typed(key, value, found["type"]) for key, value in values.items()} | more
 
 
-async def pending(call: Call, asked: OfGuest) -> list[dict[str, Any]]:
-    found = await gateway.call(ask.GuestConfig(asked.vmid, user=call.user))
+async def pending(call: Call, params: OfGuest) -> list[dict[str, Any]]:
+    found = await gateway.call(requests.GuestConfig(params.vmid, user=call.user))
     gone = listed(found["pending"].get("delete", ""))
     rows = []
     for key in sorted({*found["values"], *found["pending"]} - {"delete"}):
@@ -184,50 +186,49 @@ async def pending(call: Call, asked: OfGuest) -> list[dict[str, Any]]:
     return rows
 
 
-async def change(call: Call, asked: Any) -> None:
+async def change(call: Call, params: Any) -> None:
     """`delete=lock` alone takes away a lock that no task holds any more."""
-    if listed(asked.delete or "") == ["lock"]:
-        await gateway.call(ask.UnlockGuest(asked.vmid, user=call.user))
+    if listed(params.delete or "") == ["lock"]:
+        await gateway.call(requests.UnlockGuest(params.vmid, user=call.user))
         return
-    await gateway.call(_change_request(call, asked, background=False), timeout_s=TASK_TIMEOUT_S)
+    await gateway.call(_change_request(call, params, background=False), timeout_s=TASK_TIMEOUT_S)
 
 
-async def change_later(call: Call, asked: Any) -> str:
-    found = await gateway.call(_change_request(call, asked, background=True), timeout_s=TASK_TIMEOUT_S)
-    return str(found["upid"])
+async def change_later(call: Call, params: Any) -> str:
+    found = await gateway.call(_change_request(call, params, background=True), timeout_s=TASK_TIMEOUT_S)
+    return found["upid"]
 
 
-def _change_request(call: Call, asked: Any, background: bool) -> ask.ChangeGuest:
-    delete, revert = listed(asked.delete or ""), listed(asked.revert or "")
-    values = given(asked)
+def _change_request(call: Call, params: Any, background: bool) -> requests.ChangeGuest:
+    delete, revert = listed(params.delete or ""), listed(params.revert or "")
+    values = given(params)
     if not values and not delete and not revert:
         raise InvalidInput(HEADLINE, fields={"delete": "there is nothing to change"})
-    return ask.ChangeGuest(
-        asked.vmid, values, delete, revert, asked.digest or "", asked.force, background, user=call.user
+    return requests.ChangeGuest(
+        params.vmid, values, delete, revert, params.digest or "", params.force, background, user=call.user
     )
 
 
-async def clone(call: Call, asked: CloneParameters) -> str:
-    request = ask.CloneGuest(
-        asked.vmid, asked.newid, asked.name or "", asked.description or "", asked.full, asked.storage or "",
-        asked.format or "", asked.snapname or "", asked.target or "", user=call.user,
+async def clone(call: Call, params: CloneParameters) -> str:
+    request = requests.CloneGuest(
+        params.vmid, params.newid, params.name or "", params.description or "", params.full, params.storage or "",
+        params.format or "", params.snapname or "", params.target or "", user=call.user,
     )  # fmt: skip
-    return await made_in_pool(call, request, asked.pool)
+    return await made_in_pool(call, request, params.pool)
 
 
-async def template(call: Call, asked: TemplateParameters) -> str:
-    return str((await gateway.call(ask.MakeTemplate(asked.vmid, user=call.user)))["upid"])
+async def template(call: Call, params: TemplateParameters) -> str | None:
+    started = await gateway.call(requests.MakeTemplate(params.vmid, user=call.user))
+    return started["upid"] if started else None
 
 
-async def destroy(call: Call, asked: DestroyParameters) -> str:
-    return str(
-        (await gateway.call(ask.DestroyGuest(asked.vmid, asked.for_good, user=call.user, purge=asked.purge)))["upid"]
-    )
+async def destroy(call: Call, params: DestroyParameters) -> str:
+    return await begun(requests.DestroyGuest(params.vmid, params.for_good, user=call.user, purge=params.purge))
 
 
-def given(asked: Any) -> dict[str, str]:
+def given(params: Any) -> dict[str, str]:
     """The config's keys as they stand in the file; SSH keys come percent-encoded once more and stay so."""
-    values = {key: getattr(asked, _field(key), None) for key in KEYS | CONTAINER_KEYS}
+    values = {key: getattr(params, _field(key), None) for key in KEYS | CONTAINER_KEYS}
     return {
         key: str(int(value)) if isinstance(value, bool) else str(value)
         for key, value in values.items()

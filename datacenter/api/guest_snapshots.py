@@ -1,4 +1,4 @@
-"""/nodes/{node}/qemu/{vmid}/snapshot: a machine as it was, and back to it."""
+"""/nodes/{node}/qemu/{vmid}/snapshot."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, UnsetType
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Row
 from datacenter.api.guest_settings import typed
-from datacenter.api.guests import AUDIT, GUEST, OfGuest, post
+from datacenter.api.guests import begun, AUDIT, GUEST, OfGuest, post
 from datacenter.api.permission import perm
 from datacenter.api.types import OptionText, Upid
 
@@ -56,33 +56,30 @@ class SnapshotRow(Row, kw_only=True):
     running: int | UnsetType = UNSET
 
 
-async def snapshots(call: Call, asked: OfGuest) -> list[dict[str, Any]]:
-    rows: list[dict[str, Any]] = await gateway.call(ask.GuestSnapshots(asked.vmid, user=call.user))
-    return rows
+async def snapshots(call: Call, params: OfGuest) -> list[requests.Snapshot]:
+    return await gateway.call(requests.GuestSnapshots(params.vmid, user=call.user))
 
 
-async def take(call: Call, asked: TakeParameters) -> str:
-    request = ask.TakeSnapshot(asked.vmid, asked.snapname, asked.description or "", asked.vmstate, user=call.user)
-    return str((await gateway.call(request))["upid"])
+async def take(call: Call, params: TakeParameters) -> str:
+    request = requests.TakeSnapshot(params.vmid, params.snapname, params.description or "", params.vmstate, user=call.user)
+    return await begun(request)
 
 
-async def delete(call: Call, asked: DeleteParameters) -> str:
-    request = ask.DeleteSnapshot(asked.vmid, asked.snapname, asked.force, user=call.user)
-    return str((await gateway.call(request))["upid"])
+async def delete(call: Call, params: DeleteParameters) -> str:
+    return await begun(requests.DeleteSnapshot(params.vmid, params.snapname, params.force, user=call.user))
 
 
-async def rollback(call: Call, asked: RollbackParameters) -> str:
-    request = ask.RollBack(asked.vmid, asked.snapname, asked.start, user=call.user)
-    return str((await gateway.call(request))["upid"])
+async def rollback(call: Call, params: RollbackParameters) -> str:
+    return await begun(requests.RollBack(params.vmid, params.snapname, params.start, user=call.user))
 
 
-async def config(call: Call, asked: OfSnapshot) -> dict[str, Any]:
-    found = await gateway.call(ask.GuestConfig(asked.vmid, asked.snapname, user=call.user))
+async def config(call: Call, params: OfSnapshot) -> dict[str, Any]:
+    found = await gateway.call(requests.GuestConfig(params.vmid, params.snapname, user=call.user))
     return {key: typed(key, value, found["type"]) for key, value in found["values"].items()}
 
 
-async def describe(call: Call, asked: DescribeParameters) -> None:
-    await gateway.call(ask.DescribeSnapshot(asked.vmid, asked.snapname, asked.description or "", user=call.user))
+async def describe(call: Call, params: DescribeParameters) -> None:
+    await gateway.call(requests.DescribeSnapshot(params.vmid, params.snapname, params.description or "", user=call.user))
 
 
 ONE = f"{GUEST}/snapshot/{{snapname}}"

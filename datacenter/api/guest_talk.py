@@ -1,4 +1,4 @@
-"""/nodes/{node}/qemu/{vmid}/agent and sendkey: what is said to a running machine, and what it answers."""
+"""/nodes/{node}/qemu/{vmid}/agent and sendkey."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 from msgspec import Meta
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api.call import Call
@@ -17,7 +17,7 @@ from datacenter.api.permission import perm
 
 LISTENS = perm("/vms/{vmid}", "VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted", any=True)
 CONSOLE = perm("/vms/{vmid}", "VM.Console")
-_TOLD = {
+_COMMANDS = {
     "get-fsinfo": "List the file systems reported by the guest agent.",
     "get-host-name": "Get the host name reported by the guest agent.",
     "get-memory-block-info": "Get the memory block size reported by the guest agent.",
@@ -46,20 +46,20 @@ class Answer(OpenRow, kw_only=True):
 
 
 def _asking(command: str) -> Callable[[Call, OfGuest], Awaitable[dict[str, Any]]]:
-    async def answer(call: Call, asked: OfGuest) -> dict[str, Any]:
-        return {"result": await gateway.call(ask.AskAgent(asked.vmid, command, user=call.user))}
+    async def answer(call: Call, params: OfGuest) -> dict[str, Any]:
+        return {"result": await gateway.call(requests.AskAgent(params.vmid, command, user=call.user))}
 
     return answer
 
 
-async def press(call: Call, asked: KeyParameters) -> None:
-    await gateway.call(ask.SendKey(asked.vmid, Secret(asked.key), user=call.user))
+async def press(call: Call, params: KeyParameters) -> None:
+    await gateway.call(requests.SendKey(params.vmid, Secret(params.key), user=call.user))
 
 
 ENDPOINTS = (
     *(
         Endpoint("GET", f"{GUEST}/agent/{name}", text, _asking(name), LISTENS, OfGuest, Answer, on_node=True)
-        for name, text in _TOLD.items()
+        for name, text in _COMMANDS.items()
     ),
     Endpoint(
         "POST", f"{GUEST}/agent/ping", "Check whether the guest agent responds.", _asking("ping"), LISTENS, OfGuest,

@@ -1,4 +1,4 @@
-"""/nodes/{node}/qemu/{vmid}/rrddata: what a machine used over time, a row per step of the timeframe."""
+"""/nodes/{node}/qemu/{vmid}/rrddata: a guest's usage history."""
 
 from __future__ import annotations
 
@@ -27,10 +27,8 @@ MachinePoint: Any = msgspec.defstruct(
 )  # fmt: skip
 
 
-async def rrddata(call: Call, asked: UsageParameters) -> list[dict[str, Any]]:
-    request = GuestUsage(asked.vmid, asked.timeframe, asked.cf == "MAX", user=call.user)
-    rows: list[dict[str, Any]] = await gateway.call(request)
-    return rows
+async def rrddata(call: Call, params: UsageParameters) -> list[dict[str, float]]:
+    return await gateway.call(GuestUsage(params.vmid, params.timeframe, params.cf == "MAX", user=call.user))
 
 
 ENDPOINTS = (

@@ -1,17 +1,16 @@
-"""/nodes/{node}/qemu: the machines of a node, how each stands, and the turns of its life.
-
-What a machine is made of and how that is changed is `guest_settings.py`, its snapshots `guest_snapshots.py`, what is
-said to it `guest_talk.py`. Each call about one machine is answered by the node it lies on.
-"""
+"""/nodes/{node}/qemu: the list of VMs, their status and power actions."""
 
 from __future__ import annotations
+
+from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 
 from dataclasses import replace
 from typing import Any, Literal
 
 import msgspec
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from cluster.control.container_requests import GuestKind
 from cluster.errors import NotFound
 from datacenter import gateway
@@ -80,77 +79,77 @@ class GuestRow(OpenRow, kw_only=True):
     status: Literal["running", "stopped", "unknown"]
 
 
-async def machines(call: Call, asked: ListParameters, type_: str = "qemu") -> list[dict[str, Any]]:
-    rows = [row for row in await gateway.call(ask.Guests(call.user)) if row["node"] == asked.node]
+async def machines(call: Call, params: ListParameters, type_: str = "qemu") -> list[dict[str, Any]]:
+    rows = [row for row in await gateway.call(requests.Guests(call.user)) if row["node"] == params.node]
     return [listed_row(row) for row in rows if row["type"] == type_]
 
 
-async def current(call: Call, asked: OfGuest) -> dict[str, Any]:
-    """A guest that is gone is refused with the words its config's reader has."""
-    row = next((row for row in await gateway.call(ask.Guests(call.user)) if row["vmid"] == asked.vmid), None)
-    if row is None or row["node"] != asked.node:
-        raise NotFound(f"Configuration file 'nodes/{asked.node}/qemu-server/{asked.vmid}.conf' does not exist")
+async def current(call: Call, params: OfGuest) -> dict[str, Any]:
+    """A missing guest is reported with the same text as a missing config."""
+    row = next((row for row in await gateway.call(requests.Guests(call.user)) if row["vmid"] == params.vmid), None)
+    if row is None or row["node"] != params.node:
+        raise NotFound(f"Configuration file 'nodes/{params.node}/qemu-server/{params.vmid}.conf' does not exist")
     ha = {"managed": int(row["hastate"] != "ignored"), "state": row["hastate"]} if "hastate" in row else {"managed": 0}
     return listed_row(row) | {"ha": ha, "qmpstatus": row.get("qmpstatus", row["status"])}
 
 
-def listed_row(row: dict[str, Any]) -> dict[str, Any]:
-    """Without what a list of one node leaves out, and no `template` unless it is one."""
+def listed_row(row: requests.GuestStatus) -> dict[str, Any]:
+    """A node's list omits these fields, and `template` unless it is set."""
     dropped = {"node", "type", "qmpstatus", "pool"} | (set() if row.get("template") else {"template"})
     return {key: value for key, value in row.items() if key not in dropped and value is not None}
 
 
-async def start(call: Call, asked: StartParameters) -> str:
-    return await begun(ask.StartGuest(asked.vmid, asked.timeout, user=call.user))
+async def start(call: Call, params: StartParameters) -> str:
+    return await begun(requests.StartGuest(params.vmid, params.timeout, user=call.user))
 
 
-async def stop(call: Call, asked: StopParameters) -> str:
-    return await begun(ask.EndGuest(asked.vmid, "stop", asked.timeout, user=call.user, skip_lock=asked.skiplock))
+async def stop(call: Call, params: StopParameters) -> str:
+    return await begun(requests.EndGuest(params.vmid, "stop", params.timeout, user=call.user, skip_lock=params.skiplock))
 
 
-async def shutdown(call: Call, asked: ShutdownParameters) -> str:
-    request = ask.EndGuest(
-        asked.vmid, "shutdown", asked.timeout, asked.force_stop, user=call.user, skip_lock=asked.skiplock
+async def shutdown(call: Call, params: ShutdownParameters) -> str:
+    request = requests.EndGuest(
+        params.vmid, "shutdown", params.timeout, params.force_stop, user=call.user, skip_lock=params.skiplock
     )
     return await begun(request)
 
 
-async def reboot(call: Call, asked: Timed) -> str:
-    return await begun(ask.EndGuest(asked.vmid, "reboot", asked.timeout, user=call.user))
+async def reboot(call: Call, params: Timed) -> str:
+    return await begun(requests.EndGuest(params.vmid, "reboot", params.timeout, user=call.user))
 
 
-async def reset(call: Call, asked: Timed) -> str:
-    return await begun(ask.EndGuest(asked.vmid, "reset", user=call.user))
+async def reset(call: Call, params: Timed) -> str:
+    return await begun(requests.EndGuest(params.vmid, "reset", user=call.user))
 
 
-async def suspend(call: Call, asked: SuspendParameters) -> str:
-    return await begun(ask.SuspendGuest(asked.vmid, asked.todisk, asked.statestorage or "", user=call.user))
+async def suspend(call: Call, params: SuspendParameters) -> str:
+    return await begun(requests.SuspendGuest(params.vmid, params.todisk, params.statestorage or "", user=call.user))
 
 
-async def resume(call: Call, asked: ResumeParameters) -> str:
-    return await begun(ask.ResumeGuest(asked.vmid, user=call.user))
+async def resume(call: Call, params: ResumeParameters) -> str:
+    return await begun(requests.ResumeGuest(params.vmid, user=call.user))
 
 
-async def begun(request: Any) -> str:
-    return str((await gateway.call(request, timeout_s=TASK_TIMEOUT_S))["upid"])
+async def begun(request: Request[TaskStarted]) -> str:
+    return (await gateway.call(request, timeout_s=TASK_TIMEOUT_S))["upid"]
 
 
 def of_its_kind(endpoint: Endpoint) -> Endpoint:
-    """Below `qemu` a container does not exist, nor a machine below `lxc`."""
+    """A container is not found below `qemu`, nor a VM below `lxc`."""
     type_ = next((each for each in FOLDERS if f"/{each}/{{vmid}}" in endpoint.path), None)
     if type_ is None:
         return endpoint
 
-    async def checked(call: Call, asked: Any) -> Any:
-        if await gateway.call(GuestKind(asked.vmid, call.user)) not in (type_, None):
-            raise NotFound(f"Configuration file 'nodes/{asked.node}/{FOLDERS[type_]}/{asked.vmid}.conf' does not exist")
-        return await endpoint.handler(call, asked)
+    async def checked(call: Call, params: Any) -> Any:
+        if await gateway.call(GuestKind(params.vmid, call.user)) not in (type_, None):
+            raise NotFound(f"Configuration file 'nodes/{params.node}/{FOLDERS[type_]}/{params.vmid}.conf' does not exist")
+        return await endpoint.handler(call, params)
 
     return replace(endpoint, handler=checked)
 
 
 def post(path: str, summary: str, handler: Any, permission: Permission, parameters: Any) -> Endpoint:
-    """A call that begins a task on the guest's node."""
+    """An endpoint that starts a task on the guest's node."""
     return Endpoint("POST", GUEST + path, summary, handler, permission, parameters, Upid, on_node=True)
 
 

@@ -1,4 +1,4 @@
-"""Machines between nodes: `migrate` and `migrateall`, and Quire's own `maintenance` and `placement` of a node."""
+"""`migrate` and `migrateall`, and the Quire extensions `maintenance` and `placement`."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import Meta
 
-from cluster.control import migration_requests as ask
+from cluster.control import migration_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow
@@ -99,52 +99,52 @@ class PlacementRow(OpenRow, kw_only=True):
     maintenance: Literal["", "on", "ending"]
 
 
-async def planned(call: Call, asked: PlanParameters) -> dict[str, Any]:
-    request = ask.PlanMigration(asked.vmid, asked.target or "", asked.targetstorage or "", call.user)
-    told = await gateway.call(request, timeout_s=TASK_TIMEOUT_S)
+async def planned(call: Call, params: PlanParameters) -> dict[str, Any]:
+    request = requests.PlanMigration(params.vmid, params.target or "", params.targetstorage or "", call.user)
+    result = await gateway.call(request, timeout_s=TASK_TIMEOUT_S)
     return {
-        "running": int(told["running"]), "local_disks": told["local_disks"], "local_resources": told["devices"],
-        "allowed_nodes": sorted(each["node"] for each in told["nodes"] if not each["hindrances"]),
+        "running": int(result["running"]), "local_disks": result["local_disks"], "local_resources": result["devices"],
+        "allowed_nodes": sorted(each["node"] for each in result["nodes"] if not each["hindrances"]),
         "not_allowed_nodes": {
             each["node"]: {"unavailable_storages": each["missing_storages"]} if each["missing_storages"] else {}
-            for each in told["nodes"]
+            for each in result["nodes"]
         },
         "mapped-resources": [], "mapped-resource-info": {}, "has-dbus-vmstate": 0,
-        "plan": {key: told[key] for key in ("nodes", "target", "forecast", "common_cpu", "has_cpu")},
-    }  # fmt: skip
+        "plan": {key: result[key] for key in ("nodes", "target", "forecast", "common_cpu", "has_cpu")},
+    }
 
 
-async def migrate(call: Call, asked: MigrateParameters) -> str:
-    storages = asked.targetstorage or ""
-    return await begun(ask.MigrateGuest(asked.vmid, asked.target, asked.online, storages, asked.bwlimit, call.user))
+async def migrate(call: Call, params: MigrateParameters) -> str:
+    storages = params.targetstorage or ""
+    return await begun(requests.MigrateGuest(params.vmid, params.target, params.online, storages, params.bwlimit, call.user))
 
 
-async def migrate_all(call: Call, asked: MigrateAllParameters) -> str:
-    workers = asked.max_workers or asked.maxworkers
-    return await begun(ask.MigrateGuests(asked.target, guest_ids(asked.vms), workers, call.user))
+async def migrate_all(call: Call, params: MigrateAllParameters) -> str:
+    workers = params.max_workers or params.maxworkers
+    return await begun(requests.MigrateGuests(params.target, guest_ids(params.vms), workers, call.user))
 
 
-async def emptying(call: Call, asked: EmptyingParameters) -> Any:
-    return await gateway.call(ask.PlanMaintenance(asked.stopped, asked.restart, call.user), timeout_s=TASK_TIMEOUT_S)
+async def emptying(call: Call, params: EmptyingParameters) -> list[requests.PlannedMigration]:
+    return await gateway.call(requests.PlanMaintenance(params.stopped, params.restart, call.user), timeout_s=TASK_TIMEOUT_S)
 
 
-async def begin(call: Call, asked: BeginParameters) -> str:
+async def begin(call: Call, params: BeginParameters) -> str:
     return await begun(
-        ask.BeginMaintenance(asked.stopped, asked.restart, asked.max_workers, asked.minutes * 60, call.user)
+        requests.BeginMaintenance(params.stopped, params.restart, params.max_workers, params.minutes * 60, call.user)
     )
 
 
-async def end(call: Call, asked: EndParameters) -> str:
-    return await begun(ask.EndMaintenance(asked.bring_back, asked.max_workers, asked.minutes * 60, call.user))
+async def end(call: Call, params: EndParameters) -> str:
+    return await begun(requests.EndMaintenance(params.bring_back, params.max_workers, params.minutes * 60, call.user))
 
 
-async def placement(call: Call, asked: OfNode) -> dict[str, Any]:
-    told = await gateway.call(ask.Placement(call.user), timeout_s=TASK_TIMEOUT_S)
-    return {**told, "automatic": int(told["automatic"])}
+async def placement(call: Call, params: OfNode) -> dict[str, Any]:
+    result = await gateway.call(requests.Placement(call.user), timeout_s=TASK_TIMEOUT_S)
+    return {**result, "automatic": int(result["automatic"])}
 
 
-async def balance(call: Call, asked: BalanceParameters) -> None:
-    await gateway.call(ask.SwitchBalance(asked.automatic, call.user))
+async def balance(call: Call, params: BalanceParameters) -> None:
+    await gateway.call(requests.SwitchBalance(params.automatic, call.user))
 
 
 ENDPOINTS = (

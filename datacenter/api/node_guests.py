@@ -1,4 +1,4 @@
-"""/nodes/{node}/startall and stopall: every guest of a node, in their order."""
+"""/nodes/{node}/startall and stopall."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint
-from datacenter.api.guests import OfNode
+from datacenter.api.guests import begun, OfNode
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import Within
@@ -39,14 +39,12 @@ class StopAllParameters(OfNode, kw_only=True):
     max_workers: AtOnce | None = msgspec.field(default=None, name="max-workers")
 
 
-async def start_all(call: Call, asked: StartAllParameters) -> str:
-    request = ask.StartGuests(guest_ids(asked.vms), asked.force, user=call.user)
-    return str((await gateway.call(request))["upid"])
+async def start_all(call: Call, params: StartAllParameters) -> str:
+    return await begun(requests.StartGuests(guest_ids(params.vms), params.force, user=call.user))
 
 
-async def stop_all(call: Call, asked: StopAllParameters) -> str:
-    request = ask.EndGuests(guest_ids(asked.vms), asked.timeout, asked.force_stop, user=call.user)
-    return str((await gateway.call(request))["upid"])
+async def stop_all(call: Call, params: StopAllParameters) -> str:
+    return await begun(requests.EndGuests(guest_ids(params.vms), params.timeout, params.force_stop, user=call.user))
 
 
 def guest_ids(text: str | None) -> list[int]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from cluster.control.container_requests import Interface
+
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol
@@ -64,8 +66,8 @@ class ContainerHost(Protocol):
 
     async def console(self, guest_id: int, mode: str) -> Line: ...
 
-    async def interfaces(self, guest_id: int) -> list[dict[str, Any]]:
-        """As `ip -json address` has them."""
+    async def interfaces(self, guest_id: int) -> list[Interface]:
+        ...
 
     async def entering(self, guest_id: int) -> list[str]:
         """Put before a command of the host, this runs it in the container's network."""

@@ -5,6 +5,8 @@ Which run is read as liblxc reads it, from the sockets that their monitors liste
 
 from __future__ import annotations
 
+from cluster.control.container_requests import Interface
+
 import asyncio
 import contextlib
 import json
@@ -70,7 +72,7 @@ class LxcContainers:
         found = [(guest_id, each) for guest_id, each in (await self._all()).items() if each]
         return await asyncio.to_thread(lambda: [_usage(*each) for each in found]) if found else []
 
-    async def interfaces(self, guest_id: int) -> list[dict[str, Any]]:
+    async def interfaces(self, guest_id: int) -> list[Interface]:
         return list(json.loads(await self._run(*await self.entering(guest_id), "ip", "-json", "address")))
 
     async def entering(self, guest_id: int) -> list[str]:

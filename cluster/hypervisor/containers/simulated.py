@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from cluster.control.container_requests import Interface
+
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
@@ -18,7 +20,7 @@ from cluster.hypervisor.simulated import SimulatedHypervisor, address_of
 class SimulatedContainers:
     def __init__(self, now_s: Callable[[], float], problem: str = "") -> None:
         self.pretended, self._problem = SimulatedHypervisor(now_s), problem
-        self._nics: dict[int, list[dict[str, Any]]] = {}
+        self._nics: dict[int, list[Interface]] = {}
 
     async def abilities(self) -> Abilities:
         return Abilities(self._problem)
@@ -59,7 +61,7 @@ class SimulatedContainers:
     async def console(self, guest_id: int, mode: str) -> Line:
         return await self.pretended.console(guest_id, Path(mode))
 
-    async def interfaces(self, guest_id: int) -> list[dict[str, Any]]:
+    async def interfaces(self, guest_id: int) -> list[Interface]:
         return [_interface("lo", "00:00:00:00:00:00", "127.0.0.1/8"), *self._nics.get(guest_id, ())]
 
     async def entering(self, guest_id: int) -> list[str]:
@@ -80,13 +82,15 @@ class SimulatedContainers:
     flush = format = renew_identity = grow = close = _nothing
 
 
-def _nic(guest_id: int, number: int, options: Mapping[str, str]) -> dict[str, Any]:
+def _nic(guest_id: int, number: int, options: Mapping[str, str]) -> Interface:
     cidr = f"{address_of(guest_id, number)}/8" if options.get("ip") == "dhcp" else options.get("ip", "")
     return _interface(options.get("name", f"eth{number}"), options.get("hwaddr", "").lower(), cidr)
 
 
-def _interface(name: str, mac: str, cidr: str) -> dict[str, Any]:
-    """In the format of `ip -json address`."""
+def _interface(name: str, mac: str, cidr: str) -> Interface:
     address, _, prefix = cidr.partition("/")
-    addresses = [{"family": "inet", "local": address, "prefixlen": int(prefix)}] if prefix.isdecimal() else []
-    return {"ifname": name, "address": mac, "addr_info": addresses}
+    return {
+        "ifname": name,
+        "address": mac,
+        "addr_info": [{"family": "inet", "local": address, "prefixlen": int(prefix)}] if prefix.isdecimal() else [],
+    }

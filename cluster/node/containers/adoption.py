@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from cluster.control.guest_requests import UnmanagedGuest
+
 import asyncio
 from typing import Any
 
@@ -30,7 +32,7 @@ class ContainerAdoption:
         adopted = self._files.adopted(Kind.CONTAINER)
         return {each: name for each, name in adopted.items() if self._files.find(each).node == self._files.node}
 
-    async def rows(self) -> list[dict[str, Any]]:
+    async def rows(self) -> list[UnmanagedGuest]:
         return [
             {"uuid": PREFIX + each.name, "type": "lxc", "name": each.name, "status": each.run.value, "obstacles": []}
             for each in await self._host.foreign()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from cluster.control.guest_requests import UnmanagedGuest
+
 import asyncio
 from typing import Any
 
@@ -28,7 +30,7 @@ class Adoption:
         self._power, self._provisioning, self._turn = power, provisioning, asyncio.Lock()
         hypervisor.know(files.adopted)
 
-    async def rows(self) -> list[dict[str, Any]]:
+    async def rows(self) -> list[UnmanagedGuest]:
         if (await self._hypervisor.abilities()).problem:
             return []
         return [
@@ -37,7 +39,7 @@ class Adoption:
                 "obstacles": adoption.obstacles(each.xml, each.live_xml),
             }
             for each in sorted(await self._hypervisor.foreign(), key=lambda each: each.name)
-        ]  # fmt: skip
+        ]
 
     async def adopt(self, uuid: str, guest_id: int | None, user: str) -> int:
         """The file comes before libvirt forgets the machine, so one of them has it at any moment."""

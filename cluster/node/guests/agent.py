@@ -26,7 +26,7 @@ class GuestAgent:
     def __init__(self, files: GuestFiles, hypervisor: Hypervisor) -> None:
         self._files, self._hypervisor = files, hypervisor
 
-    async def ask(self, guest_id: int, command: str) -> Any:
+    async def ask(self, guest_id: int, command: str) -> object:
         if command not in TELLING:
             raise InvalidInput(
                 "The agent is not asked that.", fields={"command": f"one of {', '.join(sorted(TELLING))}"}

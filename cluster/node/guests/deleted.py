@@ -6,6 +6,8 @@ container's to `<id>-<when>-lxc.conf`. Its id is free at once; its images stay w
 
 from __future__ import annotations
 
+from cluster.control.guest_requests import DeletedGuest
+
 import asyncio
 import errno
 import logging
@@ -94,8 +96,7 @@ class DeletedGuests:
             raise NotFound(f"No deleted VM {guest_id} is kept on node '{self._files.node}'")
         return found
 
-    async def rows(self) -> list[dict[str, Any]]:
-        """With the bytes that each takes on the storages."""
+    async def rows(self) -> list[DeletedGuest]:
         return [
             {
                 "vmid": each.guest_id, "name": each.config.main.get(each.config.kind.name_key, f"VM {each.guest_id}"),
@@ -103,7 +104,7 @@ class DeletedGuests:
                 "used": sum([await self._disks.used(volume) for volume in own_volumes(each.config, each.guest_id)]),
             }
             for each in self.all()
-        ]  # fmt: skip
+        ]
 
     async def bring_back(self, guest_id: int, user: str) -> None:
         """With its id, addresses, disks and snapshots. Raises Conflict when another guest has the id by now."""

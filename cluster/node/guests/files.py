@@ -111,6 +111,17 @@ class GuestFiles:
         guest = self._store.tree.guests.get(guest_id)
         return KINDS.get(guest.kind) if guest else None
 
+    def is_container(self, guest_id: int) -> bool:
+        return self.kind(guest_id) is Kind.CONTAINER
+
+    def check_vm(self, guest_id: int) -> None:
+        if self.is_container(guest_id):
+            raise Conflict(Message("This action is not supported for containers."))
+
+    def check_native(self, guest_id: int) -> None:
+        """Raises Conflict for an adopted guest, whose hardware its config does not define."""
+        adoption.check_native(self.find(guest_id).config)
+
     def allowed_ids(self) -> range:
         """For new guests."""
         return allowed(self._store.tree.read(OPTIONS) or b"")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from cluster.control.guest_requests import ConfiguredGuest, InventoryRow
+
 from collections.abc import Callable, Container, Iterable, Mapping
 from functools import cache
 from typing import Any
@@ -12,7 +14,6 @@ from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.guests import addresses, listing
 from cluster.node.guests.files import GuestFiles
 
-Row = dict[str, Any]
 AGENT_PRIVILEGES = ("VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted")
 CACHE_S = 60  # a backup's status also changes with time
 
@@ -20,13 +21,13 @@ CACHE_S = 60  # a backup's status also changes with time
 class Inventory:
     """All open pages request the rows after a change, so they are computed once per version of the store."""
 
-    def __init__(self, files: GuestFiles, jobs: JobFiles, ha_state: Callable[[int], str]) -> None:
+    def __init__(self, files: GuestFiles, jobs: JobFiles, ha_state: Callable[[int], Mapping[str, str]]) -> None:
         self._files, self._jobs, self._ha_state = files, jobs, ha_state
         self._version: tuple[int, ...] = ()
-        self._rows: list[Row] = []
-        self._configured: dict[int, tuple[Mapping[str, str], Row]] = {}
+        self._rows: list[InventoryRow] = []
+        self._configured: dict[int, tuple[Mapping[str, str], ConfiguredGuest]] = {}
 
-    def all(self, now_s: float) -> list[Row]:
+    def all(self, now_s: float) -> list[InventoryRow]:
         """By ID. The rows are shared: do not change them."""
         tree = self._jobs.store.tree
         version = (id(tree), tree.version, int(now_s // CACHE_S))
@@ -35,11 +36,11 @@ class Inventory:
             self._configured = {row["vmid"]: self._configured[row["vmid"]] for row in self._rows}
         return self._rows
 
-    def one(self, guest_id: int, now_s: float) -> list[Row]:
+    def one(self, guest_id: int, now_s: float) -> list[InventoryRow]:
         """Empty if there is no such guest."""
         return self._build(self._jobs.guests(lambda each, _node: each == guest_id), now_s)
 
-    def _build(self, guests: list[coverage.Guest], now_s: float) -> list[Row]:
+    def _build(self, guests: list[coverage.Guest], now_s: float) -> list[InventoryRow]:
         job_file, adopted = self._jobs.read(), self._files.all_adopted()
         jobs = coverage.jobs_by_guest(job_file, guests)
         return [
@@ -48,19 +49,19 @@ class Inventory:
                 "node": guest.node,
                 "pool": guest.pool,
                 "adopted": guest.guest_id in adopted,
-                "ha": self._ha_state(guest.guest_id),
+                "ha": self._ha_state(guest.guest_id).get("hastate", ""),
                 "backup_s": guest.record.good.time if guest.record.good else 0,
                 "backup_status": coverage.standing(guest, jobs[guest.guest_id], job_file, now_s),
             }
             for guest in guests
         ]
 
-    def _from_config(self, guest: coverage.Guest) -> Row:
+    def _from_config(self, guest: coverage.Guest) -> ConfiguredGuest:
         guest_id, values, cached = guest.guest_id, guest.values, self._configured.get(guest.guest_id)
         if cached is None or cached[0] is not values:
             kind, values = Kind(guest.kind), dict(values)
             cpus, memory = listing.cores_and_memory(values)
-            row = {
+            row: ConfiguredGuest = {
                 "vmid": guest_id,
                 "type": kind.value,
                 "name": listing.name_of(guest_id, kind, values),
@@ -77,8 +78,8 @@ class Inventory:
 
 
 def visible(
-    rows: Iterable[Row], reported: Mapping[int, addresses.Addresses], privileges: Callable[[str], Container[str]]
-) -> list[Row]:
+    rows: Iterable[InventoryRow], reported: Mapping[int, addresses.Addresses], privileges: Callable[[str], Container[str]]
+) -> list[InventoryRow]:
     """What a user with these `privileges` by path may see. `reported` addresses replace configured ones."""
     may_see_pool = cache(lambda pool: "Pool.Audit" in privileges(f"/pool/{pool}"))
     found = []
@@ -86,7 +87,7 @@ def visible(
         held = privileges(f"/vms/{shared['vmid']}")
         if "VM.Audit" not in held:
             continue
-        row = dict(shared)
+        row = shared.copy()
         if row["pool"] and not may_see_pool(row["pool"]):
             row["pool"] = ""
         if row["type"] == Kind.CONTAINER.value or any(each in held for each in AGENT_PRIVILEGES):

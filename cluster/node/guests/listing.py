@@ -1,6 +1,8 @@
-"""Every guest of the cluster as lists have it: what its file says, and how its node told it stands. Pure."""
+"""A guest's row in lists, from its config and the state that its node reported. Pure."""
 
 from __future__ import annotations
+
+from cluster.control.guest_requests import GuestStatus
 
 from typing import Any
 
@@ -13,22 +15,42 @@ from cluster.guests.properties import parse_properties
 from cluster.model import MachineState, NodeState
 
 
-def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s: float) -> dict[str, Any]:
-    """As `Guests` answers. Of a node that tells nothing only the file's part is known."""
-    found: dict[str, Any] = {
-        "vmid": guest_id, "type": kind.value, "node": node.name if node else "",
-        "template": int(_is(values, "template")),
-        "name": name_of(guest_id, kind, values), "status": "unknown",
-    }  # fmt: skip
-    found |= {key: values[key] for key in ("lock", "tags") if values.get(key)}
+def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s: float) -> GuestStatus:
+    status = GuestStatus(
+        vmid=guest_id,
+        type=kind.value,
+        node=node.name if node else "",
+        template=int(values.get("template") == "1"),
+        name=name_of(guest_id, kind, values),
+        status="unknown",
+    )
+    for key in ("lock", "tags"):
+        if values.get(key):
+            status[key] = values[key]
     if node is None or not (node.online or node.local):
-        return found
-    cores, memory = cores_and_memory(values)
-    state = next((each for each in node.machines if each.guest_id == guest_id), None)
+        return status
+    cpus, memory = cores_and_memory(values)
+    state = next((each for each in node.machines if each.guest_id == guest_id), MachineState(0, "stopped", now_s))
+    is_running = state.run != "stopped"
     if kind is Kind.CONTAINER:
-        found["maxswap"] = whole(values.get("swap"), SWAP_MIB) << 20
-        cores = whole(values.get("cores"), int(node.sample.values.get("maxcpu", 1)) if node.sample else 1)
-    return found | _figures(state, cores, memory, boot_disk_size(values), now_s)
+        status["maxswap"] = whole(values.get("swap"), SWAP_MIB) << 20
+        cpus = whole(values.get("cores"), int(node.sample.values.get("maxcpu", 1)) if node.sample else 1)
+    return status | {
+        "status": "running" if is_running else "stopped",
+        "qmpstatus": state.run,
+        "cpus": cpus,
+        "cpu": round(state.cpu_cores / cpus, 4) if cpus else 0,
+        "maxmem": memory,
+        "maxdisk": boot_disk_size(values),
+        "disk": state.root_used,
+        "mem": (state.memory or min(state.memory_host, memory)) if is_running else 0,
+        "memhost": state.memory_host,
+        "uptime": int(now_s - state.since_s) if is_running else 0,
+        "diskread": state.disk_read,
+        "diskwrite": state.disk_written,
+        "netin": state.net_in,
+        "netout": state.net_out,
+    }
 
 
 def name_of(guest_id: int, kind: Kind, values: Values) -> str:
@@ -36,24 +58,10 @@ def name_of(guest_id: int, kind: Kind, values: Values) -> str:
 
 
 def cores_and_memory(values: Values) -> tuple[int, int]:
-    """What the machine has; memory in bytes."""
+    """The number of vCPUs, and the memory in bytes."""
     cores = whole(values.get("cores"), 1) * whole(values.get("sockets"), 1)
     memory = whole(parse_properties(values.get("memory", ""), "current").get("current"), MEMORY_MIB)
     return whole(values.get("vcpus"), cores), memory << 20
-
-
-def _figures(state: MachineState | None, cpus: int, memory: int, disk: int, now_s: float) -> dict[str, Any]:
-    if state is None:
-        state = MachineState(0, "stopped", now_s)
-    is_running = state.run != "stopped"
-    return {
-        "status": "running" if is_running else "stopped", "qmpstatus": state.run, "cpus": cpus,
-        "cpu": round(state.cpu_cores / cpus, 4) if cpus else 0, "maxmem": memory, "maxdisk": disk,
-        "disk": state.root_used,
-        "mem": (state.memory or min(state.memory_host, memory)) if is_running else 0, "memhost": state.memory_host,
-        "uptime": int(now_s - state.since_s) if is_running else 0, "diskread": state.disk_read,
-        "diskwrite": state.disk_written, "netin": state.net_in, "netout": state.net_out,
-    }  # fmt: skip
 
 
 def boot_disk_size(values: Values) -> int:
@@ -69,9 +77,5 @@ def _is_data_disk(key: str, value: str) -> bool:
 
 
 def whole(text: str | None, default: int) -> int:
-    """A file that somebody wrote by hand may hold anything: it hides no other guest."""
+    """An invalid value in one hand-edited config must not break the list of all guests."""
     return int(text) if text and text.isdecimal() else default
-
-
-def _is(values: Values, key: str) -> bool:
-    return values.get(key) == "1"

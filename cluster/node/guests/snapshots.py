@@ -6,6 +6,9 @@ file says at each step how far it came (`cluster/guests/snapshots.py`), so that 
 
 from __future__ import annotations
 
+from cluster.control.guest_requests import Snapshot
+from cluster.guests.keys import Kind
+
 import time
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -33,14 +36,15 @@ class GuestSnapshots:
         self._files, self._tasks, self._machines, self._hypervisor = files, tasks, machines, hypervisor
         self._disks, self._now_s, self._checks = disks, now_s, SnapshotChecks(disks)
 
-    def rows(self, guest_id: int, running: bool) -> list[dict[str, Any]]:
-        """As the API lists them: `current` at the end."""
+    def rows(self, guest_id: int, running: bool) -> list[Snapshot]:
+        """For VMs and containers. Oldest first, with `current` at the end."""
         found = self._files.find(guest_id)
-        rows = [_row(name, values) for name, values in found.config.snapshots.items()]
-        rows.sort(key=lambda row: (row.get("snaptime", 0), row["name"]))
-        parent = found.config.main.get("parent")
-        current = {"name": "current", "description": "You are here!", "digest": found.digest, "running": int(running)}
-        return [*rows, current | ({"parent": parent} if parent else {})]
+        rows = [_row(name, values, found.kind) for name, values in found.config.snapshots.items()]
+        rows.sort(key=lambda row: (row["snaptime"], row["name"]))
+        current = Snapshot(name="current", description="You are here!", digest=found.digest, running=int(running))
+        if parent := found.config.main.get("parent"):
+            current["parent"] = parent
+        return [*rows, current]
 
     # --- taken ------------------------------------------------------------------------------------------------------
 
@@ -215,19 +219,21 @@ class GuestSnapshots:
         if start and "vmstate" not in config.snapshots[name]:
             await self._machines.bring_up(task, guest_id)
 
-    def describe(self, guest_id: int, name: str, text: str) -> Callable[[GuestConfig], None]:
+    async def describe(self, guest_id: int, name: str, text: str, user: str) -> None:
         def edit(config: GuestConfig) -> None:
             snapshot = snapshots.find(config, name)
             snapshot.pop("description", None)
             if text:
                 snapshot["description"] = text
 
-        return edit
+        await self._files.change(guest_id, edit, user)
 
 
-def _row(name: str, values: dict[str, str]) -> dict[str, Any]:
-    row: dict[str, Any] = {
-        "name": name, "description": values.get("description", ""), "snaptime": int(values.get("snaptime", 0)),
-        "vmstate": int("vmstate" in values),
-    }  # fmt: skip
-    return row | {key: values[key] for key in ("parent", "snapstate") if key in values}
+def _row(name: str, values: dict[str, str], kind: Kind) -> Snapshot:
+    row = Snapshot(name=name, description=values.get("description", ""), snaptime=int(values.get("snaptime", 0)))
+    if kind is Kind.MACHINE:
+        row["vmstate"] = int("vmstate" in values)
+    for key in ("parent", "snapstate"):
+        if key in values:
+            row[key] = values[key]
+    return row

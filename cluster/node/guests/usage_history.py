@@ -50,7 +50,7 @@ class UsageHistory:
                 self._archive.forget(name)
                 self._before.pop(int(name), None)
 
-    def rows(self, guest_id: int, frame: str, *, maximum: bool) -> list[dict[str, Any]]:
+    def rows(self, guest_id: int, frame: str, *, maximum: bool) -> list[dict[str, float]]:
         """A row per step, oldest first. Raises NotFound."""
         config: Values = self._files.find(guest_id).config.main
         cores, memory = cores_and_memory(config)

@@ -1,0 +1,58 @@
+"""Handlers for requests that only apply to containers. Those for both kinds of guest are in `node/guests/`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from cluster.control import container_requests as requests
+from cluster.control.guest_requests import GuestCreated
+from cluster.errors import InvalidInput
+from cluster.guests.properties import is_true
+from cluster.hypervisor.containers.base import ContainerHost, Seed
+from cluster.message import Message
+from cluster.node.access import require
+from cluster.node.access.rights import Rights
+from cluster.node.access.volumes import demand_read
+from cluster.node.containers.checks import ContainerChecks
+from cluster.node.containers.provisioning import ContainerProvisioning
+from cluster.node.dispatch import handles
+from cluster.node.guests import permissions
+from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.password_hash import hashed
+
+
+def _may_create(rights: Rights, request: requests.CreateContainer) -> None:
+    permissions.allocate(rights, request.user, request.vmid)
+    if request.values.get("unprivileged", "1") != "1":
+        rights.demand(request.user, "/", "Sys.Modify")
+
+
+@dataclass(frozen=True)
+class ContainerHandlers:
+    files: GuestFiles
+    host: ContainerHost
+    provisioning: ContainerProvisioning
+    checks: ContainerChecks
+    rights: Rights
+
+    @handles(requests.GuestKind, require.active_user)
+    async def kind(self, request: requests.GuestKind) -> str | None:
+        kind = self.files.kind(request.vmid)
+        return kind.value if kind else None
+
+    @handles(requests.CreateContainer, _may_create)
+    async def create(self, request: requests.CreateContainer) -> GuestCreated:
+        if ":vztmpl/" not in request.template:
+            reason = Message("must be like {example}", example="local:vztmpl/debian.tar.zst")
+            raise InvalidInput(Message("The volume is not a container template."), fields={"ostemplate": reason})
+        demand_read(self.rights, request.user, request.template)
+        values = request.settings()
+        self.checks.values(request.user, request.vmid, values, privileged=not is_true(values.get("unprivileged"), True))
+        seed = Seed(request.template, hashed(request.password.reveal()) if request.password else "", request.ssh_keys)
+        upid, guest_id = await self.provisioning.create(values, seed, request.user, request.vmid, request.start)
+        return {"upid": upid, "vmid": guest_id}
+
+    @handles(requests.ContainerInterfaces, require.on_guest("VM.Audit"))
+    async def interfaces(self, request: requests.ContainerInterfaces) -> list[requests.Interface] | None:
+        self.files.here(request.vmid)
+        return await self.host.interfaces(request.vmid) if request.vmid in await self.host.running() else None

@@ -1,0 +1,101 @@
+"""Handlers that read and change a guest's config and its cloud-init drive."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from cluster.control import guest_requests as requests
+from cluster.errors import Conflict
+from cluster.guests import creation, schema, snapshots
+from cluster.guests.adoption import CHANGEABLE
+from cluster.guests.config import Values
+from cluster.guests.id_maps import id_map
+from cluster.guests.keys import Kind
+from cluster.node.access import require
+from cluster.node.access.guest_settings import demand_for_values
+from cluster.node.access.rights import Rights
+from cluster.node.containers.checks import ContainerChecks
+from cluster.node.containers.settings import ContainerSettings
+from cluster.node.dispatch import handles
+from cluster.node.guests import cloud_init, permissions
+from cluster.node.guests.disks import Disks
+from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.holders import Account, GuestTasks, Task
+from cluster.node.guests.power import release
+from cluster.node.guests.settings import Settings, Wanted, changed_values
+
+
+@dataclass(frozen=True)
+class ConfigHandlers:
+    files: GuestFiles
+    tasks: GuestTasks
+    disks: Disks
+    vms: Settings
+    containers: ContainerSettings
+    container_checks: ContainerChecks
+    rights: Rights
+
+    @handles(requests.GuestConfig, require.on_guest("VM.Audit"))
+    async def get(self, request: requests.GuestConfig) -> requests.StoredConfig:
+        found = self.files.find(request.vmid)
+        config = requests.StoredConfig(
+            type=found.kind.value,
+            node=found.node,
+            values=_masked(snapshots.find(found.config, request.snapshot) if request.snapshot else found.config.main),
+            digest=found.digest,
+            pending={} if request.snapshot else _masked(found.config.pending),
+            notes=found.config.notes,
+        )
+        if found.kind is Kind.CONTAINER:
+            config["lxc"] = found.config.raw.get(request.snapshot, [])
+            config["lxc_name"] = self.files.adopted(found.kind).get(request.vmid, str(request.vmid))
+        return config
+
+    @handles(requests.ChangeGuest, permissions.change)
+    async def change(self, request: requests.ChangeGuest) -> requests.ConfigChanged:
+        guest_id, user = request.vmid, request.user
+        if not {*request.set, *request.delete} <= CHANGEABLE:
+            self.files.check_native(guest_id)
+        config = self.files.here(guest_id).config
+        changed = changed_values(request.set, config.main)
+        wanted = Wanted(request.set, tuple(request.delete), tuple(request.revert), request.digest, request.force)
+        if config.kind is Kind.CONTAINER:
+            self.container_checks.values(user, guest_id, changed, privileged=not id_map(config))
+            pending = await self.containers.change(guest_id, wanted, user)
+            return {"pending": pending, "warnings": schema.warnings(Kind.CONTAINER, request.set)}
+        values = creation.checked(Kind.MACHINE, changed, cpu_models=self.files.cpu_models())
+        demand_for_values(self.rights, self.disks.ownership, user, guest_id, values)
+
+        async def work(task: Task) -> None:
+            await self.vms.change(guest_id, wanted, user, task.log)
+
+        if request.background:
+            return {"upid": self.tasks.start("qmconfig", str(guest_id), user, work)}
+        account = Account("", user)
+        return {"pending": await self.vms.change(guest_id, wanted, user, account.log), "warnings": account.warnings()}
+
+    @handles(requests.UnlockGuest, require.on_guest("VM.PowerMgmt"))
+    async def unlock(self, request: requests.UnlockGuest) -> requests.RemovedLock:
+        if self.tasks.is_held(request.vmid):
+            owner = next(iter(self.tasks.holders(request.vmid)), "volumes are being created or copied")
+            raise Conflict(f"VM {request.vmid} cannot be unlocked while a task holds its lock: {owner}")
+        return {"lock": await self.files.change(request.vmid, release, request.user)}
+
+    @handles(requests.CloudInitChanges, require.on_guest("VM.Audit"))
+    async def cloud_init_changes(self, request: requests.CloudInitChanges) -> list[dict[str, str | int]]:
+        self.files.check_vm(request.vmid)
+        return cloud_init.changes(self.files, request.vmid)
+
+    @handles(requests.CloudInitDocument, require.on_guest("VM.Audit"))
+    async def cloud_init_document(self, request: requests.CloudInitDocument) -> str:
+        self.files.check_vm(request.vmid)
+        return await cloud_init.document(self.files, self.disks, request.vmid, request.part)
+
+    @handles(requests.RenewCloudInit, require.on_guest("VM.Config.Cloudinit"))
+    async def renew_cloud_init(self, request: requests.RenewCloudInit) -> None:
+        self.files.check_vm(request.vmid)
+        await cloud_init.renew(self.files, self.disks, request.vmid, request.user)
+
+
+def _masked(values: Values) -> Values:
+    return {key: cloud_init.MASK if key == cloud_init.PASSWORD else value for key, value in values.items()}

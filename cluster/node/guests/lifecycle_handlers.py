@@ -1,0 +1,173 @@
+"""Handlers that create, clone, delete and adopt guests."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from cluster.control import guest_requests as requests
+from cluster.control.responses import TaskStarted
+from cluster.errors import Conflict, InvalidInput
+from cluster.guests import creation
+from cluster.guests.drives import is_address, read_wish
+from cluster.guests.id_maps import id_map
+from cluster.guests.keys import Kind, is_drive
+from cluster.message import Message
+from cluster.node.access import require
+from cluster.node.access.guest_settings import demand_for_values
+from cluster.node.access.rights import Rights
+from cluster.node.backup.jobs.assembly import Jobs
+from cluster.node.containers.adoption import PREFIX, ContainerAdoption
+from cluster.node.containers.checks import ContainerChecks
+from cluster.node.containers.provisioning import ContainerProvisioning
+from cluster.node.dispatch import handles
+from cluster.node.forwarding import Forwarding
+from cluster.node.guests import permissions
+from cluster.node.guests.adoption import Adoption
+from cluster.node.guests.deleted import DeletedGuests
+from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.id_reservations import IdReservations
+from cluster.node.guests.images import Images
+from cluster.node.guests.ownership import Ownership
+from cluster.node.guests.provisioning import OtherNode, Provisioning
+from cluster.node.outgoing.permission import demand_network
+from cluster.node.storage.watch import StorageWatch
+
+
+@dataclass(frozen=True)
+class ProvisioningHandlers:
+    files: GuestFiles
+    ids: IdReservations
+    vms: Provisioning
+    containers: ContainerProvisioning
+    container_checks: ContainerChecks
+    ownership: Ownership
+    images: Images
+    storages: StorageWatch
+    forwarding: Forwarding
+    backup_jobs: Jobs
+    rights: Rights
+
+    @handles(requests.NextGuestId, require.active_user)
+    async def next_id(self, request: requests.NextGuestId) -> requests.GuestId:
+        if request.vmid is None:
+            return {"vmid": await self.ids.next_free()}
+        if request.vmid in self.files.ids():
+            raise InvalidInput("Parameter verification failed.", fields={"vmid": Message("is already in use")})
+        return {"vmid": request.vmid}
+
+    @handles(requests.CreateGuest, permissions.create)
+    async def create(self, request: requests.CreateGuest) -> requests.GuestCreated:
+        values = creation.checked(Kind.MACHINE, request.values, cpu_models=self.files.cpu_models())
+        demand_for_values(self.rights, self.ownership, request.user, request.vmid, values)
+        for drive in (read_wish(key, value) for key, value in request.values.items() if is_drive(key)):
+            if is_address(drive.source):  # needs the same permissions as a download by itself
+                demand_network(self.rights, request.user, self.files.node)
+                self.rights.demand(request.user, f"/storage/{self.images.storage(drive)}", "Datastore.AllocateTemplate")
+        upid, guest_id = await self.vms.create(request.values, request.user, request.vmid, request.start)
+        return {"upid": upid, "vmid": guest_id}
+
+    @handles(requests.CloneGuest, permissions.clone)
+    async def clone(self, request: requests.CloneGuest) -> requests.GuestCreated:
+        self.files.check_native(request.vmid)
+        if self.files.is_container(request.vmid):
+            return await self._clone_container(request)
+        upid, guest_id = await self.vms.clone(
+            request.vmid,
+            request.user,
+            request.newid,
+            name=request.name,
+            description=request.description,
+            full=request.full,
+            storage=request.storage,
+            format=request.format,
+            snapshot=request.snapshot,
+            target=self._other_node(request.target),
+        )
+        return {"upid": upid, "vmid": guest_id}
+
+    @handles(requests.MakeTemplate, require.on_guest("VM.Allocate"))
+    async def make_template(self, request: requests.MakeTemplate) -> TaskStarted | None:
+        self.files.check_native(request.vmid)
+        if not self.files.is_container(request.vmid):
+            return {"upid": self.vms.make_template(request.vmid, request.user)}
+        await self.containers.make_template(request.vmid, request.user)
+        return None
+
+    @handles(requests.DestroyGuest, require.on_guest("VM.Allocate"))
+    async def destroy(self, request: requests.DestroyGuest) -> TaskStarted:
+        guest_id, user = request.vmid, request.user
+        self.files.check_native(guest_id)
+        if self.files.is_container(guest_id):
+            upid = await self.containers.destroy(guest_id, user, for_good=request.for_good, force=request.force)
+        else:
+            upid = self.vms.destroy(guest_id, user, request.for_good)
+        await self.backup_jobs.forget(guest_id, user, purge=request.purge)
+        return {"upid": upid}
+
+    async def _clone_container(self, request: requests.CloneGuest) -> requests.GuestCreated:
+        if not id_map(self.files.here(request.vmid).config):
+            self.rights.demand(request.user, "/", "Sys.Modify")
+        self.container_checks.storage(request.storage)
+        values = {key: text for key, text in (("hostname", request.name), ("description", request.description)) if text}
+        target = self._other_node(request.target)
+        upid, guest_id = await self.containers.clone(
+            request.vmid, request.user, request.newid, values, request.storage, request.snapshot, target
+        )
+        return {"upid": upid, "vmid": guest_id}
+
+    def _other_node(self, name: str) -> OtherNode | None:
+        """A clone's target; None for this node. Raises NotFound, Conflict."""
+        if not name or self.forwarding.locate(name).local:
+            return None
+        if name not in self.forwarding.others():
+            raise Conflict(Message("node '{node}' is offline: choose another target for the clone", node=name))
+        shared = (each.name for each in self.storages.all() if each.shared and (not each.nodes or name in each.nodes))
+        return OtherNode(name, frozenset(shared))
+
+
+@dataclass(frozen=True)
+class TrashHandlers:
+    trash: DeletedGuests
+    rights: Rights
+
+    @handles(requests.DeletedGuests, require.active_user)
+    async def list_deleted(self, request: requests.DeletedGuests) -> list[requests.DeletedGuest]:
+        rows = await self.trash.rows()
+        return [row for row in rows if self.rights.may(request.user, f"/vms/{row['vmid']}", "VM.Allocate")]
+
+    @handles(requests.RestoreGuest, require.on_guest("VM.Allocate"))
+    async def restore(self, request: requests.RestoreGuest) -> None:
+        await self.trash.bring_back(request.vmid, request.user)
+
+    @handles(requests.PurgeGuest, require.on_guest("VM.Allocate"))
+    async def purge(self, request: requests.PurgeGuest) -> TaskStarted:
+        return {"upid": self.trash.purge(request.vmid, request.user)}
+
+
+@dataclass(frozen=True)
+class AdoptionHandlers:
+    """Changes are limited to root, because an adopted guest uses arbitrary files of the host."""
+
+    files: GuestFiles
+    vms: Adoption
+    containers: ContainerAdoption
+    storages: StorageWatch
+
+    @handles(requests.ForeignGuests, require.privilege("VM.Audit", "/vms"))
+    async def list_unmanaged(self, request: requests.ForeignGuests) -> list[requests.UnmanagedGuest]:
+        return await self.vms.rows() + await self.containers.rows()
+
+    @handles(requests.AdoptGuest, require.root)
+    async def adopt(self, request: requests.AdoptGuest) -> requests.GuestId:
+        adoption = self.containers if request.uuid.startswith(PREFIX) else self.vms
+        return {"vmid": await adoption.adopt(request.uuid, request.vmid, request.user)}
+
+    @handles(requests.GiveGuestBack, require.root)
+    async def give_back(self, request: requests.GiveGuestBack) -> TaskStarted:
+        adoption = self.containers if self.files.is_container(request.vmid) else self.vms
+        return {"upid": adoption.give_back(request.vmid, request.user)}
+
+    @handles(requests.ConvertGuest, require.root)
+    async def convert(self, request: requests.ConvertGuest) -> TaskStarted:
+        self.files.check_vm(request.vmid)
+        return {"upid": self.vms.convert(request.vmid, self.storages.one(request.storage).name, request.user)}

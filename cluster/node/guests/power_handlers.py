@@ -1,0 +1,85 @@
+"""Handlers for power actions, and for input to a running VM."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from cluster.control import guest_requests as requests
+from cluster.control.responses import TaskStarted
+from cluster.node.access import require
+from cluster.node.containers.power import ContainerPower
+from cluster.node.dispatch import handles
+from cluster.node.guests import permissions
+from cluster.node.guests.agent import GuestAgent
+from cluster.node.guests.boot import BootStart
+from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.power import PowerControl
+from cluster.node.guests.together import GuestsTogether
+
+
+@dataclass(frozen=True)
+class PowerHandlers:
+    files: GuestFiles
+    vms: PowerControl
+    containers: ContainerPower
+    bulk: GuestsTogether
+    boot: BootStart
+    agent: GuestAgent
+
+    @handles(requests.StartGuest, require.on_guest("VM.PowerMgmt"))
+    async def start(self, request: requests.StartGuest) -> TaskStarted:
+        if self.files.is_container(request.vmid):
+            return {"upid": await self.containers.start(request.vmid, request.user)}
+        return {"upid": self.vms.start(request.vmid, request.user)}
+
+    @handles(requests.EndGuest, require.on_guest("VM.PowerMgmt"))
+    async def end(self, request: requests.EndGuest) -> TaskStarted:
+        guest_id, user, skip_lock = request.vmid, request.user, request.ignores_lock
+        if request.how in ("stop", "shutdown"):
+            self.boot.skip(guest_id)  # also if the request fails because the guest is still waiting to start
+        if request.how == "reset":
+            self.files.check_vm(guest_id)
+            upid = self.vms.reset(guest_id, user)
+        elif self.files.is_container(guest_id):
+            upid = await self.containers.end(guest_id, user, request.how, request.timeout_s, request.force, skip_lock)
+        elif request.how == "stop":
+            upid = self.vms.stop(guest_id, user, skip_lock)
+        elif request.how == "shutdown":
+            upid = self.vms.shut_down(guest_id, user, request.timeout_s, request.force, skip_lock)
+        else:
+            upid = self.vms.reboot(guest_id, user, request.timeout_s)
+        return {"upid": upid}
+
+    @handles(requests.SuspendGuest, permissions.suspend)
+    async def suspend(self, request: requests.SuspendGuest) -> TaskStarted:
+        if request.to_disk:
+            self.files.check_native(request.vmid)
+            self.files.check_vm(request.vmid)
+            return {"upid": self.vms.hibernate(request.vmid, request.user, request.storage)}
+        if self.files.is_container(request.vmid):
+            return {"upid": await self.containers.pause(request.vmid, request.user)}
+        return {"upid": self.vms.pause(request.vmid, request.user)}
+
+    @handles(requests.ResumeGuest, require.on_guest("VM.PowerMgmt"))
+    async def resume(self, request: requests.ResumeGuest) -> TaskStarted:
+        if self.files.is_container(request.vmid):
+            return {"upid": await self.containers.resume(request.vmid, request.user)}
+        return {"upid": self.vms.resume(request.vmid, request.user)}
+
+    @handles(requests.StartGuests, require.on_guests("VM.PowerMgmt"))
+    async def start_all(self, request: requests.StartGuests) -> TaskStarted:
+        return {"upid": self.bulk.start(request.vmids, request.user, request.force)}
+
+    @handles(requests.EndGuests, require.on_guests("VM.PowerMgmt"))
+    async def end_all(self, request: requests.EndGuests) -> TaskStarted:
+        return {"upid": self.bulk.end(request.vmids, request.user, request.timeout_s, request.force)}
+
+    @handles(requests.AskAgent, require.on_guest("VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted"))
+    async def query_agent(self, request: requests.AskAgent) -> object:
+        self.files.check_vm(request.vmid)
+        return await self.agent.ask(request.vmid, request.command)
+
+    @handles(requests.SendKey, require.on_guest("VM.Console"))
+    async def send_key(self, request: requests.SendKey) -> None:
+        self.files.check_vm(request.vmid)
+        await self.agent.press(request.vmid, request.key.reveal())

@@ -1,0 +1,153 @@
+"""Handlers and permission checks for migration, maintenance mode and load balancing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from cluster.control import migration_requests as requests
+from cluster.control.responses import TaskStarted
+from cluster.errors import InvalidInput
+from cluster.guests.migration import Hindrance, Migrant, Plan, devices_of, is_iso, plan, storage_map
+from cluster.guests.placement import share
+from cluster.guests.processors import common_model
+from cluster.message import Message
+from cluster.node.access import require
+from cluster.node.access.rights import Rights
+from cluster.node.dispatch import handles
+from cluster.node.forwarding import Forwarding
+from cluster.node.guests.files import GuestFiles
+from cluster.node.migration.balance import Balance
+from cluster.node.migration.departure import Departure
+from cluster.node.migration.maintenance import Maintenance
+from cluster.node.migration.planning import Planning, Wish
+
+
+def _may_migrate(rights: Rights, request: requests.MigrateGuest) -> None:
+    rights.demand(request.user, f"/vms/{request.vmid}", "VM.Migrate")
+    for storage in storage_map(request.storages).values():
+        rights.demand(request.user, f"/storage/{storage}", "Datastore.AllocateSpace")
+
+
+def _may_evacuate(rights: Rights, request: require.ForUser) -> None:
+    rights.demand(request.user, "/nodes", "Sys.Modify")
+    rights.demand(request.user, "/vms", "VM.Migrate")
+
+
+@dataclass(frozen=True)
+class MigrationHandlers:
+    files: GuestFiles
+    planning: Planning
+    departure: Departure
+    maintenance: Maintenance
+    balance: Balance
+    forwarding: Forwarding
+
+    @handles(requests.PlanMigration, require.on_guest("VM.Migrate"))
+    async def plan_migration(self, request: requests.PlanMigration) -> requests.MigrationPlan:
+        storages, wanted = storage_map(request.storages), request.target and self._other_node(request.target)
+        now = await self.planning.situation([self.files.here(request.vmid)], None, storages)
+        migrant = now.migrants[0]
+        plans = [(host, plan(migrant, now.source, host, storages)) for host in now.others]
+        plans.sort(key=lambda each: (bool(each[0].problem), len(each[1].hindrances), share(each[0]), each[0].name))
+        chosen = next((each for _, each in plans if wanted in ("", each.target)), None)
+        return {
+            "running": migrant.running,
+            "devices": devices_of(migrant.config),
+            "has_cpu": "cpu" in migrant.config.main,
+            "local_disks": [
+                {"volid": volume, "size": image.size, "cdrom": int(is_iso(volume))}
+                for volume, image in migrant.images.items()
+            ],
+            "common_cpu": common_model(each.processor for each in (now.source, *now.others) if each.processor.flags),
+            "nodes": [
+                {
+                    "node": host.name,
+                    "memory_free": host.memory_free,
+                    "missing_storages": list(planned.missing_storages),
+                    "hindrances": _blockers(planned.hindrances),
+                    "warnings": _blockers(planned.warnings),
+                }
+                for host, planned in plans
+            ],
+            "target": chosen.target if chosen else "",
+            "forecast": await self._estimate(migrant, chosen) if chosen and not chosen.hindrances else None,
+        }
+
+    @handles(requests.MigrateGuest, _may_migrate)
+    async def migrate(self, request: requests.MigrateGuest) -> TaskStarted:
+        storages, target = storage_map(request.storages), self._other_node(request.target)
+        wish = Wish(request.vmid, target, request.online, storages, request.limit_kib_s, request.shutdown_s)
+        return {"upid": await self.departure.begin(wish, request.user)}
+
+    @handles(requests.MigrateGuests, require.on_guests("VM.Migrate"))
+    async def migrate_all(self, request: requests.MigrateGuests) -> TaskStarted:
+        target = self._other_node(request.target)
+        return {"upid": self.maintenance.migrate_all(request.vmids, target, request.user, request.workers)}
+
+    @handles(requests.Placement, require.privilege("VM.Audit", "/vms"))
+    async def placement(self, request: requests.Placement) -> requests.PlacementStatus:
+        mode, advice = self.maintenance.noted(), await self.balance.advice()
+        status = requests.PlacementStatus(
+            memory=round(await self.balance.share(), 2),
+            automatic=self.balance.is_automatic(),
+            maintenance="" if mode is None else "ending" if mode.ending else "on",
+            advice=None,
+        )
+        if advice:
+            guest = advice.migrant
+            status["advice"] = {"vmid": guest.guest_id, "target": advice.plan.target, "frees": guest.memory_used}
+        return status
+
+    @handles(requests.SwitchBalance, _may_evacuate)
+    async def switch_balance(self, request: requests.SwitchBalance) -> None:
+        await self.balance.switch(request.user, automatic=request.automatic)
+
+    @handles(requests.PlanMaintenance, require.privilege("VM.Migrate", "/vms"))
+    async def plan_maintenance(self, request: requests.PlanMaintenance) -> list[requests.PlannedMigration]:
+        return [
+            {
+                "vmid": migrant.guest_id,
+                "name": migrant.config.main.get(migrant.config.kind.name_key, ""),
+                "running": int(migrant.running),
+                "restarts": int(migrant.restarts),
+                "target": "" if planned.hindrances else planned.target,
+                "size": planned.disk_bytes + (migrant.memory_used if migrant.live else 0),
+                "hindrances": _blockers(planned.hindrances),
+            }
+            for migrant, planned in await self.maintenance.plan(stopped=request.stopped, restart=request.restart)
+        ]
+
+    @handles(requests.BeginMaintenance, _may_evacuate)
+    async def begin_maintenance(self, request: requests.BeginMaintenance) -> TaskStarted:
+        upid = self.maintenance.begin(
+            request.user,
+            stopped=request.stopped,
+            restart=request.restart,
+            workers=request.workers,
+            deadline_s=request.deadline_s,
+        )
+        return {"upid": upid}
+
+    @handles(requests.EndMaintenance, _may_evacuate)
+    async def end_maintenance(self, request: requests.EndMaintenance) -> TaskStarted:
+        upid = self.maintenance.end(
+            request.user, bring_back=request.bring_back, workers=request.workers, deadline_s=request.deadline_s
+        )
+        return {"upid": upid}
+
+    def _other_node(self, name: str) -> str:
+        """Raises NotFound, InvalidInput."""
+        if self.forwarding.locate(name).local:
+            fields = {"target": Message("must be another node")}
+            raise InvalidInput(Message("The guest is already on this node."), fields=fields)
+        return name
+
+    async def _estimate(self, migrant: Migrant, planned: Plan) -> requests.Estimate | None:
+        if (found := await self.planning.forecast(migrant, planned)) is None:
+            return None
+        return {"size": found.size, "duration_s": found.duration_s, "pause_s": found.pause_s, "slowed": found.slowed}
+
+
+def _blockers(hindrances: Iterable[Hindrance]) -> list[requests.Blocker]:
+    return [{"cause": each.cause, "way_out": each.way_out} for each in hindrances]

@@ -1,0 +1,55 @@
+"""Verifies another node's request for a stream, and routes it to the subject that serves it."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass, field
+
+from cluster.control.console_requests import PeerLine
+from cluster.control.line import Line
+from cluster.control.proof import ReplayCache, check_proof
+from cluster.errors import NotInCluster
+from cluster.message import Message
+from cluster.node import peer_lines
+from cluster.node.access import require
+from cluster.node.access.keys import Keys
+from cluster.node.access.rights import Rights
+from cluster.node.access.volumes import demand_read
+from cluster.node.backup.jobs.assembly import Jobs
+from cluster.node.dispatch import handles
+from cluster.node.guests.consoles import Consoles
+from cluster.node.migration.assembly import Migration
+from cluster.node.replication.assembly import Replication
+from cluster.node.replication.messages import CopyCall
+from cluster.node.storage.peer_images import PeerImages
+
+
+@dataclass(frozen=True)
+class PeerLineHandlers:
+    consoles: Consoles
+    migration: Migration
+    images: PeerImages
+    backup_jobs: Jobs
+    replication: Replication
+    keys: Keys
+    rights: Rights
+    seen: ReplayCache = field(default_factory=ReplayCache)
+
+    @handles(PeerLine, require.no_user)
+    async def open(self, request: PeerLine) -> Line:
+        key = self.keys.corosync()
+        if not key:
+            raise NotInCluster(Message("This node is not in a cluster."))
+        check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), self.seen)
+        wanted = peer_lines.read(request.body)
+        if isinstance(wanted, peer_lines.ImageWanted):
+            demand_read(self.rights, wanted.user, wanted.volume)
+            return await self.images.give(wanted.volume)
+        if isinstance(wanted, peer_lines.JobWanted):
+            return self.backup_jobs.line_for(wanted)
+        if isinstance(wanted, CopyCall):
+            return self.replication.line_for(wanted)
+        if not isinstance(wanted, peer_lines.ConsoleWanted):
+            return self.migration.line_for(wanted)
+        self.rights.demand(wanted.user, f"/vms/{wanted.guest_id}", "VM.Console")
+        return await self.consoles.open_here(wanted.guest_id, text=wanted.text, device=wanted.device)
