@@ -25,7 +25,7 @@ class Interface(TypedDict):
 
 
 class GuestKind(Request[str | None], tag="guest.kind"):
-    """"qemu" or "lxc"; None if there is no such guest."""
+    """ "qemu" or "lxc"; None if there is no such guest."""
 
     vmid: int
     user: str = "root@pam"

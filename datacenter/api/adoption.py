@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from cluster.control import guest_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from cluster.control.container_requests import Interface
-
 from dataclasses import replace
 from typing import Any
 
 import msgspec
 
 from cluster.control import guest_requests as requests
-from cluster.control.container_requests import ContainerInterfaces, CreateContainer
+from cluster.control.container_requests import ContainerInterfaces, CreateContainer, Interface
 from cluster.control.migration_requests import MigrateGuest
 from cluster.secret import Secret
 from datacenter import gateway
@@ -146,7 +144,9 @@ async def planned(call: Call, params: migration.PlanParameters) -> dict[str, Any
 async def migrate(call: Call, params: ContainerMigration) -> str:
     storages = params.target_storage or ""
     return await begun(
-        MigrateGuest(params.vmid, params.target, params.restart, storages, params.bwlimit, call.user, params.timeout or 180)
+        MigrateGuest(
+            params.vmid, params.target, params.restart, storages, params.bwlimit, call.user, params.timeout or 180
+        )
     )
 
 
@@ -158,7 +158,9 @@ async def interfaces(call: Call, params: OfGuest) -> list[dict[str, Any]] | None
 def _interface(found: Interface) -> dict[str, Any]:
     addresses, hardware = found.get("addr_info", []), found.get("address", "")
     return {
-        "name": found["ifname"], "hwaddr": hardware, "hardware-address": hardware,
+        "name": found["ifname"],
+        "hwaddr": hardware,
+        "hardware-address": hardware,
         **{each["family"]: f"{each['local']}/{each['prefixlen']}" for each in reversed(addresses)},
         "ip-addresses": [
             {"ip-address": each["local"], "ip-address-type": each["family"], "prefix": each["prefixlen"]}

@@ -6,7 +6,7 @@ from cluster.control import guest_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Row
-from datacenter.api.guests import begun, TASK_TIMEOUT_S, OfGuest, OfNode
+from datacenter.api.guests import TASK_TIMEOUT_S, OfGuest, OfNode, begun
 from datacenter.api.permission import SIGNED_IN, perm
 from datacenter.api.types import Upid
 
@@ -26,7 +26,9 @@ class DeletedRow(Row, kw_only=True):
 
 
 async def listing(call: Call, _params: OfNode) -> list[DeletedRow]:
-    return [DeletedRow(**row) for row in await gateway.call(requests.DeletedGuests(call.user), timeout_s=TASK_TIMEOUT_S)]
+    return [
+        DeletedRow(**row) for row in await gateway.call(requests.DeletedGuests(call.user), timeout_s=TASK_TIMEOUT_S)
+    ]
 
 
 async def restore(call: Call, params: OfGuest) -> None:

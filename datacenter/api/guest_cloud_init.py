@@ -33,7 +33,10 @@ class ChangeRow(Row, kw_only=True):
 async def changes(call: Call, params: OfGuest) -> list[dict[str, Any]]:
     rows = await gateway.call(requests.CloudInitChanges(params.vmid, user=call.user))
     return [
-        {name: typed(str(row["key"]), str(value)) if name in ("value", "pending") else value for name, value in row.items()}
+        {
+            name: typed(str(row["key"]), str(value)) if name in ("value", "pending") else value
+            for name, value in row.items()
+        }
         for row in rows
     ]
 

@@ -11,7 +11,7 @@ from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Row
-from datacenter.api.guests import begun, AUDIT, GUEST, TASK_TIMEOUT_S, OfGuest, post
+from datacenter.api.guests import AUDIT, GUEST, TASK_TIMEOUT_S, OfGuest, begun, post
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import perm
@@ -76,7 +76,9 @@ async def move(call: Call, params: MoveParameters) -> str:
 
 
 async def feature(call: Call, params: FeatureParameters) -> Feature:
-    found = await gateway.call(requests.GuestFeature(params.vmid, params.feature, params.snapname or "", user=call.user))
+    found = await gateway.call(
+        requests.GuestFeature(params.vmid, params.feature, params.snapname or "", user=call.user)
+    )
     return Feature(has=1 if found["has"] else 0, nodes=found["nodes"])
 
 

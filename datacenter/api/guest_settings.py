@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from cluster.control.request import Request
-
 from typing import Any, Literal
 
 import msgspec
@@ -11,6 +9,7 @@ from msgspec import UNSET, UnsetType
 
 from cluster.control import guest_requests as requests
 from cluster.control.backup_requests import RestoreBackup
+from cluster.control.request import Request
 from cluster.control.storage_requests import PoolChange
 from cluster.errors import InvalidInput
 from cluster.guests import schema
@@ -18,7 +17,7 @@ from cluster.guests.keys import Kind
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
-from datacenter.api.guests import begun, AUDIT, GUEST, PATH, TASK_TIMEOUT_S, OfGuest, OfNode, post
+from datacenter.api.guests import AUDIT, GUEST, PATH, TASK_TIMEOUT_S, OfGuest, OfNode, begun, post
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import Within, perm

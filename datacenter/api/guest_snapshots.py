@@ -11,7 +11,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Row
 from datacenter.api.guest_settings import typed
-from datacenter.api.guests import begun, AUDIT, GUEST, OfGuest, post
+from datacenter.api.guests import AUDIT, GUEST, OfGuest, begun, post
 from datacenter.api.permission import perm
 from datacenter.api.types import OptionText, Upid
 
@@ -61,7 +61,9 @@ async def snapshots(call: Call, params: OfGuest) -> list[requests.Snapshot]:
 
 
 async def take(call: Call, params: TakeParameters) -> str:
-    request = requests.TakeSnapshot(params.vmid, params.snapname, params.description or "", params.vmstate, user=call.user)
+    request = requests.TakeSnapshot(
+        params.vmid, params.snapname, params.description or "", params.vmstate, user=call.user
+    )
     return await begun(request)
 
 
@@ -79,7 +81,9 @@ async def config(call: Call, params: OfSnapshot) -> dict[str, Any]:
 
 
 async def describe(call: Call, params: DescribeParameters) -> None:
-    await gateway.call(requests.DescribeSnapshot(params.vmid, params.snapname, params.description or "", user=call.user))
+    await gateway.call(
+        requests.DescribeSnapshot(params.vmid, params.snapname, params.description or "", user=call.user)
+    )
 
 
 ONE = f"{GUEST}/snapshot/{{snapname}}"

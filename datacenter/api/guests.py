@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from cluster.control.request import Request
-from cluster.control.responses import TaskStarted
-
 from dataclasses import replace
 from typing import Any, Literal
 
@@ -12,6 +9,8 @@ import msgspec
 
 from cluster.control import guest_requests as requests
 from cluster.control.container_requests import GuestKind
+from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api.call import Call
@@ -104,7 +103,9 @@ async def start(call: Call, params: StartParameters) -> str:
 
 
 async def stop(call: Call, params: StopParameters) -> str:
-    return await begun(requests.EndGuest(params.vmid, "stop", params.timeout, user=call.user, skip_lock=params.skiplock))
+    return await begun(
+        requests.EndGuest(params.vmid, "stop", params.timeout, user=call.user, skip_lock=params.skiplock)
+    )
 
 
 async def shutdown(call: Call, params: ShutdownParameters) -> str:
@@ -142,7 +143,9 @@ def of_its_kind(endpoint: Endpoint) -> Endpoint:
 
     async def checked(call: Call, params: Any) -> Any:
         if await gateway.call(GuestKind(params.vmid, call.user)) not in (type_, None):
-            raise NotFound(f"Configuration file 'nodes/{params.node}/{FOLDERS[type_]}/{params.vmid}.conf' does not exist")
+            raise NotFound(
+                f"Configuration file 'nodes/{params.node}/{FOLDERS[type_]}/{params.vmid}.conf' does not exist"
+            )
         return await endpoint.handler(call, params)
 
     return replace(endpoint, handler=checked)

@@ -103,20 +103,26 @@ async def planned(call: Call, params: PlanParameters) -> dict[str, Any]:
     request = requests.PlanMigration(params.vmid, params.target or "", params.targetstorage or "", call.user)
     result = await gateway.call(request, timeout_s=TASK_TIMEOUT_S)
     return {
-        "running": int(result["running"]), "local_disks": result["local_disks"], "local_resources": result["devices"],
+        "running": int(result["running"]),
+        "local_disks": result["local_disks"],
+        "local_resources": result["devices"],
         "allowed_nodes": sorted(each["node"] for each in result["nodes"] if not each["hindrances"]),
         "not_allowed_nodes": {
             each["node"]: {"unavailable_storages": each["missing_storages"]} if each["missing_storages"] else {}
             for each in result["nodes"]
         },
-        "mapped-resources": [], "mapped-resource-info": {}, "has-dbus-vmstate": 0,
+        "mapped-resources": [],
+        "mapped-resource-info": {},
+        "has-dbus-vmstate": 0,
         "plan": {key: result[key] for key in ("nodes", "target", "forecast", "common_cpu", "has_cpu")},
     }
 
 
 async def migrate(call: Call, params: MigrateParameters) -> str:
     storages = params.targetstorage or ""
-    return await begun(requests.MigrateGuest(params.vmid, params.target, params.online, storages, params.bwlimit, call.user))
+    return await begun(
+        requests.MigrateGuest(params.vmid, params.target, params.online, storages, params.bwlimit, call.user)
+    )
 
 
 async def migrate_all(call: Call, params: MigrateAllParameters) -> str:
@@ -125,7 +131,9 @@ async def migrate_all(call: Call, params: MigrateAllParameters) -> str:
 
 
 async def emptying(call: Call, params: EmptyingParameters) -> list[requests.PlannedMigration]:
-    return await gateway.call(requests.PlanMaintenance(params.stopped, params.restart, call.user), timeout_s=TASK_TIMEOUT_S)
+    return await gateway.call(
+        requests.PlanMaintenance(params.stopped, params.restart, call.user), timeout_s=TASK_TIMEOUT_S
+    )
 
 
 async def begin(call: Call, params: BeginParameters) -> str:

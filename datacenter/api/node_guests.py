@@ -9,10 +9,9 @@ from msgspec import Meta
 
 from cluster.control import guest_requests as requests
 from cluster.errors import InvalidInput
-from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint
-from datacenter.api.guests import begun, OfNode
+from datacenter.api.guests import OfNode, begun
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import Within

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from cluster.control.container_requests import Interface
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Protocol
+from typing import Protocol
 
+from cluster.control.container_requests import Interface
 from cluster.control.line import Line
 from cluster.guests.config import GuestConfig, Values
 from cluster.hypervisor.base import Abilities, Adopted, Happening, Run, Usage
@@ -66,8 +65,7 @@ class ContainerHost(Protocol):
 
     async def console(self, guest_id: int, mode: str) -> Line: ...
 
-    async def interfaces(self, guest_id: int) -> list[Interface]:
-        ...
+    async def interfaces(self, guest_id: int) -> list[Interface]: ...
 
     async def entering(self, guest_id: int) -> list[str]:
         """Put before a command of the host, this runs it in the container's network."""

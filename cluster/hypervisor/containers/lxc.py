@@ -5,8 +5,6 @@ Which run is read as liblxc reads it, from the sockets that their monitors liste
 
 from __future__ import annotations
 
-from cluster.control.container_requests import Interface
-
 import asyncio
 import contextlib
 import json
@@ -21,6 +19,7 @@ from typing import Any
 
 import psutil
 
+from cluster.control.container_requests import Interface
 from cluster.control.line import Line
 from cluster.deadline import time_limit
 from cluster.errors import NotFound, TaskFailed

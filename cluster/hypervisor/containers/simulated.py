@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from cluster.control.container_requests import Interface
-
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
+from cluster.control.container_requests import Interface
 from cluster.control.line import Line
 from cluster.errors import Conflict
 from cluster.guests.config import GuestConfig, Values

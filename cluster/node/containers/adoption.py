@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from cluster.control.guest_requests import UnmanagedGuest
-
 import asyncio
-from typing import Any
 
 import psutil
 
+from cluster.control.guest_requests import UnmanagedGuest
 from cluster.errors import Conflict, NotFound
 from cluster.guests.adoption import is_adopted
 from cluster.guests.keys import Kind

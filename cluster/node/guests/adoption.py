@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from cluster.control.guest_requests import UnmanagedGuest
-
 import asyncio
-from typing import Any
 
+from cluster.control.guest_requests import UnmanagedGuest
 from cluster.errors import Conflict, NotFound, TaskFailed
 from cluster.guests import adoption, snapshots, unfinished
 from cluster.guests.config import GuestConfig
@@ -35,7 +33,10 @@ class Adoption:
             return []
         return [
             {
-                "uuid": each.uuid, "type": "qemu", "name": each.name, "status": each.run.value,
+                "uuid": each.uuid,
+                "type": "qemu",
+                "name": each.name,
+                "status": each.run.value,
                 "obstacles": adoption.obstacles(each.xml, each.live_xml),
             }
             for each in sorted(await self._hypervisor.foreign(), key=lambda each: each.name)

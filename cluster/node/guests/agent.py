@@ -6,7 +6,6 @@ Refusals have the words by which programs know a guest that is not ready yet fro
 from __future__ import annotations
 
 import re
-from typing import Any
 
 from cluster.errors import InvalidInput, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.guests.properties import is_true, parse_properties
@@ -26,7 +25,7 @@ class GuestAgent:
     def __init__(self, files: GuestFiles, hypervisor: Hypervisor) -> None:
         self._files, self._hypervisor = files, hypervisor
 
-    async def ask(self, guest_id: int, command: str) -> object:
+    async def ask(self, guest_id: int, command: str) -> Any:
         if command not in TELLING:
             raise InvalidInput(
                 "The agent is not asked that.", fields={"command": f"one of {', '.join(sorted(TELLING))}"}

@@ -6,17 +6,15 @@ container's to `<id>-<when>-lxc.conf`. Its id is free at once; its images stay w
 
 from __future__ import annotations
 
-from cluster.control.guest_requests import DeletedGuest
-
 import asyncio
 import errno
 import logging
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
 
 from cluster.backup import record
+from cluster.control.guest_requests import DeletedGuest
 from cluster.errors import Conflict, NotFound, QuireError, StoreRefusal
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.drives import is_base
@@ -99,8 +97,10 @@ class DeletedGuests:
     async def rows(self) -> list[DeletedGuest]:
         return [
             {
-                "vmid": each.guest_id, "name": each.config.main.get(each.config.kind.name_key, f"VM {each.guest_id}"),
-                "deleted": each.deleted_s, "until": each.deleted_s + KEPT_S,
+                "vmid": each.guest_id,
+                "name": each.config.main.get(each.config.kind.name_key, f"VM {each.guest_id}"),
+                "deleted": each.deleted_s,
+                "until": each.deleted_s + KEPT_S,
                 "used": sum([await self._disks.used(volume) for volume in own_volumes(each.config, each.guest_id)]),
             }
             for each in self.all()

@@ -9,6 +9,7 @@ from cluster.control.responses import TaskStarted
 from cluster.errors import Conflict, InvalidInput
 from cluster.guests import snapshots
 from cluster.guests.keys import Kind
+from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.containers.checks import ContainerChecks
@@ -22,7 +23,6 @@ from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import GuestTasks
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
-from cluster.hypervisor.base import Hypervisor
 
 
 @dataclass(frozen=True)

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from cluster.control.guest_requests import ConfiguredGuest, InventoryRow
-
 from collections.abc import Callable, Container, Iterable, Mapping
 from functools import cache
-from typing import Any
 
 from cluster.backup import coverage
+from cluster.control.guest_requests import ConfiguredGuest, InventoryRow
 from cluster.guests.keys import Kind
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.guests import addresses, listing
@@ -78,7 +76,9 @@ class Inventory:
 
 
 def visible(
-    rows: Iterable[InventoryRow], reported: Mapping[int, addresses.Addresses], privileges: Callable[[str], Container[str]]
+    rows: Iterable[InventoryRow],
+    reported: Mapping[int, addresses.Addresses],
+    privileges: Callable[[str], Container[str]],
 ) -> list[InventoryRow]:
     """What a user with these `privileges` by path may see. `reported` addresses replace configured ones."""
     may_see_pool = cache(lambda pool: "Pool.Audit" in privileges(f"/pool/{pool}"))

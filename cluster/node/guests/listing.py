@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 from cluster.control.guest_requests import GuestStatus
-
-from typing import Any
-
 from cluster.guests import creation
 from cluster.guests.config import Values
 from cluster.guests.container import SWAP_MIB

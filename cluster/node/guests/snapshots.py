@@ -6,18 +6,17 @@ file says at each step how far it came (`cluster/guests/snapshots.py`), so that 
 
 from __future__ import annotations
 
-from cluster.control.guest_requests import Snapshot
-from cluster.guests.keys import Kind
-
 import time
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
 
+from cluster.control.guest_requests import Snapshot
 from cluster.errors import Changed, InvalidInput, NotFound, QuireError, TaskFailed
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import memory_volume
+from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of, snapshot_disks
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
