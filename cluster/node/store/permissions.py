@@ -11,22 +11,26 @@ from cluster.errors import Forbidden
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
-from cluster.replica.entry import clean
 from cluster.store.mount.attributes import is_private
 
 OPTIONS = "datacenter.cfg"
 
 
+def _resolved(path: str) -> str:
+    """The path that `Tree.find` looks up: it skips `.` too, so the checks must not see one."""
+    return "/".join(part for part in path.split("/") if part not in ("", "."))
+
+
 def is_visible(user: str, path: str) -> bool:
-    path = clean(path)
+    path = _resolved(path)
     return user == ROOT or not (is_private(path) or path.endswith(".key"))
 
 
 def visible_path(user: str, path: str) -> str:
     """The normalized path, if `user` may see it."""
     if not is_visible(user, path):
-        raise Forbidden(Message("Only {user} may read {path}.", user=ROOT, path=clean(path)))
-    return clean(path)
+        raise Forbidden(Message("Only {user} may read {path}.", user=ROOT, path=_resolved(path)))
+    return _resolved(path)
 
 
 def root(rights: Rights, request: require.ForUser) -> None:
@@ -45,7 +49,7 @@ def write(rights: Rights, request: StoreWrite) -> None:
 def read(rights: Rights, request: StoreRead) -> None:
     """Most files describe the whole cluster. The site filters the options for each user."""
     rights.demand_active(request.user)
-    match clean(request.path).split("/"):
+    match _resolved(request.path).split("/"):
         case ["nodes", node, "config"]:
             rights.demand(request.user, f"/nodes/{node}", "Sys.Audit")
         case parts if parts != [OPTIONS]:

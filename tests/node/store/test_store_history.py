@@ -261,7 +261,8 @@ async def test_private_things_are_for_root_alone(node: Alone) -> None:
     await node.ask(AclChange("root@pam", "/", ["PVEAuditor"], users=[mallory]))
     await node.write("priv/tfa.cfg", "{}")
     revision = await node.change(Mkdir("nodes/alpha/priv", parents=True), Write("nodes/alpha/priv/x", b"secret"))
-    for path in ("priv", "priv/tfa.cfg", "/priv//tfa.cfg", "nodes/alpha/priv/x", "pve-www.key"):
+    dotted = ("./priv", "./priv/tfa.cfg", "nodes/./alpha/priv/x", "nodes/alpha/./priv/x", "pve-www.key/.")
+    for path in ("priv", "priv/tfa.cfg", "/priv//tfa.cfg", "nodes/alpha/priv/x", "pve-www.key", *dotted):
         for request in (
             StoreRead(path, user=mallory),
             StoreList(path, user=mallory),
