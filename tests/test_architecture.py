@@ -190,7 +190,7 @@ def test_one_file_of_the_site_talks_to_the_daemon() -> None:
 def test_libraries_written_in_c_are_bound_in_a_file_each() -> None:
     c_library = (
         "cluster/node/interpreter.py", "cluster/node/host/clock.py", "cluster/node/access/crypt_library.py",
-        "cluster/hypervisor/containers/namespaces.py", "cluster/storage/copies/nbd.py",
+        "cluster/hypervisor/containers/namespaces.py", "cluster/storage/replicas/nbd.py",
         "cluster/watchdog/__main__.py", "cluster/storage/confinement.py", "cluster/storage/durable.py",
     )  # fmt: skip
     bound = ("cluster/corosync/library.py", "cluster/hypervisor/library.py")

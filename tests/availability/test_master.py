@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from cluster.availability.foresight import fates
+from cluster.availability.failure_simulation import predict
 from cluster.availability.master import decide
 from cluster.availability.resources import Resource
 from cluster.availability.rules import Rule
@@ -26,7 +26,7 @@ def running(guests: dict[str, Guest], watchdog_s: float = 4, hosts: dict[str, Ho
 
 
 def told(now: Situation, switchable=frozenset()) -> list[tuple[str, str, str]]:
-    return [(each.sid, each.target, each.reason) for each in fates(now, {"alpha"}, switchable, has_majority=True)]
+    return [(each.sid, each.target, each.reason) for each in predict(now, {"alpha"}, switchable, has_majority=True)]
 
 
 def silent(now: Situation) -> Situation:

@@ -10,13 +10,13 @@ from dataclasses import replace
 from cluster.alerts.condition import Condition
 from cluster.availability.files import Files
 from cluster.model import AvailabilityState
+from cluster.node.availability.actions import Actions, TakeOver
 from cluster.node.availability.changes import Changes
 from cluster.node.availability.driver import Driver
 from cluster.node.availability.membership import Membership
+from cluster.node.availability.protected_guests import ProtectedGuests
 from cluster.node.availability.report import Report
-from cluster.node.availability.requests_of_guests import ProtectedGuests
 from cluster.node.availability.shutdown import ShutdownPolicy
-from cluster.node.availability.works import TakeOver, Works
 from cluster.node.context import NodeContext
 from cluster.node.lifecycle import NodeService
 from cluster.node.store.api_door import ApiDoor
@@ -41,7 +41,7 @@ class Availability(NodeService):
         name, self._node, self._show = node.options.name, node, show
         self.files = files
         membership = Membership(name, node.local_store, view)
-        self.driver = Driver(node, self.files, membership, Works(node, take_over), self._stepped)
+        self.driver = Driver(node, self.files, membership, Actions(node, take_over), self._stepped)
         self.report = Report(name, self.files, node.guests.files, self.driver, membership)
         self.changes = Changes(
             self.files, ApiDoor(node.local_store), node.guests.files, self.nodes, self.report.situation

@@ -19,12 +19,12 @@ from cluster.deadline import time_limit, within
 from cluster.errors import Conflict, NotFound, QuireError
 from cluster.formats.sections import Section
 from cluster.node.availability import fence_devices
+from cluster.node.availability.actions import Actions
 from cluster.node.availability.fence_devices import FenceAgents
 from cluster.node.availability.membership import Membership
 from cluster.node.availability.own_guests import OwnGuests
 from cluster.node.availability.survey import described, is_tied, survey
 from cluster.node.availability.watchdog import HostWatchdog, PretendedWatchdog, Watchdog, clock_s
-from cluster.node.availability.works import Works
 from cluster.node.context import NodeContext
 
 TICK_S, HURRY_S, BREATH_S = 1.0, 0.25, 0.01
@@ -37,14 +37,20 @@ class Driver:
     """`stepped` is called after each step."""
 
     def __init__(
-        self, node: NodeContext, files: Files, membership: Membership, works: Works, stepped: Callable[[], None]
+        self, node: NodeContext, files: Files, membership: Membership, actions: Actions, stepped: Callable[[], None]
     ) -> None:
-        self._node, self._files, self._membership, self._works, self._stepped = node, files, membership, works, stepped
+        self._node, self._files, self._membership, self._actions, self._stepped = (
+            node,
+            files,
+            membership,
+            actions,
+            stepped,
+        )
         self._name, self._store, self._woken = node.options.name, node.local_store, asyncio.Event()
         self.member, self.own = Member(self._name, files), OwnGuests(files, node.guests, self.wake)
         self.fence_agents = FenceAgents()
         self.last_errors: dict[str, str] = {}  # of each resource's latest start, stop or migration
-        self.watchdog: Watchdog = PretendedWatchdog(works.kill)
+        self.watchdog: Watchdog = PretendedWatchdog(actions.kill)
         if node.options.machines_by == "libvirt":
             path = node.options.machines_dir.with_name("watchdog.sock")
             self.watchdog = HostWatchdog(path, node.options.watchdog, self.own.mark)
@@ -171,7 +177,7 @@ class Driver:
                     self._node.cluster_log.write(line, tag="ha")
             case Work():
                 with self._node.guests.tasks.expect(guest_of(effect.sid)):
-                    await self._works.do(effect)
+                    await self._actions.do(effect)
             case SwitchOff():
                 device = self.devices().get(effect.node)
                 if device is None:

@@ -9,8 +9,8 @@ from cluster import codec
 from cluster.alerts.condition import Condition
 from cluster.availability import disk_locks, resources, rules
 from cluster.availability.affinities import affinities
+from cluster.availability.failure_simulation import Prediction, predict
 from cluster.availability.files import Files
-from cluster.availability.foresight import Fate, fates
 from cluster.availability.situation import Situation
 from cluster.availability.status import UNHEARD, Service
 from cluster.availability.timing import certain_after_s
@@ -111,7 +111,7 @@ class Report:
         return list(status_lines(self.situation(), words, quorate=self._driver.sight().writable))
 
     def foresee(self, dead: Set[str]) -> list[Failover]:
-        failovers: list[Failover] = codec.to_builtins(self._fates(self.situation(), dead))
+        failovers: list[Failover] = codec.to_builtins(self._predict(self.situation(), dead))
         return [each | {"name": self._name_of(each["sid"])} for each in failovers]
 
     def shown(self, wall_s: float) -> AvailabilityState | None:
@@ -148,15 +148,15 @@ class Report:
             )
             yield Condition("ha-unprotected/guests", "ha-unprotected", self._name, sentence)
 
-    async def _each_alone(self, now: Situation) -> list[Fate]:
+    async def _each_alone(self, now: Situation) -> list[Prediction]:
         found = []
         for node in sorted({guest.node for guest in now.guests.values()}):
-            found += self._fates(now, {node})
+            found += self._predict(now, {node})
             await asyncio.sleep(0)  # with thousands of guests all nodes together take a second
         return found
 
-    def _fates(self, now: Situation, dead: Set[str]) -> list[Fate]:
-        return fates(now, dead, self._driver.switchable(), has_majority=self._membership.has_majority_without(dead))
+    def _predict(self, now: Situation, dead: Set[str]) -> list[Prediction]:
+        return predict(now, dead, self._driver.switchable(), has_majority=self._membership.has_majority_without(dead))
 
     def _node_row(self, now: Situation, name: str) -> NodeRow:
         agent, fence = now.agents.get(name, UNHEARD), now.status.fences.get(name)
@@ -170,7 +170,7 @@ class Report:
             "fence": codec.to_builtins(fence), "left_s": None if left_s is None else max(round(left_s), 0),
         }  # fmt: skip
 
-    def _service_row(self, sid: str, fate: Fate | None) -> ServiceRow:
+    def _service_row(self, sid: str, fate: Prediction | None) -> ServiceRow:
         service = self._files.status.service_status.get(sid) or Service("", self._files.owner(sid) or "")
         return {
             "sid": sid, "name": self._name_of(sid), "node": service.node, "state": state_word(self._files, sid),

@@ -18,7 +18,7 @@ from cluster.model import MachineState, NodeState
 from cluster.node.guests.files import path_of
 from cluster.node.guests.listing import cores_and_memory
 from cluster.node.guests.together import start_order
-from cluster.node.replication.copies import copies, present_disks, shared
+from cluster.node.replication.replicas import present_disks, replica_times, shared
 from cluster.replica.tree import Tree
 
 
@@ -44,7 +44,7 @@ def described(tree: Tree, node: str, sid: str) -> Described:
 
 def is_tied(tree: Tree, node: str, sid: str) -> bool:
     """No other node could start it, whichever are there."""
-    is_local = bool(present_disks(tree, guest_of(sid))) and not copies(tree, guest_of(sid))
+    is_local = bool(present_disks(tree, guest_of(sid))) and not replica_times(tree, guest_of(sid))
     return is_local or bool(described(tree, node, sid).tie)
 
 
@@ -81,7 +81,7 @@ def _places(
         return (), its.tie, {}
     able, tie, copied = [name for name in nodes if name != node], "", {}
     if local := present_disks(tree, guest_of(sid)):
-        copied = copies(tree, guest_of(sid))
+        copied = replica_times(tree, guest_of(sid))
         able = [name for name in able if name in copied]
         tie = Message(
             "Disk {volume} is on {node}, and no other online node has a replica.", volume=local[0].volume, node=node

@@ -17,12 +17,12 @@ from cluster.guests.keys import Kind
 from cluster.message import Message
 from cluster.node.access.volumes import demand_read
 from cluster.node.backup.archives import Archives
-from cluster.node.backup.browsing import Browsing
-from cluster.node.backup.drills import Drills
-from cluster.node.backup.filling import Filling
-from cluster.node.backup.holding import BUFFERS, LIVE, SAVING, Holding, empty
+from cluster.node.backup.file_restore import FileRestore
+from cluster.node.backup.locks import BUFFERS, LIVE, SAVING, BackupLocks, empty
 from cluster.node.backup.records import Records
-from cluster.node.backup.restoring import Restoring
+from cluster.node.backup.restore import Restores
+from cluster.node.backup.restore_tests import RestoreTests
+from cluster.node.backup.restore_volumes import RestoreVolumes
 from cluster.node.backup.runs import Runs
 from cluster.node.context import NodeContext
 from cluster.node.guests.holders import Task
@@ -42,11 +42,11 @@ class Backups(NodeService):
         self._conf = (Path("/etc") if node.options.engine == "corosync" else node.options.state_dir) / "vzdump.conf"
         self._cache = node.options.local_storage / BUFFERS / "files"
         self.archives, self.records = Archives(node.storages, node.volumes), Records(ApiDoor(node.local_store))
-        self._holding, filling = Holding(node.guests, self.archives), Filling(node)
-        self._runs = Runs(node, self.archives, self._holding, self.records)
-        self.restoring = Restoring(node, self.archives, self._holding, filling)
-        self.drills = Drills(node, self.archives, filling, self.records)
-        self.browsing = Browsing(self.archives, self._cache)
+        self._locks, restore_volumes = BackupLocks(node.guests, self.archives), RestoreVolumes(node)
+        self._runs = Runs(node, self.archives, self._locks, self.records)
+        self.restores = Restores(node, self.archives, self._locks, restore_volumes)
+        self.restore_tests = RestoreTests(node, self.archives, restore_volumes, self.records)
+        self.file_restore = FileRestore(self.archives, self._cache)
         node.guests.recovery.register(unfinished.BACKUP, self._settle)
 
     def in_force(self, given: Given) -> dict[str, str]:
@@ -89,7 +89,7 @@ class Backups(NodeService):
             self._node.rights.demand_root(request.user)
         else:
             demand_read(self._node.rights, request.user, volume)
-        work = self.drills.run
+        work = self.restore_tests.run
         return self._node.tasks.start(
             "vzdrill", str(request.vmid), request.user, lambda task: work(task, request, volume)
         )
@@ -97,14 +97,14 @@ class Backups(NodeService):
     async def watch(self) -> None:
         while True:
             try:
-                await self.drills.recover()
+                await self.restore_tests.recover()
                 break
             except QuireError as error:
                 log.warning("what a drill has left stays for now: %s", error.message)
                 await asyncio.sleep(AGAIN_S)
         if self._cache.exists():
             await empty(self._cache)
-        await self.browsing.watch()
+        await self.file_restore.watch()
 
     def _selected(self, values: Given, user: str, pool: frozenset[int]) -> list[int]:
         """One that is named and does not exist is tried, and fails where people see it."""
@@ -133,15 +133,15 @@ class Backups(NodeService):
         config = self._files.here(guest_id).config
         work, backups = unfinished.said(config, unfinished.BACKUP), self._node.guests.hypervisor.backups
         if work == LIVE:
-            self.restoring.take_up(guest_id, task.user)
+            self.restores.resume(guest_id, task.user)
             return "The restore goes on in a task of its own."
         if work == SAVING and config.kind is Kind.MACHINE and may_freeze(config.main):
             with contextlib.suppress(NotFound):
                 await backups.thaw(guest_id)
-        await self._holding.release(task, guest_id)
+        await self._locks.release(task, guest_id)
         if work != SAVING:
             return f"Guest {guest_id} has the disks that its settings say."
-        await self._holding.tidy(task, guest_id, unfinished.said(config, unfinished.ARCHIVE))
+        await self._locks.tidy(task, guest_id, unfinished.said(config, unfinished.ARCHIVE))
         good = self.records.of(guest_id).good
         if good is None or good.upid != task.upid:
             await self._runs.note_failure(task, guest_id, CUT_OFF)

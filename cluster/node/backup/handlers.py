@@ -18,8 +18,8 @@ from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read, may_read
 from cluster.node.backup import pruning
 from cluster.node.backup.assembly import Backups
+from cluster.node.backup.permissions import may_see_backups
 from cluster.node.backup.records import parts_of
-from cluster.node.backup.rights import may_see_backups
 from cluster.node.dispatch import handles
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Task
@@ -131,20 +131,20 @@ class BackupHandlers:
     async def restore(self, request: requests.RestoreBackup) -> requests.RestoreStarted:
         if request.type not in ("qemu", "lxc"):
             raise wrong_field("type", Message("must be qemu or lxc"))
-        upid, guest_id = await self.backups.restoring.guest(request)
+        upid, guest_id = await self.backups.restores.guest(request)
         return {"upid": upid, "vmid": guest_id}
 
     @handles(requests.RestoreDisk, _may_restore_disk)
     async def restore_disk(self, request: requests.RestoreDisk) -> TaskStarted:
-        return {"upid": await self.backups.restoring.disk(request)}
+        return {"upid": await self.backups.restores.disk(request)}
 
     @handles(requests.BackupFiles, _may_read)
     async def list_files(self, request: requests.BackupFiles) -> list[requests.FileEntry]:
-        return await self.backups.browsing.files(request.volume, request.path)
+        return await self.backups.file_restore.files(request.volume, request.path)
 
     @handles(requests.BackupFilePiece, _may_read)
     async def read_file(self, request: requests.BackupFilePiece) -> requests.FileChunk:
-        return await self.backups.browsing.piece(request.volume, request.path, request.offset)
+        return await self.backups.file_restore.chunk(request.volume, request.path, request.offset)
 
     @handles(requests.DrillBackup, require.on_guest("VM.Backup"))
     async def test_restore(self, request: requests.DrillBackup) -> TaskStarted:
@@ -152,7 +152,7 @@ class BackupHandlers:
 
     @handles(requests.DrillPicture, require.on_guest("VM.Backup", "VM.Console"))
     async def screenshot(self, request: requests.DrillPicture) -> requests.Screenshot:
-        return self.backups.drills.picture(request.vmid)
+        return self.backups.restore_tests.picture(request.vmid)
 
     def _retention(self, request: requests.PlanPruning | requests.Prune) -> str:
         keep = request.keep or self.storages.here(request.storage).properties.get("prune-backups", "")

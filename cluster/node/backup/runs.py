@@ -21,10 +21,10 @@ from cluster.guests.keys import Kind
 from cluster.message import Message
 from cluster.node.backup import pruning
 from cluster.node.backup.archives import Archive, Archives
-from cluster.node.backup.holding import BUFFERS, SAVING, Holding, empty
+from cluster.node.backup.guest_backup import GuestBackup
+from cluster.node.backup.locks import BUFFERS, SAVING, BackupLocks, empty
+from cluster.node.backup.permissions import check_protectable
 from cluster.node.backup.records import Records
-from cluster.node.backup.rights import check_protectable
-from cluster.node.backup.saving import Saving
 from cluster.node.context import NodeContext
 from cluster.node.guests.files import Found, firewall_path
 from cluster.node.guests.holders import Task
@@ -68,9 +68,9 @@ class _Part:
 
 
 class Runs:
-    def __init__(self, node: NodeContext, archives: Archives, holding: Holding, records: Records) -> None:
+    def __init__(self, node: NodeContext, archives: Archives, locks: BackupLocks, records: Records) -> None:
         self._node, self._files, self._archives = node, node.guests.files, archives
-        self._holding, self._records = holding, records
+        self._locks, self._records = locks, records
         self._turn, self._hooks = asyncio.Lock(), Subprocesses()
         self.current = ""  # the task whose turn it is
 
@@ -158,7 +158,7 @@ class Runs:
         try:
             written = await self._write(task, guest_id, options, archive, name, folder, before)
         except BaseException:
-            await self._holding.tidy(task, guest_id, archive.storage.name)
+            await self._locks.tidy(task, guest_id, archive.storage.name)
             raise
         seconds = round(time.time() - began_s)
         good = Good(
@@ -195,19 +195,19 @@ class Runs:
             ),
         }
         note = {unfinished.BACKUP: SAVING, unfinished.ARCHIVE: archive.storage.name, unfinished.BUFFER: buffer}
-        async with self._holding.locked(task, guest_id, note) as config:
+        async with self._locks.locked(task, guest_id, note) as config:
             await empty(Path(buffer), again=True)
             for key in contents.skipped_disks(config):
                 task.log(f"{key} is left out.")
             firewall = self._node.local_store.tree.read(firewall_path(guest_id)) or b""
-            saving = Saving(
-                self._node.guests, self._node.volumes, self._holding, task, guest_id, config, options, archive, name,
+            backup = GuestBackup(
+                self._node.guests, self._node.volumes, self._locks, task, guest_id, config, options, archive, name,
                 {"config": contents.saved_text(config), "firewall": firewall.decode(errors="replace")}, buffer,
                 [] if is_suspect else [each["name"] for each in reversed(before)], filled,
                 lambda share: task.step(f"{config.kind.title} {guest_id}", share),
                 lambda phase: self._hook(task, options, phase),
             )  # fmt: skip
-            return await (saving.machine() if config.kind is Kind.MACHINE else saving.container())
+            return await (backup.machine() if config.kind is Kind.MACHINE else backup.container())
 
     async def _finish(self, task: _Part, options: BackupOptions, archive: Archive, name: str, notes: str) -> None:
         """The backup is good whatever fails here."""

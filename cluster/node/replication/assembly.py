@@ -21,11 +21,11 @@ from cluster.node.lifecycle import NodeService
 from cluster.node.migration.calls import Answer
 from cluster.node.replication import status
 from cluster.node.replication.edits import Edits
-from cluster.node.replication.keeper import Keeper
 from cluster.node.replication.messages import CopyCall
-from cluster.node.replication.moments import Moments
+from cluster.node.replication.receiver import Receiver
 from cluster.node.replication.run import Source
 from cluster.node.replication.runs import Runs
+from cluster.node.replication.snapshots import Snapshots
 from cluster.node.store.api_door import ApiDoor
 from cluster.replication import jobs
 from cluster.replication.jobs import Job
@@ -40,23 +40,23 @@ class Replication(NodeService):
         self._node, guests, store = node, node.guests, ApiDoor(node.local_store)
         folder, pretend = node.options.state_dir / "replication", node.options.engine == "simulated"
         self._wake, self._conditions = asyncio.Event(), tuple[Condition, ...]()
-        self._keeper = Keeper(
+        self._receiver = Receiver(
             guests.files, store, node.storages, guests.disks, node.open_line, self._run_of, pretend=pretend
         )
-        self._moments = Moments(store, guests.hypervisor, guests.containers.host, guests.disks, folder)
+        self._snapshots = Snapshots(store, guests.hypervisor, guests.containers.host, guests.disks, folder)
         offers = guests.migration.departure.offers
-        source = Source(guests.files, store, guests.disks, self._moments, node.open_line, offers, pretend=pretend)
+        source = Source(guests.files, store, guests.disks, self._snapshots, node.open_line, offers, pretend=pretend)
         self.runs = Runs(source, folder, guests.tasks.holders, self.look_soon)
         self.edits = Edits(guests.files, store, lambda: self._nodes(online=False))
 
     async def take_over(self, guest_id: int, log: Callable[[str], None]) -> None:
         """Makes the copy on this node the disks of a guest whose file has come here without them. Does nothing where
         there is no copy, or the guest has its disks. Raises QuireError for a copy that cannot be used."""
-        await self._keeper.take_over(guest_id, log)
+        await self._receiver.take_over(guest_id, log)
 
     def line_for(self, asked: CopyCall) -> Line:
         """For a node that has proved to be a member."""
-        return Answer(self._keeper.answer(asked))
+        return Answer(self._receiver.answer(asked))
 
     def own_job(self, name: str) -> Job:
         """Raises NotFound, and Conflict for one that another node runs."""
@@ -74,16 +74,16 @@ class Replication(NodeService):
     async def watch(self) -> None:
         """For ever. A cluster that has never had a job costs one look into the tree."""
         store, sweeping = self._node.local_store, None
-        self._moments.find_left()
+        self._snapshots.find_left()
         try:
             async with asyncio.TaskGroup() as group:
                 while True:
                     self._wake.clear()
-                    await self._moments.release_left(self._is_held)
+                    await self._snapshots.release_left(self._is_held)
                     if store.is_open and store.replica.writable and store.tree.find(jobs.PATH) is not None:
                         await self._look()
                         if sweeping is None or sweeping.done():  # a storage that hangs holds up no job
-                            sweeping = group.create_task(self._keeper.sweep(self._is_held))
+                            sweeping = group.create_task(self._receiver.sweep(self._is_held))
                     with contextlib.suppress(TimeoutError):
                         async with time_limit(LOOK_EVERY_S):
                             await self._wake.wait()

@@ -25,14 +25,14 @@ from cluster.node.migration.tunnel import Tunnel
 from cluster.node.peer_lines import OpenLine
 from cluster.node.replication import messages
 from cluster.node.replication.changes import propose
-from cluster.node.replication.copies import shared
-from cluster.node.replication.moments import Moments
+from cluster.node.replication.replicas import shared
+from cluster.node.replication.snapshots import Snapshots
 from cluster.replica.operations import AnyOperation, Expect
 from cluster.replication import records, volumes
 from cluster.replication.jobs import Job
 from cluster.replication.records import Copied, Copy, Outcome
-from cluster.storage.copies import pieces, process
-from cluster.storage.copies.pieces import Sent
+from cluster.storage.replicas import chunks, process
+from cluster.storage.replicas.chunks import SourceDisk
 
 DIGESTS_AT_ONCE = 1 << 15  # 8 GiB of a disk; they fit one answer
 TELL_EVERY_S = 10.0
@@ -45,7 +45,7 @@ class Source:
     files: GuestFiles
     store: Store
     disks: Disks
-    moments: Moments
+    snapshots: Snapshots
     open_line: OpenLine
     offers: dict[str, Line]
     now_s: Callable[[], float] = time.time
@@ -81,7 +81,7 @@ class Run:
         disks = {}
         for each in wanted:
             where = await source.disks.source(each.volume)
-            disks[each.volume] = Sent(where.path, where.format, await source.disks.size(each.volume))
+            disks[each.volume] = SourceDisk(where.path, where.format, await source.disks.size(each.volume))
         stamps = [""] * len(disks) if source.pretend else await self._transfer(disks, wanted)
         copied = {volume: Copied(disk.size, stamp) for (volume, disk), stamp in zip(disks.items(), stamps, strict=True)}
         copy = Copy(self._generation, int(self._time_s), source.files.node, copied)
@@ -101,15 +101,15 @@ class Run:
             *records.writing(records.outcome_path(job), outcome),
         ]  # fmt: skip
 
-    async def _transfer(self, disks: dict[str, Sent], wanted: list[volumes.LocalDisk]) -> list[str]:
+    async def _transfer(self, disks: dict[str, SourceDisk], wanted: list[volumes.LocalDisk]) -> list[str]:
         """→ the stamps of the disks."""
-        found, moments = self._found, self._source.moments
+        found, snapshots = self._found, self._source.snapshots
         sizes = {volume: disk.size for volume, disk in disks.items()}
         bases = await self._ask(messages.PrepareCopy(*self._about, self._generation, sizes))
         keys = {each.key: each.volume for each in wanted if each.is_written and found.kind is Kind.MACHINE}
         paths = {key: disks[volume].path for key, volume in keys.items()}
-        tracked = await moments.open_disks(found.guest_id, paths, self._counting)
-        is_running = found.kind is Kind.CONTAINER and await moments.flush(found)
+        tracked = await snapshots.open_disks(found.guest_id, paths, self._counting)
+        is_running = found.kind is Kind.CONTAINER and await snapshots.flush(found)
         stamps = await process.ask("stamps", paths=[disk.path for disk in disks.values()])
         async with contextlib.AsyncExitStack() as afterwards:
             folder = afterwards.enter_context(tempfile.TemporaryDirectory(prefix="quire-copy-"))
@@ -136,13 +136,13 @@ class Run:
                 return await self._of_container(disks, bases)
             self._time_s = self._source.now_s()
             if tracked:
-                moment = moments.of_machine(found, paths, self._counting, self._generation, self._say)
-                exports, buffer = await afterwards.enter_async_context(moment)
+                snapshot = snapshots.of_machine(found, paths, self._counting, self._generation, self._say)
+                exports, buffer = await afterwards.enter_async_context(snapshot)
                 disks |= {keys[key]: _exported(disks[keys[key]], key, one, buffer) for key, one in exports.items()}
             return await self._stream(disks, bases)
 
-    async def _of_container(self, disks: dict[str, Sent], bases: dict[str, str]) -> list[str]:
-        async with self._source.moments.of_container(self._found, self._say) as hold_or_release:
+    async def _of_container(self, disks: dict[str, SourceDisk], bases: dict[str, str]) -> list[str]:
+        async with self._source.snapshots.of_container(self._found, self._say) as hold_or_release:
 
             async def serve(asked: str) -> None:
                 self._time_s = self._source.now_s()  # it stands still until this moment
@@ -150,9 +150,9 @@ class Run:
 
             return await self._stream(disks, bases, serve)
 
-    async def _with_digests(self, volume: str, disk: Sent, base: str, into: Path) -> Sent:
+    async def _with_digests(self, volume: str, disk: SourceDisk, base: str, into: Path) -> SourceDisk:
         """They are fetched before the guest is made to hold a moment."""
-        count = pieces.count(disk.size)
+        count = chunks.count(disk.size)
         with await asyncio.to_thread(into.open, "wb") as file:
             for first in range(0, count, DIGESTS_AT_ONCE):
                 asked = messages.CopyDigests(*self._about, volume, base, first, min(DIGESTS_AT_ONCE, count - first))
@@ -160,7 +160,7 @@ class Run:
         return replace(disk, digests=str(into), is_unchanged=False)
 
     async def _stream(
-        self, disks: dict[str, Sent], bases: dict[str, str], serve: Callable[[str], Awaitable[None]] | None = None
+        self, disks: dict[str, SourceDisk], bases: dict[str, str], serve: Callable[[str], Awaitable[None]] | None = None
     ) -> list[str]:
         sizes, tunnel = {volume: disk.size for volume, disk in disks.items()}, self._tunnel
         given = {"disks": list(disks.values()), "generation": self._generation, "is_running": serve is not None}
@@ -181,7 +181,7 @@ class Run:
         return await call(self._source.open_line, self._job.target, asked)
 
 
-def _exported(disk: Sent, key: str, export: Export, buffer: str) -> Sent:
+def _exported(disk: SourceDisk, key: str, export: Export, buffer: str) -> SourceDisk:
     if disk.is_tracked and not export.bitmap:
         raise Changed("The machine was started anew meanwhile.")
     return replace(disk, socket=export.socket, export=key, changes=export.changes, bitmap=export.bitmap, buffer=buffer)

@@ -8,7 +8,7 @@ from typing import cast
 from cluster.alerts.condition import Condition
 from cluster.control.replication_requests import JobStatus
 from cluster.message import Message
-from cluster.node.replication.copies import present_disks
+from cluster.node.replication.replicas import present_disks
 from cluster.replica.tree import Tree
 from cluster.replication import jobs, records, schedule
 from cluster.replication.jobs import Job

@@ -15,8 +15,8 @@ from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read, may_read
 from cluster.node.backup import pruning
 from cluster.node.backup.archives import Archives
+from cluster.node.backup.permissions import check_protectable
 from cluster.node.backup.records import Records
-from cluster.node.backup.rights import check_protectable
 from cluster.node.dispatch import handles
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles

@@ -212,7 +212,7 @@ class Sequence:
     async def restore(self):
         path, disks = self.random.choice(self._backups)
         self._expect(self.id, disks)
-        return (await self.node.backups.restoring.guest(RestoreBackup(path, "qemu", self.id, force=True)))[0]
+        return (await self.node.backups.restores.guest(RestoreBackup(path, "qemu", self.id, force=True)))[0]
 
     # --- the check --------------------------------------------------------------------------------------------------
 

@@ -13,11 +13,11 @@ from cluster.node.guests.files import written
 from cluster.node.migration.calls import Answer
 from cluster.node.replication import status
 from cluster.node.replication.edits import Edits
-from cluster.node.replication.keeper import Keeper
 from cluster.node.replication.messages import CopyCall
-from cluster.node.replication.moments import Moments
+from cluster.node.replication.receiver import Receiver
 from cluster.node.replication.run import Source
 from cluster.node.replication.runs import Runs
+from cluster.node.replication.snapshots import Snapshots
 from cluster.replica.operations import Mkdir
 from cluster.replication import records
 from cluster.storage.definition import Storage, storages
@@ -29,7 +29,7 @@ class Copier:
         self.hall, self.node, self.holders = hall, node, list[str]()
         own = Door(node, node)
         self.disks = Disks(own, node.storage, node.ownership)
-        self.keeper = Keeper(node.files, own, self, self.disks, self.open_line, self.run_of)
+        self.receiver = Receiver(node.files, own, self, self.disks, self.open_line, self.run_of)
         self.edits = Edits(node.files, own, hall.nodes.keys)
         self.start()
 
@@ -37,10 +37,10 @@ class Copier:
         """What a daemon forgets when it ends."""
         node, own, folder = self.node, Door(self.node, self.node), self.node.folder / "replication"
         node.folder.mkdir(exist_ok=True)
-        self.moments = Moments(own, node.hypervisor, Door(node, node.lxc), self.disks, folder)
-        self.moments.find_left()
+        self.snapshots = Snapshots(own, node.hypervisor, Door(node, node.lxc), self.disks, folder)
+        self.snapshots.find_left()
         offers = node.migration.departure.offers
-        source = Source(node.files, own, self.disks, self.moments, self.open_line, offers, lambda: self.hall.now_s)
+        source = Source(node.files, own, self.disks, self.snapshots, self.open_line, offers, lambda: self.hall.now_s)
         self.runs = Runs(source, folder, lambda guest_id: self.holders, lambda: None)
 
     def here(self, name: str) -> Storage:
@@ -60,14 +60,14 @@ class Copier:
         wanted = peer_lines.read(msgspec.json.encode(wanted))
         if not isinstance(wanted, CopyCall) or self.hall.nodes[name].is_dead:
             return await self.node.open_line(name, wanted)
-        self.hall.lines.append(Answer(self.hall.copiers[name].keeper.answer(wanted)))
+        self.hall.lines.append(Answer(self.hall.copiers[name].receiver.answer(wanted)))
         return self.hall.lines[-1]
 
     async def look(self) -> None:
-        await self.moments.release_left(lambda guest_id: False)
+        await self.snapshots.release_left(lambda guest_id: False)
         await self.runs.look([name for name, node in self.hall.nodes.items() if not node.is_dead])
         await self.runs.rest()
-        await self.keeper.sweep(lambda guest_id: False)
+        await self.receiver.sweep(lambda guest_id: False)
 
 
 class CopyHall(Hall):
@@ -94,7 +94,7 @@ class CopyHall(Hall):
         """As high availability does. → what is told."""
         told: list[str] = []
         await self.store.propose(written(self.alpha.files.find(100), name), ROOT)
-        await self.copiers[name].keeper.take_over(100, told.append)
+        await self.copiers[name].receiver.take_over(100, told.append)
         return told
 
     def disk(self, name: str, file: str = "vm-100-disk-0.raw") -> Path:

@@ -9,7 +9,7 @@ import pytest
 
 from cluster.control import replication_requests as ask
 from cluster.node.daemon import Daemon, Options
-from cluster.node.replication.copies import copies
+from cluster.node.replication.replicas import replica_times
 from tests.node.alone import Alone
 
 pytestmark = pytest.mark.slow
@@ -29,7 +29,7 @@ async def test_both_jobs_of_a_guest_run_by_themselves_in_a_simulated_cluster(tmp
             await node.write("nodes/alpha/qemu-server/900.conf", "scsi0: local:900/vm-900-disk-0.raw\n")
             for number, target in enumerate(others):
                 await node.ask(ask.AddReplication(f"900-{number}", target))
-            while sorted(copies(daemon.local_store.tree, 900)) != others:  # noqa: ASYNC110
+            while sorted(replica_times(daemon.local_store.tree, 900)) != others:  # noqa: ASYNC110
                 await asyncio.sleep(0.02)
         assert [row["fail_count"] for row in await node.ask(ask.ReplicationJobs())] == [0, 0]
     finally:

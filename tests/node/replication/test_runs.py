@@ -14,10 +14,10 @@ import pytest
 from cluster.errors import Conflict, InvalidInput, TaskFailed
 from cluster.hypervisor.base import Run
 from cluster.node.replication import status
-from cluster.node.replication.copies import copies
+from cluster.node.replication.replicas import replica_times
 from cluster.replica.operations import Remove
 from cluster.replication import records
-from cluster.storage.copies.pieces import PIECE_BYTES
+from cluster.storage.replicas.chunks import CHUNK_BYTES
 from tests.node.migration.hall import CONTENT, ROOT
 from tests.node.replication.hall import CopyHall
 
@@ -57,12 +57,12 @@ def qemu(*words: object) -> None:
 
 
 async def test_later_runs_send_only_what_has_changed_also_of_a_disk_that_grew(copied: CopyHall) -> None:
-    assert copies(copied.store.tree, 100) == {"beta": copied.now_s}
+    assert replica_times(copied.store.tree, 100) == {"beta": copied.now_s}
     assert (await copied.later(60))["last_sync"] == copied.now_s - 60
     assert (await copied.later())["sent"] < 100
     write(copied.disk("alpha"), 0, bytes(5))
     content = write(copied.disk("alpha"), 3 << 20, b"more")
-    assert (await copied.later())["sent"] < PIECE_BYTES
+    assert (await copied.later())["sent"] < CHUNK_BYTES
     assert [each.read_bytes() for each in copied.kept("beta")] == [content]
     assert await copied.beta.look("local", "list") == []
 
@@ -77,7 +77,7 @@ async def test_a_linked_qcow2_becomes_a_disk_that_stands_alone(hall: CopyHall) -
     await hall.later()
     disk = hall.disk("alpha", "vm-100-disk-0.qcow2")
     qemu("qemu-io", "-c", "write -P 7 600k 4k", "-c", "write -z 0 4k", disk)
-    assert (await hall.later())["sent"] < 2 * PIECE_BYTES
+    assert (await hall.later())["sent"] < 2 * CHUNK_BYTES
     await hall.recover_on("beta")
     qemu("qemu-img", "compare", disk, hall.disk("beta", disk.name))
     assert hall.beta.files.settings(100)["scsi0"] == f"local:100/{disk.name}"
@@ -94,7 +94,7 @@ async def test_whenever_the_source_dies_all_disks_are_of_one_run(hall: CopyHall,
     hall.at_step = lambda name: hall.alpha.die() if name == step else None
     hall.now_s += 1800
     await hall.copiers["alpha"].look()
-    is_new = copies(hall.store.tree, 100) != {"beta": first_s}
+    is_new = replica_times(hall.store.tree, 100) != {"beta": first_s}
     assert hall.alpha.is_dead and is_new == (step in ("alpha after propose", "alpha asks SettleCopy"))
     await hall.recover_on("beta")
     assert [hall.disk("beta", file).read_bytes() for file in files] == (new if is_new else old)
@@ -114,14 +114,14 @@ async def test_after_a_recovery_the_job_turns_round_and_the_stale_disk_is_its_ba
     write(copied.disk("alpha"), 0, b"lost!")
     copied.alpha.die()
     await copied.recover_on("beta")
-    assert copies(copied.store.tree, 100) == {} and copied.disk("beta").read_bytes() == CONTENT
+    assert replica_times(copied.store.tree, 100) == {} and copied.disk("beta").read_bytes() == CONTENT
     content = write(copied.disk("beta"), 9, b"on beta")
-    await copied.copiers["beta"].keeper.take_over(100, print)
+    await copied.copiers["beta"].receiver.take_over(100, print)
     told = await copied.later()
     assert (told["source"], told["target"], told["error"]) == ("beta", "alpha", "alpha is offline.")
     copied.alpha.is_dead = False
     told = await copied.later(1)
-    assert told["fail_count"] == 0 and told["sent"] < PIECE_BYTES + 100
+    assert told["fail_count"] == 0 and told["sent"] < CHUNK_BYTES + 100
     assert [each.read_bytes() for each in copied.kept("alpha")] == [content] == [copied.disk("beta").read_bytes()]
     assert not copied.disk("alpha").exists() and copied.kept("beta") == []
 
@@ -137,18 +137,18 @@ async def test_an_image_in_the_way_of_a_copy_is_kept_under_another_name(copied: 
 async def test_a_copy_without_a_new_disk_does_not_count(copied: CopyHall) -> None:
     name = await copied.alpha.work("local", "allocate", guest=100, size=4096, format="raw")
     await copied.alpha.files.change(100, lambda config: config.main.update(scsi1=f"local:{name}"), ROOT)
-    assert copies(copied.store.tree, 100) == {}
+    assert replica_times(copied.store.tree, 100) == {}
     with pytest.raises(Conflict, match="does not include"):
         await copied.recover_on("beta")
     await copied.recover_on("alpha")
     await copied.later(1)
-    assert [*copies(copied.store.tree, 100)] == ["beta"]
+    assert [*replica_times(copied.store.tree, 100)] == ["beta"]
 
 
 async def test_a_migration_to_the_copy_drops_it_and_turns_the_job_round(copied: CopyHall) -> None:
     content = write(copied.disk("alpha"), 0, b"newer")
     assert await copied.alpha.migrate("beta") == "OK"
-    await copied.copiers["beta"].keeper.take_over(100, print)
+    await copied.copiers["beta"].receiver.take_over(100, print)
     assert copied.disk("beta").read_bytes() == content
     assert (await copied.later(1))["target"] == "alpha" and copied.kept("beta") == []
     assert await copied.beta.migrate("gamma") == "OK"
@@ -243,7 +243,7 @@ async def test_a_container_that_a_killed_daemon_left_standing_goes_on(hall: Copy
     assert hall.machines() == {"alpha": Run.PAUSED}
     hall.alpha.is_dead = False
     hall.copiers["alpha"].start()
-    await hall.copiers["alpha"].moments.release_left(lambda guest_id: False)
+    await hall.copiers["alpha"].snapshots.release_left(lambda guest_id: False)
     assert hall.machines() == {"alpha": Run.RUNNING}
 
 

@@ -21,10 +21,10 @@ from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.jobs.changes import JobChanges
+from cluster.node.backup.jobs.config_backup import ConfigBackups
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.backup.jobs.overview import Overview
 from cluster.node.backup.jobs.scheduler import LOOK_S, Scheduler
-from cluster.node.backup.jobs.store_copy import StoreCopies
 from cluster.node.context import NodeContext
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.calls import Answer, call
@@ -71,7 +71,7 @@ class Jobs(NodeService):
                     async with time_limit(LOOK_S - time.time() % LOOK_S):
                         await self._news.wait()
         finally:
-            await self._work.copies.close()
+            await self._work.config_backups.close()
 
     async def run_everywhere(self, job_id: str, user: str) -> list[NodeRun]:
         """A node that cannot begin keeps no other from it. Raises NotFound, Forbidden."""
@@ -127,13 +127,13 @@ class BackupWork:
     """The tasks of a job on this node."""
 
     def __init__(self, node: NodeContext, backups: Backups) -> None:
-        self._node, self._tasks, self._backups, self.copies = node, node.tasks, backups, StoreCopies(node)
+        self._node, self._tasks, self._backups, self.config_backups = node, node.tasks, backups, ConfigBackups(node)
 
     def back_up(self, job: Job, guest_ids: list[int], user: str) -> list[str]:
         values = {key: value for key, value in job.parameters.items() if key in PARAMETERS}
 
         async def save_store(task: TaskContext) -> None:
-            await self.copies.save(task, self._backups.in_force(values))
+            await self.config_backups.save(task, self._backups.in_force(values))
 
         upids = [self._tasks.start(STORE_TASK, "", user, save_store)] if job.is_on(STORE) else []
         if guest_ids and (upid := self._save_guests(values | {"vmid": ",".join(map(str, guest_ids))}, user)):

@@ -69,7 +69,7 @@ class JobFiles:
         except (msgspec.DecodeError, ValueError):
             return {}
 
-    async def tell_outcomes(self, node: str, outcomes: Mapping[str, Outcome]) -> None:
+    async def write_outcomes(self, node: str, outcomes: Mapping[str, Outcome]) -> None:
         if outcomes != self.outcomes(node):
             told = Write(_runs_path(node), msgspec.json.format(codec.to_json(outcomes), indent=1) + b"\n")
             await self.store.propose([Mkdir(f"nodes/{node}", parents=True), told], "root@pam")

@@ -16,7 +16,7 @@ from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.backup.jobs import overview
 from cluster.node.backup.jobs.assembly import Jobs
-from cluster.node.backup.rights import may_see_backups
+from cluster.node.backup.permissions import may_see_backups
 from cluster.node.dispatch import handles
 from cluster.node.guests.files import GuestFiles
 

@@ -97,11 +97,11 @@ class Overview:
                 parts[guest.node] = parts.get(guest.node, 0) + coverage.backup_lasts_s(guest)
                 saved[guest.guest_id] = guest
             yield job, parts
-        drills: Counter[str] = Counter()
+        restore_tests: Counter[str] = Counter()
         for guest in saved.values():
             if not guest.is_template and guest.guest_id not in file.excuses:
-                drills[guest.node] += guest.record.drill.seconds if guest.record.drill else DRILL_GUESSED_S
-        yield file.drill, {node: min(lasts_s, window_s(file.drill)) for node, lasts_s in drills.items()}
+                restore_tests[guest.node] += guest.record.drill.seconds if guest.record.drill else DRILL_GUESSED_S
+        yield file.drill, {node: min(lasts_s, window_s(file.drill)) for node, lasts_s in restore_tests.items()}
 
     def _replications(self, guests: list[Guest]) -> Iterator[tuple[Job, dict[str, float]]]:
         tree, nodes = self._files.store.tree, {each.guest_id: each.node for each in guests}

@@ -49,7 +49,7 @@ class Work(Protocol):
 
 
 @dataclass(slots=True)
-class Memory:
+class SchedulerState:
     """`running` and `outcomes` are by a job's id; `wanting_since_s` says since when a guest is without a proof."""
 
     turns: dict[str, Turn] = field(default_factory=dict)
@@ -59,7 +59,7 @@ class Memory:
 
 
 @dataclass(slots=True)
-class Night:
+class TestWindow:
     """The drill under way: no guest is begun after `until_s`."""
 
     until_s: int
@@ -86,18 +86,18 @@ class Scheduler:
         self._node, self._files, self._work, self._path, self._now_s, self._zone = node, files, work, path, now_s, zone
         self._started_s = self._looked_s = int(now_s())
         self._is_first_look = True
-        self._night: Night | None = None
+        self._window: TestWindow | None = None
         self._review: _Review | None = None
         try:
             self._kept = path.read_bytes()
-            self._memory = msgspec.json.decode(self._kept, type=Memory)
+            self._state = msgspec.json.decode(self._kept, type=SchedulerState)
         except (OSError, msgspec.DecodeError, ValueError):
-            self._kept, self._memory = b"", Memory()
+            self._kept, self._state = b"", SchedulerState()
         self.conditions: tuple[Condition, ...] = ()
 
     async def look(self) -> None:
         """Only while the store can be written: without quorum a job waits. Raises what a change of the store does."""
-        now_s, file, memory = int(self._now_s()), self._files.read(), self._memory
+        now_s, file, memory = int(self._now_s()), self._files.read(), self._state
         every = [*file.jobs.values(), file.drill]
         if self._is_first_look:
             self._is_first_look, memory.turns = False, job_runs.at_start(memory.turns, every, self._started_s)
@@ -105,44 +105,44 @@ class Scheduler:
         self._looked_s = now_s
         self._settle(file, now_s)
         for job in every:
-            is_running = self._night is not None if job is file.drill else job.name in memory.running
+            is_running = self._window is not None if job is file.drill else job.name in memory.running
             if not is_running and job_runs.is_due(job, memory.turns[job.key], now_s, self._zone):
                 memory.turns[job.key] = Turn(now_s, job.schedule)
                 self._begin_due(job, file, now_s)
         self._drill_next(file, now_s)
         self.conditions = (*self._failed(file), *self._unverified(file, now_s))
         self._keep()
-        await self._files.tell_outcomes(self._node, dict(memory.outcomes))
+        await self._files.write_outcomes(self._node, dict(memory.outcomes))
 
     def run(self, job: Job, user: str) -> str:
         """This node's part, now. → the UPID of its last task; empty where it has no part. Raises QuireError."""
         now_s, file, every = int(self._now_s()), self._files.read(), self._files.guests()
         self._settle(file, now_s)
-        if job.name in self._memory.running:
+        if job.name in self._state.running:
             raise Conflict(Message("The job {name} is already running on {node}.", name=job.name, node=self._node))
         own = [each.guest_id for each in coverage.selected(job, every, file.excuses) if each.node == self._node]
         gone = job.ids("vmid") - {each.guest_id for each in every}
         upids = self._work.back_up(job, sorted({*own, *gone}), user) if job.is_for(self._node) else []
         if not upids:
-            self._memory.outcomes.pop(job.name, None)
+            self._state.outcomes.pop(job.name, None)
             return ""
-        self._memory.running[job.name] = upids
-        before = self._memory.outcomes.get(job.name)  # a failure is over when a run has ended well, not when it begins
-        self._memory.outcomes[job.name] = Outcome(upids[-1], now_s, 0, before.status if before else "OK")
+        self._state.running[job.name] = upids
+        before = self._state.outcomes.get(job.name)  # a failure is over when a run has ended well, not when it begins
+        self._state.outcomes[job.name] = Outcome(upids[-1], now_s, 0, before.status if before else "OK")
         return upids[-1]
 
     def _begin_due(self, job: Job, file: JobFile, now_s: int) -> None:
         if job is file.drill:
             waiting = [each.guest_id for each in coverage.to_drill(self._own_guests(), file.excuses, now_s)]
-            self._night = Night(now_s + window_s(job), waiting)
+            self._window = TestWindow(now_s + window_s(job), waiting)
             return
         try:
             self.run(job, ROOT)
         except QuireError as error:
-            self._memory.outcomes[job.name] = Outcome("", now_s, now_s, error.message)
+            self._state.outcomes[job.name] = Outcome("", now_s, now_s, error.message)
 
     def _settle(self, file: JobFile, now_s: int) -> None:
-        memory = self._memory
+        memory = self._state
         for name, upids in list(memory.running.items()):
             ends = [self._end(upid) for upid in upids]
             if None not in ends:
@@ -162,18 +162,18 @@ class Scheduler:
         return None if state.end_time_s is None else state.status
 
     def _drill_next(self, file: JobFile, now_s: int) -> None:
-        night = self._night
-        if night is None or (night.upid and self._end(night.upid) is None):
+        window = self._window
+        if window is None or (window.upid and self._end(window.upid) is None):
             return
         here = {each.guest_id for each in self._own_guests()}
-        while night.waiting and now_s < night.until_s and file.drill.enabled:
-            if (guest_id := night.waiting.pop(0)) in here:
+        while window.waiting and now_s < window.until_s and file.drill.enabled:
+            if (guest_id := window.waiting.pop(0)) in here:
                 try:
-                    night.upid = self._work.drill(guest_id)
+                    window.upid = self._work.drill(guest_id)
                     return
                 except QuireError as error:
                     log.warning("The drill of %d cannot begin: %s", guest_id, error.message)
-        self._night = None
+        self._window = None
 
     def _failed(self, file: JobFile) -> list[Condition]:
         return [
@@ -188,7 +188,7 @@ class Scheduler:
                     status=outcome.status,
                 ),
             )
-            for name, outcome in self._memory.outcomes.items()
+            for name, outcome in self._state.outcomes.items()
             if outcome.failed and file.jobs[name].enabled
         ]
 
@@ -200,18 +200,18 @@ class Scheduler:
         tree, last = self._files.store.tree, self._review
         if last is None or last.store != (id(tree), tree.version) or not last.made_s <= now_s < last.until_s:
             guests = self._own_guests()
-            conditions = self._wanting(file, guests, now_s)
-            deadlines = [since_s + GRACE_S for since_s in self._memory.wanting_since_s.values()]
+            conditions = self._review_guests(file, guests, now_s)
+            deadlines = [since_s + GRACE_S for since_s in self._state.wanting_since_s.values()]
             deadlines += [each.record.proof.time + coverage.PROOF_HOLDS_S for each in guests if each.record.proof]
             until_s = min((each for each in deadlines if each > now_s), default=now_s + GRACE_S)
             last = self._review = _Review((id(tree), tree.version), now_s, until_s, conditions)
         return last.conditions
 
-    def _wanting(self, file: JobFile, guests: list[Guest], now_s: int) -> list[Condition]:
-        jobs, before = coverage.jobs_by_guest(file, guests), self._memory.wanting_since_s
+    def _review_guests(self, file: JobFile, guests: list[Guest], now_s: int) -> list[Condition]:
+        jobs, before = coverage.jobs_by_guest(file, guests), self._state.wanting_since_s
         stands = {each.guest_id: coverage.standing(each, jobs[each.guest_id], file, now_s) for each in guests}
         since_s = {one: before.get(one, now_s) for one, standing in stands.items() if standing not in coverage.SOUND}
-        self._memory.wanting_since_s = since_s
+        self._state.wanting_since_s = since_s
         late = [str(one) for one in since_s if stands[one] == "drill-failed" or now_s - since_s[one] >= GRACE_S]
         more = Message(" and {count} more", count=len(late) - NAMED_MAX) if len(late) > NAMED_MAX else ""
         sentence = Message(
@@ -223,7 +223,7 @@ class Scheduler:
         return [Condition(f"backup-unproven/{self._node}", "backup-unproven", self._node, sentence)] if late else []
 
     def _keep(self) -> None:
-        if (data := codec.to_json(self._memory)) != self._kept:
+        if (data := codec.to_json(self._state)) != self._kept:
             try:
                 write_durably(self._path, data, 0o600)
                 self._kept = data

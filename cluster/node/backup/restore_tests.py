@@ -19,8 +19,8 @@ import psutil
 
 from cluster.backup import contents
 from cluster.backup.contents import Restored
-from cluster.backup.pictures import png_of
 from cluster.backup.record import ANSWERED, FAILED, RUNNING, STILL, Drill
+from cluster.backup.screenshots import png_of
 from cluster.control.backup_requests import DrillBackup, Screenshot
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NotFound, QuireError, TaskFailed
@@ -29,16 +29,16 @@ from cluster.guests.keys import Kind
 from cluster.guests.machine import Machine, Node, describe
 from cluster.guests.source import Source
 from cluster.message import Message
-from cluster.node.backup import rights
+from cluster.node.backup import permissions
 from cluster.node.backup.archives import Archives
-from cluster.node.backup.filling import Backup, Filling, backup_of
 from cluster.node.backup.records import Records
+from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
 from cluster.node.context import NodeContext
 from cluster.node.guests.holders import Task
 from cluster.node.guests.host import this_node
 from cluster.node.guests.room import Room
 
-DRILL_ID = 99
+TEST_ID = 99
 LOOK_S = 0.5
 AGENT_PATIENCE = 3  # times as long a screen has to stand still where an agent is expected
 UNPACKED = 4  # times its size a container's backup is taken to need
@@ -46,12 +46,14 @@ TEXT_MAX = 4000
 _ESCAPES = re.compile(r"\x1b(\[[0-9;?]*[ -~]|.)|[\x00-\x09\x0b-\x1f\x7f]")
 
 
-class Drills:
-    def __init__(self, node: NodeContext, archives: Archives, filling: Filling, records: Records) -> None:
+class RestoreTests:
+    def __init__(
+        self, node: NodeContext, archives: Archives, restore_volumes: RestoreVolumes, records: Records
+    ) -> None:
         self._node, self._guests, self._archives = node, node.guests, archives
-        self._filling, self._records = filling, records
+        self._restore_volumes, self._records = restore_volumes, records
         self._folder = node.options.state_dir / "drills"
-        self._under_way, self._turn = self._folder / "under-way.json", asyncio.Lock()
+        self._pending, self._turn = self._folder / "under-way.json", asyncio.Lock()
 
     def picture(self, guest_id: int) -> Screenshot:
         """Raises NotFound."""
@@ -63,7 +65,7 @@ class Drills:
     async def run(self, task: Task, request: DrillBackup, volume: str) -> None:
         """Raises Busy where the node has no room for it, which says nothing about the backup."""
         async with self._turn:
-            await self._clear_up()
+            await self._clean_up()
             task.log(f"Drill of {volume}")
             began_s, reason = time.monotonic(), ""
             try:
@@ -73,7 +75,7 @@ class Drills:
             except QuireError as error:
                 outcome, up_s, reason = FAILED, time.monotonic(), error.message
             finally:
-                await self._clear_up()
+                await self._clean_up()
         node, seconds = self._node.options.name, max(round(up_s - began_s), 1)
         drill = Drill(int(time.time()), volume, node, outcome, seconds, reason, task.upid)
         await self._records.note(task, request.vmid, drill=drill, **({} if reason else {"proof": drill}))
@@ -83,7 +85,7 @@ class Drills:
 
     async def recover(self) -> None:
         async with self._turn:
-            await self._clear_up()
+            await self._clean_up()
 
     async def _drill(self, task: Task, request: DrillBackup, volume: str) -> tuple[str, float]:
         """→ the outcome, and when the guest was up."""
@@ -92,32 +94,32 @@ class Drills:
         storage, name = self._archives.locate(volume)
         with self._archives.open(storage) as archive:
             backup = backup_of(storage, name, await archive.do("settings", name=name))
-            plan = contents.isolated(self._filling.plan(backup, request.storage, {}, {}))
+            plan = contents.isolated(self._restore_volumes.plan(backup, request.storage, {}, {}))
             self._check(task, request.vmid, backup, plan)
             node = self._node.options.name
-            volumes = {one.key: f"{one.storage}:{DRILL_ID}/drill-{node}-{one.key}.{one.format}" for one in plan.wishes}
+            volumes = {one.key: f"{one.storage}:{TEST_ID}/drill-{node}-{one.key}.{one.format}" for one in plan.wishes}
             self._folder.mkdir(mode=0o700, exist_ok=True)
-            self._under_way.write_text(json.dumps([*volumes.values()]))
-            await self._filling.make(DRILL_ID, plan, volumes)
-            await self._filling.fill(task, archive, backup, plan, volumes)
+            self._pending.write_text(json.dumps([*volumes.values()]))
+            await self._restore_volumes.make(TEST_ID, plan, volumes)
+            await self._restore_volumes.fill(task, archive, backup, plan, volumes)
         task.step("starting", 0.9)
         if plan.config.kind is Kind.CONTAINER:
-            await self._guests.containers.host.start(DRILL_ID, plan.config, await self._guests.disks.paths(volumes))
+            await self._guests.containers.host.start(TEST_ID, plan.config, await self._guests.disks.paths(volumes))
             return await self._watch_container(request)
         sources = {each: await self._guests.disks.source(each) for each in volumes.values()}
         abilities = await self._guests.hypervisor.abilities()
-        machine = describe(plan.config, DRILL_ID, this_node(self._guests.files, abilities, lambda each: sources[each]))
-        firmware = await self._guests.power.firmware.load_variables(task, DRILL_ID, plan.config.main, machine.firmware)
+        machine = describe(plan.config, TEST_ID, this_node(self._guests.files, abilities, lambda each: sources[each]))
+        firmware = await self._guests.power.firmware.load_variables(task, TEST_ID, plan.config.main, machine.firmware)
         machine = replace(machine, firmware=firmware)
-        await self._guests.hypervisor.start(DRILL_ID, _strict(machine, self._guests.power.make_folder(DRILL_ID)))
+        await self._guests.hypervisor.start(TEST_ID, _strict(machine, self._guests.power.make_folder(TEST_ID)))
         return await self._watch_machine(request, request.still_s * (AGENT_PATIENCE if machine.agent else 1))
 
     def _check(self, task: Task, guest_id: int, backup: Backup, plan: Restored) -> None:
         """A drill takes no more than half of what the guests have left."""
         try:
-            rights.sift(self._node.rights, task.user, plan, {}, self._guests.files.find(guest_id).config)
+            permissions.filter_config(self._node.rights, task.user, plan, {}, self._guests.files.find(guest_id).config)
             if self._guests.hypervisor.opens_disks and plan.config.kind is Kind.MACHINE:
-                memory_mib = describe(plan.config, DRILL_ID, Node(Source)).memory_mib
+                memory_mib = describe(plan.config, TEST_ID, Node(Source)).memory_mib
                 Room(lambda: int(psutil.virtual_memory().available)).check_memory(memory_mib)
         except QuireError as error:
             raise Busy(Message("The restore test was skipped. {message}", message=error.message)) from None
@@ -136,9 +138,9 @@ class Drills:
             while time.monotonic() - began_s < request.timeout_s:
                 answers = await self._answers()
                 try:
-                    screen = await hypervisor.backups.screen(DRILL_ID)
+                    screen = await hypervisor.backups.screen(TEST_ID)
                 except QuireError:
-                    if DRILL_ID in await hypervisor.running():
+                    if TEST_ID in await hypervisor.running():
                         raise
                     raise TaskFailed(
                         Message("The VM stopped unexpectedly. Check that it has a bootable disk.")
@@ -157,7 +159,7 @@ class Drills:
 
     async def _answers(self) -> bool:
         try:
-            await self._guests.hypervisor.ask_agent(DRILL_ID, "guest-ping")
+            await self._guests.hypervisor.ask_agent(TEST_ID, "guest-ping")
         except QuireError:
             return False
         return True
@@ -166,9 +168,9 @@ class Drills:
         """It answers when it shows something at its first terminal."""
         host, began_s, text = self._guests.containers.host, time.monotonic(), ""
         ended = TaskFailed(Message("The container stopped unexpectedly."))
-        if DRILL_ID not in await host.running():
+        if TEST_ID not in await host.running():
             raise ended
-        line = await host.console(DRILL_ID, "tty")
+        line = await host.console(TEST_ID, "tty")
         try:
             while not text.strip() and time.monotonic() - began_s < min(
                 request.timeout_s, AGENT_PATIENCE * request.still_s
@@ -176,25 +178,25 @@ class Drills:
                 with contextlib.suppress(TimeoutError, OSError):
                     await line.write(b"\r")
                     async with time_limit(LOOK_S):
-                        while piece := await line.read():
-                            text = (text + _ESCAPES.sub("", piece.decode(errors="replace")))[-TEXT_MAX:].lstrip("\n")
+                        while chunk := await line.read():
+                            text = (text + _ESCAPES.sub("", chunk.decode(errors="replace")))[-TEXT_MAX:].lstrip("\n")
                         await asyncio.sleep(LOOK_S)
-                if DRILL_ID not in await host.running():
+                if TEST_ID not in await host.running():
                     raise ended
         finally:
             line.close()
             self._pictures(request.vmid)[1].write_text(text)
         return (ANSWERED, time.monotonic()) if text.strip() else (RUNNING, began_s)
 
-    async def _clear_up(self) -> None:
-        if not self._under_way.exists():
+    async def _clean_up(self) -> None:
+        if not self._pending.exists():
             return
-        if DRILL_ID in await self._guests.containers.host.running():
-            await self._guests.containers.power.pull_plug(DRILL_ID)
-        if DRILL_ID in await self._guests.hypervisor.running():
-            await self._guests.power.pull_plug(DRILL_ID)
-        await self._guests.disks.free(DRILL_ID, json.loads(self._under_way.read_text() or "[]"), lambda line: None)
-        self._under_way.unlink()
+        if TEST_ID in await self._guests.containers.host.running():
+            await self._guests.containers.power.pull_plug(TEST_ID)
+        if TEST_ID in await self._guests.hypervisor.running():
+            await self._guests.power.pull_plug(TEST_ID)
+        await self._guests.disks.free(TEST_ID, json.loads(self._pending.read_text() or "[]"), lambda line: None)
+        self._pending.unlink()
 
     def _pictures(self, guest_id: int) -> tuple[Path, Path]:
         return self._folder / f"{guest_id}.png", self._folder / f"{guest_id}.txt"

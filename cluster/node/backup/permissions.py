@@ -41,7 +41,7 @@ def demand_restore(rights: Rights, user: str, guest_id: int | None, given: Value
         rights.demand(user, path, "VM.Allocate", privilege_for(key), one_is_enough=True)
 
 
-def sift(rights: Rights, user: str, plan: Restored, given: Values, before: GuestConfig | None) -> None:
+def filter_config(rights: Rights, user: str, plan: Restored, given: Values, before: GuestConfig | None) -> None:
     """Takes out what this user could not set, unless the guest has it now. Raises Forbidden for what was `given`."""
     if user == ROOT:
         return

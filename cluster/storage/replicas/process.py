@@ -23,7 +23,7 @@ from cluster.storage.worker_calls import ROOT
 
 ACT_S = 6 * 3600.0
 LINE_BYTES_MAX = 2 << 20
-_COMMAND = (sys.executable, "-S", "-P", "-m", "cluster.storage.copies.worker")
+_COMMAND = (sys.executable, "-S", "-P", "-m", "cluster.storage.replicas.worker")
 
 
 class Worker:

@@ -21,7 +21,7 @@ DISABLED = Message("HA is disabled for the guest.")
 
 
 @dataclass(frozen=True, slots=True)
-class Fate:
+class Prediction:
     """`target` is empty where it stays; `reason` says why, either way. `copy_s` (unix): of when its disks are."""
 
     sid: str
@@ -32,7 +32,7 @@ class Fate:
     copy_s: int = 0
 
 
-def fates(now: Situation, dead: Set[str], switchable: Set[str], *, has_majority: bool) -> list[Fate]:
+def predict(now: Situation, dead: Set[str], switchable: Set[str], *, has_majority: bool) -> list[Prediction]:
     """Of the guests of these nodes, in the order in which they are placed."""
     hosts = {name: replace(host, online=host.online and name not in dead) for name, host in now.hosts.items()}
     then = replace(now, hosts=hosts, commands=(), uneven_s=0.0)
@@ -46,12 +46,14 @@ def fates(now: Situation, dead: Set[str], switchable: Set[str], *, has_majority:
         if guest.node not in dead:
             continue
         if has_majority and (move := moves.get(sid)):
-            found.append(Fate(sid, guest.node, move.target, move.reason, starts, guest.copies.get(move.target, 0)))
+            found.append(
+                Prediction(sid, guest.node, move.target, move.reason, starts, guest.copies.get(move.target, 0))
+            )
             continue
         is_pledged = sid in now.agents.get(guest.node, UNHEARD).guards
         reasons = {"fence": NO_PROOF if is_pledged else NOT_PLEDGED, "error": IN_ERROR, "stopped": DISABLED}
         reason = reasons.get(service.state, "").format(node=guest.node) or service.reason
         reason = guest.tie if guest.places == () and service.state == "fence" else reason
         reason = DISARMED if now.status.disarm else reason if has_majority else NO_MAJORITY
-        found.append(Fate(sid, guest.node, "", reason, starts))
+        found.append(Prediction(sid, guest.node, "", reason, starts))
     return found

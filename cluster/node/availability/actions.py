@@ -27,7 +27,7 @@ WORK_S, HYPERVISOR_S, LOOK_S = 3600.0, 60.0, 1.0
 TakeOver = Callable[[int, Callable[[str], None]], Awaitable[None]]
 
 
-class Works:
+class Actions:
     """`take_over` puts this node's copy of a guest's disks in their place."""
 
     def __init__(self, node: NodeContext, take_over: TakeOver) -> None:

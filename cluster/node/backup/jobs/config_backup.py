@@ -24,7 +24,7 @@ from cluster.store import exchange
 TIMEOUT_S = 600.0
 
 
-class StoreCopies:
+class ConfigBackups:
     def __init__(self, node: NodeContext) -> None:
         self._node = node
         self._apart: dict[str, Subprocesses] = {}  # by folder: one that hangs holds up no other
@@ -41,7 +41,7 @@ class StoreCopies:
         copy = Tree.from_entries(tuple(tree.walk()), tree.version, root.mtime_s, root.writer)
         data = await asyncio.to_thread(_packed, copy, self._node.options.state_dir)
         ran = await self._apart.setdefault(folder, Subprocesses()).run(
-            sys.executable, "-S", "-P", "-m", "cluster.storage.store_copies", folder, self._node.options.name,
+            sys.executable, "-S", "-P", "-m", "cluster.storage.config_backups", folder, self._node.options.name,
             str(int(time.time())), json.dumps(retention),
             timeout_s=TIMEOUT_S, given=data, environment={"PYTHONPATH": str(ROOT), "LC_ALL": "C.UTF-8"},
         )  # fmt: skip

@@ -14,9 +14,9 @@ from typing import BinaryIO
 from cluster.errors import Unavailable
 from cluster.message import Message
 
-PIECE_BYTES, DIGEST_BYTES = 256 << 10, 16
+CHUNK_BYTES, DIGEST_BYTES = 256 << 10, 16
 NO_DIGEST = bytes(DIGEST_BYTES)  # of zeros, so that a list of digests has holes where its disk has
-ZEROS = bytes(PIECE_BYTES)
+ZEROS = bytes(CHUNK_BYTES)
 HEAD = struct.Struct(">BHQI")
 DATA, ZERO, BEAT, END = range(4)  # BEAT says that the sender lives, and has found nothing to send
 
@@ -24,7 +24,7 @@ Frame = tuple[int, int, int, int, bytes]
 
 
 @dataclass(frozen=True, slots=True)
-class Sent:
+class SourceDisk:
     """A disk on its source. `stamp` is its file's as the target has it; the file `digests` has the target's, unless the
     disk `is_unchanged` or `is_tracked` by a bitmap. A running machine shows it at `socket` as `export`, and its
     `bitmap` in the export `changes`; what it overwrites meanwhile goes to the folder `buffer`."""
@@ -43,8 +43,8 @@ class Sent:
     buffer: str = ""
 
 
-def digest(piece: bytes) -> bytes:
-    whole = piece.ljust(PIECE_BYTES, b"\0")  # the last one stays the same when the disk grows
+def digest(chunk: bytes) -> bytes:
+    whole = chunk.ljust(CHUNK_BYTES, b"\0")  # the last one stays the same when the disk grows
     return NO_DIGEST if whole == ZEROS else hashlib.sha256(whole).digest()[:DIGEST_BYTES]
 
 
@@ -52,25 +52,25 @@ def numbers(ranges: Iterable[tuple[int, int]]) -> Iterator[int]:
     """Of the pieces that these touch, each once."""
     reached = 0
     for start, end in ranges:
-        first, reached = max(reached, start // PIECE_BYTES), max(reached, count(end))
+        first, reached = max(reached, start // CHUNK_BYTES), max(reached, count(end))
         yield from range(first, reached)
 
 
 def count(size: int) -> int:
-    return -(-size // PIECE_BYTES)
+    return -(-size // CHUNK_BYTES)
 
 
-def frame(disk: int, offset: int, piece: bytes) -> bytes:
-    if piece == ZEROS[: len(piece)]:
-        return HEAD.pack(ZERO, disk, offset, len(piece))
-    return HEAD.pack(DATA, disk, offset, len(piece)) + piece
+def frame(disk: int, offset: int, chunk: bytes) -> bytes:
+    if chunk == ZEROS[: len(chunk)]:
+        return HEAD.pack(ZERO, disk, offset, len(chunk))
+    return HEAD.pack(DATA, disk, offset, len(chunk)) + chunk
 
 
 def mark(kind: int) -> bytes:
     return HEAD.pack(kind, 0, 0, 0)
 
 
-class Cut(Unavailable):
+class Truncated(Unavailable):
     """The stream ended before its last frame."""
 
 
@@ -85,7 +85,7 @@ def frames(stream: BinaryIO) -> Iterator[Frame]:
 
 
 def _exactly(stream: BinaryIO, length: int) -> bytes:
-    data = stream.read(min(length, PIECE_BYTES))
+    data = stream.read(min(length, CHUNK_BYTES))
     if len(data) != length:
-        raise Cut(Message("The transfer was incomplete."))
+        raise Truncated(Message("The transfer was incomplete."))
     return data

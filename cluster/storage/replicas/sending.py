@@ -17,9 +17,9 @@ from typing import IO
 
 from cluster.errors import Changed, Conflict
 from cluster.message import Message
-from cluster.storage.copies import keeping, nbd, pieces
-from cluster.storage.copies.disks import Disk, RawFile, Served, check_room, open_image, stamp_of
-from cluster.storage.copies.pieces import DIGEST_BYTES, NO_DIGEST, PIECE_BYTES, Sent
+from cluster.storage.replicas import chunks, nbd, receiving
+from cluster.storage.replicas.chunks import CHUNK_BYTES, DIGEST_BYTES, NO_DIGEST, SourceDisk
+from cluster.storage.replicas.disks import Disk, RawFile, Served, check_room, open_image, stamp_of
 
 BEAT_S = 1.0
 FICLONE = 0x40049409  # linux/fs.h
@@ -27,19 +27,19 @@ HOLD, RELEASE = "hold", "release"
 
 
 def send(
-    disks: Sequence[Sent], generation: str, stream: IO[bytes], ask: Callable[[str], None] | None = None
+    disks: Sequence[SourceDisk], generation: str, stream: IO[bytes], ask: Callable[[str], None] | None = None
 ) -> list[str]:
     """→ their stamps. With `ask` they are a running container's, which stands still from HOLD to RELEASE. Raises
     Changed where a file was written while it was read."""
     for path in (Path(disk.path) for disk in disks):
-        if keeping.mark_of(str(path.parents[1]), int(path.parent.name), path.name, generation).exists():
+        if receiving.mark_of(str(path.parents[1]), int(path.parent.name), path.name, generation).exists():
             raise Conflict(
                 Message("Both nodes see the same {parents}. Mark that storage as shared.", parents=path.parents[1])
             )
     with contextlib.ExitStack() as opened:
         readers = [_Reader(number, disk, stream, opened) for number, disk in enumerate(disks)]
         stamps = _of_running(readers, stream, ask, opened) if ask else _of_still(readers, stream)
-    stream.write(pieces.mark(pieces.END))
+    stream.write(chunks.mark(chunks.END))
     stream.flush()
     return stamps
 
@@ -97,7 +97,7 @@ def _of_running(
             readers[number].compare(RawFile(spools[number].fileno()), stream)
         else:
             spools[number].seek(0)
-            shutil.copyfileobj(spools[number], stream, PIECE_BYTES)
+            shutil.copyfileobj(spools[number], stream, CHUNK_BYTES)
     return stamps
 
 
@@ -114,11 +114,11 @@ def _clone(path: str, into: IO[bytes]) -> bool:
 
 
 class _Reader:
-    def __init__(self, number: int, disk: Sent, stream: IO[bytes], opened: contextlib.ExitStack) -> None:
+    def __init__(self, number: int, disk: SourceDisk, stream: IO[bytes], opened: contextlib.ExitStack) -> None:
         self._number, self.disk, self._stream, self._opened = number, disk, stream, opened
         self.folder, self._beat_s = disk.buffer or os.path.dirname(disk.path), time.monotonic()
         self._known = bytearray(Path(disk.digests).read_bytes() if disk.digests else b"")
-        self._known += bytes(pieces.count(disk.size) * DIGEST_BYTES - len(self._known))
+        self._known += bytes(chunks.count(disk.size) * DIGEST_BYTES - len(self._known))
 
     def open(self) -> Disk:
         disk = self.disk
@@ -133,29 +133,29 @@ class _Reader:
         with contextlib.closing(
             nbd.Export(socket=self.disk.socket, name=self.disk.changes, context=f"qemu:dirty-bitmap:{bitmap}")
         ) as changes:
-            for number in pieces.numbers((start, end) for start, end, state in changes.extents() if state & nbd.DIRTY):
+            for number in chunks.numbers((start, end) for start, end, state in changes.extents() if state & nbd.DIRTY):
                 check_room(self.folder)
-                out.write(pieces.frame(self._number, number * PIECE_BYTES, self._read(image, number)))
+                out.write(chunks.frame(self._number, number * CHUNK_BYTES, self._read(image, number)))
 
     def compare(self, image: Disk, out: IO[bytes], *, beat: bool = True) -> None:
         """Afterwards the target's digests are those of what was written to `out`."""
         for number, has_data in self._candidates(image):
-            piece = self._read(image, number) if has_data else bytes(self._length(number))
-            digest, at = pieces.digest(piece), number * DIGEST_BYTES
+            chunk = self._read(image, number) if has_data else bytes(self._length(number))
+            digest, at = chunks.digest(chunk), number * DIGEST_BYTES
             if self.disk.socket or out is not self._stream:  # QEMU, too, puts by what the guest overwrites
                 check_room(self.folder)
             if digest != self._known[at : at + DIGEST_BYTES]:
                 self._known[at : at + DIGEST_BYTES] = digest
-                out.write(pieces.frame(self._number, number * PIECE_BYTES, piece))
+                out.write(chunks.frame(self._number, number * CHUNK_BYTES, chunk))
             elif beat and time.monotonic() > self._beat_s + BEAT_S:
                 self._beat_s = time.monotonic()
-                out.write(pieces.mark(pieces.BEAT))
+                out.write(chunks.mark(chunks.BEAT))
                 out.flush()
 
     def _candidates(self, image: Disk) -> Iterator[tuple[int, bool]]:
         """Pieces with data here, and those with data only there."""
-        reached, end = 0, pieces.count(self.disk.size)
-        for number in (*pieces.numbers(image.data()), end):
+        reached, end = 0, chunks.count(self.disk.size)
+        for number in (*chunks.numbers(image.data()), end):
             if self._known.count(0, reached * DIGEST_BYTES, number * DIGEST_BYTES) < (number - reached) * DIGEST_BYTES:
                 for hole in range(reached, number):
                     if self._known[hole * DIGEST_BYTES : (hole + 1) * DIGEST_BYTES] != NO_DIGEST:
@@ -165,7 +165,7 @@ class _Reader:
             reached = number + 1
 
     def _read(self, image: Disk, number: int) -> bytes:
-        return image.read(number * PIECE_BYTES, self._length(number))
+        return image.read(number * CHUNK_BYTES, self._length(number))
 
     def _length(self, number: int) -> int:
-        return min(PIECE_BYTES, self.disk.size - number * PIECE_BYTES)
+        return min(CHUNK_BYTES, self.disk.size - number * CHUNK_BYTES)

@@ -25,7 +25,7 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, Store
 from cluster.node.storage.volumes import LOOK_S
 from cluster.replication import records
-from cluster.storage.copies import process
+from cluster.storage.replicas import process
 
 T = TypeVar("T")
 OWNER = "quire-copy"  # of libvirt's job and of bitmaps; backups have their own
@@ -34,7 +34,7 @@ STILL_S = 90.0  # less than a line may be silent
 log = logging.getLogger(__name__)
 
 
-class Moments:
+class Snapshots:
     def __init__(
         self, store: Store, hypervisor: Hypervisor, containers: ContainerHost, disks: Disks, folder: Path
     ) -> None:

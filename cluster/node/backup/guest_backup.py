@@ -19,20 +19,20 @@ from cluster.hypervisor.backups import Export
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.backup.archives import Archive
-from cluster.node.backup.holding import RUNNING, Holding
+from cluster.node.backup.locks import RUNNING, BackupLocks
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.disks import Volumes
 from cluster.node.guests.holders import Task
 
 
 @dataclass(frozen=True, slots=True)
-class Saving:
+class GuestBackup:
     """Of a guest that is locked. `bases` are the names of its backups that this one may build on, the best first;
     `filled` has the sentence for each folder that may run out of room; `hook` takes the name of a phase."""
 
     guests: Guests
     volumes: Volumes
-    holding: Holding
+    locks: BackupLocks
     task: Task
     guest_id: int
     config: GuestConfig
@@ -60,7 +60,7 @@ class Saving:
         is_kept = False
         try:
             paths = {key: each["path"] for key, each in disks.items() if key not in STATE_DISKS}
-            written = await self._write_disks(disks, await self._hold_moment(paths))
+            written = await self._write_disks(disks, await self._snapshot(paths))
             is_kept = True
         except QuireError:
             if self.guest_id not in await self.guests.hypervisor.running():
@@ -70,7 +70,7 @@ class Saving:
             await self._forget_marks(is_kept)
         return written
 
-    async def _hold_moment(self, paths: dict[str, str]) -> dict[str, Export]:
+    async def _snapshot(self, paths: dict[str, str]) -> dict[str, Export]:
         hypervisor, guest_id, mode = self.guests.hypervisor, self.guest_id, self.options.mode
         runs = (await hypervisor.running()).get(guest_id) is Run.RUNNING
         pauses = runs and mode != "snapshot"
@@ -79,7 +79,7 @@ class Saving:
             await self._note({unfinished.PAUSE: "1", unfinished.RUN: RUNNING if mode == "stop" else ""})
             if mode == "stop":
                 await self.guests.power.ask_to_end(self.task, guest_id, self.options.stop_wait_s, force=False)
-                await self.holding.start(self.task, guest_id, paused=True)
+                await self.locks.start(self.task, guest_id, paused=True)
             else:
                 await hypervisor.pause(guest_id)
         async with contextlib.AsyncExitStack() as still:
@@ -90,7 +90,7 @@ class Saving:
         if pauses:
             await self.hook("pre-restart")
             await hypervisor.resume(guest_id)
-            await self._go_on()
+            await self._resumed()
         return exports
 
     async def _write_disks(self, disks: dict[str, dict[str, str]], exports: dict[str, Export]) -> Any:
@@ -134,8 +134,8 @@ class Saving:
             await own.power.ask_to_end(self.task, guest_id, self.options.stop_wait_s, force=False)
             written = await self._write_tree(paths)
             await self.hook("pre-restart")
-            await self.holding.start(self.task, guest_id)
-            await self._go_on()
+            await self.locks.start(self.task, guest_id)
+            await self._resumed()
             return written
         if self.options.mode == "snapshot" and await self._have_snapshots(volumes, paths):
             copies = await own.volumes.planned(guest_id, volumes.values())
@@ -172,7 +172,7 @@ class Saving:
         if runs:
             await self.hook("pre-restart")
             await host.resume(guest_id)
-            await self._go_on()
+            await self._resumed()
 
     async def _write_tree(self, paths: dict[str, str], buffer: str = "") -> Any:
         options = self.options
@@ -192,8 +192,8 @@ class Saving:
         return {folder: text for folder, text in self.filled.items() if with_buffer or folder != self.buffer}
 
     async def _note(self, values: dict[str, str]) -> None:
-        await self.holding.note(self.task, self.guest_id, values)
+        await self.locks.note(self.task, self.guest_id, values)
 
-    async def _go_on(self) -> None:
+    async def _resumed(self) -> None:
         await self._note({unfinished.PAUSE: "", unfinished.RUN: ""})
         await self.hook("post-restart")

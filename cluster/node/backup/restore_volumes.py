@@ -37,7 +37,7 @@ def backup_of(storage: str, name: str, told: Mapping[str, Any]) -> Backup:
     return Backup(storage, name, config, told["firewall"], told["sizes"], told["size"])
 
 
-class Filling:
+class RestoreVolumes:
     def __init__(self, node: NodeContext) -> None:
         self._node, self._guests = node, node.guests
 

@@ -10,7 +10,7 @@ from typing import Protocol
 
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.storage.copies import nbd
+from cluster.storage.replicas import nbd
 
 RESERVE_BYTES = 64 << 20  # a storage that runs full stops the guests on it
 

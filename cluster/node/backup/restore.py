@@ -22,10 +22,10 @@ from cluster.guests.keys import Kind, is_drive
 from cluster.guests.ownership import own_volumes
 from cluster.guests.properties import parse_properties
 from cluster.message import Message
-from cluster.node.backup import rights
+from cluster.node.backup import permissions
 from cluster.node.backup.archives import Archive, Archives
-from cluster.node.backup.filling import Backup, Filling, backup_of
-from cluster.node.backup.holding import LIVE, LOCK, RESTORING, Holding
+from cluster.node.backup.locks import LIVE, LOCK, RESTORING, BackupLocks
+from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
 from cluster.node.context import NodeContext
 from cluster.node.guests.files import Found, firewall_path, written
 from cluster.node.guests.holders import Task
@@ -36,11 +36,13 @@ from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 PULL_LOOK_S, AGAIN_S = 0.5, 300.0
 
 
-class Restoring:
-    def __init__(self, node: NodeContext, archives: Archives, holding: Holding, filling: Filling) -> None:
+class Restores:
+    def __init__(
+        self, node: NodeContext, archives: Archives, locks: BackupLocks, restore_volumes: RestoreVolumes
+    ) -> None:
         self._node, self._guests, self._files = node, node.guests, node.guests.files
-        self._archives, self._holding, self._filling = archives, holding, filling
-        self._taken_up_s: dict[int, float] = {}
+        self._archives, self._locks, self._restore_volumes = archives, locks, restore_volumes
+        self._resumed_s: dict[int, float] = {}
 
     async def open(self, volume: str, kind: Kind) -> Backup:
         storage, name = self._archives.locate(volume)
@@ -56,7 +58,7 @@ class Restoring:
         """→ the task, and the guest's id."""
         kind, user = Kind(request.type), request.user
         is_there = request.vmid in self._files.ids()
-        rights.demand_restore(self._node.rights, user, request.vmid, request.values, is_there=is_there)
+        permissions.demand_restore(self._node.rights, user, request.vmid, request.values, is_there=is_there)
         if request.start or request.live:
             self._node.rights.demand(
                 user, f"/vms/{request.vmid or ''}".rstrip("/"), "VM.PowerMgmt", "VM.Allocate", one_is_enough=True
@@ -64,8 +66,8 @@ class Restoring:
         backup = await self.open(request.volume, kind)
         old = await self._replaced(request.vmid, kind, request.force) if request.vmid and is_there else None
         before = old.config.main if old else {}
-        plan = self._filling.plan(backup, request.storage, request.values, before, unique=request.unique)
-        rights.sift(self._node.rights, user, plan, request.values, old.config if old else None)
+        plan = self._restore_volumes.plan(backup, request.storage, request.values, before, unique=request.unique)
+        permissions.filter_config(self._node.rights, user, plan, request.values, old.config if old else None)
         self._keep_uuid_apart(plan, request.vmid)
         if old is not None:
             guest_id = old.guest_id
@@ -84,7 +86,7 @@ class Restoring:
             )
             if is_live:
                 try:
-                    await self._holding.start(task, guest_id)
+                    await self._locks.start(task, guest_id)
                 finally:
                     await self._complete(task, guest_id)
             elif plan.config.main.get("template") == "1":
@@ -146,7 +148,7 @@ class Restoring:
             *(value for key, value in main.items() if key.startswith("unused")),
         ]
         going = {*own_volumes(old.config, guest_id), *volumes.values()} - set(kept)
-        async with self._holding.locked(task, guest_id, {unfinished.BACKUP: RESTORING}, sorted(going), old.digest):
+        async with self._locks.locked(task, guest_id, {unfinished.BACKUP: RESTORING}, sorted(going), old.digest):
             await self._check_stopped(guest_id)
             is_live = await self._fill(task, guest_id, backup, plan, volumes, request)
             named = {volume for _, volume in snapshots.volumes(plan.config, plan.config.main)}
@@ -159,7 +161,7 @@ class Restoring:
         self, task: Task, guest_id: int, backup: Backup, plan: Restored, volumes: dict[str, str], request: RestoreBackup
     ) -> bool:
         """→ whether some disks still read from the backup."""
-        await self._filling.make(guest_id, plan, volumes)
+        await self._restore_volumes.make(guest_id, plan, volumes)
         with self._archives.open(backup.storage) as archive:
             wants_live = request.live and plan.config.main.get("template") != "1"
             lent = await self._lend(archive, guest_id, backup, plan, volumes) if wants_live else []
@@ -168,7 +170,9 @@ class Restoring:
                     "Starting after the restore: live restore needs qcow2 disks and backup storage with hard links."
                 )
             rest = replace(plan, wishes=[each for each in plan.wishes if each.key not in lent])
-            await self._filling.fill(task, archive, backup, rest, volumes, request.limit_kib_s, request.ignore_errors)
+            await self._restore_volumes.fill(
+                task, archive, backup, rest, volumes, request.limit_kib_s, request.ignore_errors
+            )
         return bool(lent)
 
     async def _lend(
@@ -196,11 +200,11 @@ class Restoring:
 
     # --- while it runs ----------------------------------------------------------------------------------------------
 
-    def take_up(self, guest_id: int, user: str) -> None:
+    def resume(self, guest_id: int, user: str) -> None:
         """A restore under a running machine that was cut off, as a task of its own. Raises Busy."""
-        if time.monotonic() < self._taken_up_s.get(guest_id, -AGAIN_S) + AGAIN_S:
+        if time.monotonic() < self._resumed_s.get(guest_id, -AGAIN_S) + AGAIN_S:
             raise Busy("Its restore is taken up again in a few minutes.")
-        self._taken_up_s[guest_id] = time.monotonic()
+        self._resumed_s[guest_id] = time.monotonic()
         self._guests.tasks.start("qmrestore", str(guest_id), user, lambda task: self._complete(task, guest_id))
 
     async def _complete(self, task: Task, guest_id: int) -> None:
@@ -222,7 +226,7 @@ class Restoring:
             for path in left:
                 await archive.do("take_in", target=path)
             await archive.do("end_loan", guest=guest_id)
-        await self._holding.release(task, guest_id)
+        await self._locks.release(task, guest_id)
 
     # --- a disk -----------------------------------------------------------------------------------------------------
 
@@ -239,7 +243,7 @@ class Restoring:
         snapshots.check_unlocked(found.config)
         wish = contents.disk_wish(
             key, backup.config.main[key], backup.sizes[key],
-            lambda former: self._filling.storage_for(Kind.MACHINE, request.storage, former),
+            lambda former: self._restore_volumes.storage_for(Kind.MACHINE, request.storage, former),
         )  # fmt: skip
         self._node.rights.demand(request.user, f"/storage/{wish.storage}", "Datastore.AllocateSpace")
         if request.replace:
@@ -256,12 +260,12 @@ class Restoring:
                 if unused:
                     config.main[snapshots.free_unused(config.main)] = unused
 
-            async with self._holding.locked(task, guest_id, {unfinished.BACKUP: RESTORING}, volumes.values()):
+            async with self._locks.locked(task, guest_id, {unfinished.BACKUP: RESTORING}, volumes.values()):
                 if request.replace:
                     await self._check_stopped(guest_id)
-                await self._filling.make(guest_id, plan, volumes)
+                await self._restore_volumes.make(guest_id, plan, volumes)
                 with self._archives.open(backup.storage) as archive:
-                    await self._filling.fill(task, archive, backup, plan, volumes)
+                    await self._restore_volumes.fill(task, archive, backup, plan, volumes)
                 await self._files.change(guest_id, finish, task.user)
 
         return self._guests.tasks.start(

@@ -12,7 +12,7 @@ from cluster.replication.volumes import LocalDisk, local_disks
 from cluster.storage import definition
 
 
-def copies(tree: Tree, guest_id: int) -> dict[str, int]:
+def replica_times(tree: Tree, guest_id: int) -> dict[str, int]:
     """By the targets of its jobs, the time of the copy there; only copies of all its local disks."""
     held = {job.target: records.copy_on(tree, job.target, guest_id) for job in records.jobs_of(tree, guest_id)}
     needed = {disk.volume for disk in present_disks(tree, guest_id)} if held else set()

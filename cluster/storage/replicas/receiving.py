@@ -21,10 +21,10 @@ from typing import BinaryIO
 from cluster.errors import Conflict, NotFound, QuireError
 from cluster.message import Message
 from cluster.storage import durable, images, names
-from cluster.storage.copies import pieces
-from cluster.storage.copies.disks import Disk, check_room, open_image
-from cluster.storage.copies.pieces import PIECE_BYTES, Frame
 from cluster.storage.headers import HEAD_BYTES, read_head
+from cluster.storage.replicas import chunks
+from cluster.storage.replicas.chunks import CHUNK_BYTES, Frame
+from cluster.storage.replicas.disks import Disk, check_room, open_image
 
 FOLDER, STALE = "copies", "stale"
 IMAGE_MODE = 0o640
@@ -33,7 +33,7 @@ _SNAPSHOTS = struct.Struct(">60xI")  # how many a qcow2 has
 
 
 @dataclass(frozen=True, slots=True)
-class Kept:
+class ReplicaDisk:
     """One disk of a guest: the folder of its storage's images, its file's name and its size. `base` is the generation
     that the next one is made from; empty for none."""
 
@@ -57,7 +57,7 @@ class Kept:
         return names.format_of_image(self.file)
 
 
-def prepare(disks: Sequence[Kept], held: Sequence[Kept], counting: str, generation: str) -> list[str]:
+def prepare(disks: Sequence[ReplicaDisk], held: Sequence[ReplicaDisk], counting: str, generation: str) -> list[str]:
     """→ for each disk the generation that it can be made from. `held` are the disks of the one that counts."""
     with _locked([*disks, *held]):
         whole = set()
@@ -76,10 +76,10 @@ def prepare(disks: Sequence[Kept], held: Sequence[Kept], counting: str, generati
 
 def mark_of(images_folder: str, guest: int, file: str, generation: str) -> Path:
     """A source that sees it has the same storage as its target."""
-    return Kept(images_folder, guest, file).folder / f"{generation}.mark"
+    return ReplicaDisk(images_folder, guest, file).folder / f"{generation}.mark"
 
 
-def _base_of(disk: Kept, counting: str, *, is_whole: bool) -> str:
+def _base_of(disk: ReplicaDisk, counting: str, *, is_whole: bool) -> str:
     """The one that counts, else what is left of a first copy or of the guest's own time here. The rest goes."""
     others = [each for each in disk.folder.iterdir() if each.name.partition(".")[0] != counting]
     is_counted = is_whole or len(others) != len(list(disk.folder.iterdir()))
@@ -91,19 +91,19 @@ def _base_of(disk: Kept, counting: str, *, is_whole: bool) -> str:
     return base.name if base else ""
 
 
-def digests(disk: Kept, first: int, count: int) -> str:
+def digests(disk: ReplicaDisk, first: int, count: int) -> str:
     """Of so many pieces of its base, in base64."""
-    found = bytearray(count * pieces.DIGEST_BYTES)
+    found = bytearray(count * chunks.DIGEST_BYTES)
     with _locked([disk]), contextlib.closing(open_image(str(disk.folder / disk.base), disk.format)) as image:
-        for number in itertools.takewhile(lambda number: number < first + count, pieces.numbers(image.data())):
+        for number in itertools.takewhile(lambda number: number < first + count, chunks.numbers(image.data())):
             if number >= first:
-                offset, at = number * PIECE_BYTES, (number - first) * pieces.DIGEST_BYTES
-                piece = image.read(offset, min(PIECE_BYTES, image.size - offset))
-                found[at : at + pieces.DIGEST_BYTES] = pieces.digest(piece)
+                offset, at = number * CHUNK_BYTES, (number - first) * chunks.DIGEST_BYTES
+                chunk = image.read(offset, min(CHUNK_BYTES, image.size - offset))
+                found[at : at + chunks.DIGEST_BYTES] = chunks.digest(chunk)
     return base64.b64encode(found).decode()
 
 
-def receive(disks: Sequence[Kept], counting: str, generation: str, stream: BinaryIO) -> None:
+def receive(disks: Sequence[ReplicaDisk], counting: str, generation: str, stream: BinaryIO) -> None:
     """Returns when `settle` needs nothing more to make this generation. The one that counts is not touched."""
     with _locked(disks):
         try:
@@ -112,16 +112,16 @@ def receive(disks: Sequence[Kept], counting: str, generation: str, stream: Binar
             for disk in disks:
                 _patch(disk, generation).unlink(missing_ok=True)
                 mark_of(disk.images, disk.guest, disk.file, generation).unlink(missing_ok=True)
-                if not isinstance(error, pieces.Cut):  # else a first copy goes on where it was cut
+                if not isinstance(error, chunks.Truncated):  # else a first copy goes on where it was cut
                     (disk.folder / generation).unlink(missing_ok=True)
             raise
 
 
-def _receive(disks: Sequence[Kept], counting: str, generation: str, stream: BinaryIO) -> None:
+def _receive(disks: Sequence[ReplicaDisk], counting: str, generation: str, stream: BinaryIO) -> None:
     with contextlib.ExitStack() as opened:
         sinks = [opened.enter_context(contextlib.closing(_sink(disk, counting, generation))) for disk in disks]
         unflushed = 0
-        for frame in pieces.frames(stream):
+        for frame in chunks.frames(stream):
             check_room(disks[frame[1]].folder)
             _write(sinks[frame[1]], frame)
             if (unflushed := unflushed + len(frame[4])) >= FLUSH_BYTES:
@@ -143,13 +143,13 @@ class _Patch:
         self._file = os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, IMAGE_MODE), "wb")
 
     def write(self, offset: int, data: bytes) -> None:
-        self._file.write(pieces.HEAD.pack(pieces.DATA, 0, offset, len(data)) + data)
+        self._file.write(chunks.HEAD.pack(chunks.DATA, 0, offset, len(data)) + data)
 
     def zero(self, offset: int, length: int) -> None:
-        self._file.write(pieces.HEAD.pack(pieces.ZERO, 0, offset, length))
+        self._file.write(chunks.HEAD.pack(chunks.ZERO, 0, offset, length))
 
     def end(self) -> None:
-        self._file.write(pieces.mark(pieces.END))
+        self._file.write(chunks.mark(chunks.END))
 
     def flush(self) -> None:
         self._file.flush()
@@ -159,7 +159,7 @@ class _Patch:
         self._file.close()
 
 
-def _sink(disk: Kept, counting: str, generation: str) -> Disk | _Patch:
+def _sink(disk: ReplicaDisk, counting: str, generation: str) -> Disk | _Patch:
     path = disk.folder / generation
     if disk.base and disk.base == counting:
         return _Patch(_patch(disk, generation))
@@ -175,13 +175,13 @@ def _sink(disk: Kept, counting: str, generation: str) -> Disk | _Patch:
 
 def _write(sink: Disk | _Patch, frame: Frame) -> None:
     kind, _, offset, length, data = frame
-    if kind == pieces.DATA:
+    if kind == chunks.DATA:
         sink.write(offset, data)
     else:
         sink.zero(offset, length)
 
 
-def settle(disks: Sequence[Kept], generation: str) -> None:
+def settle(disks: Sequence[ReplicaDisk], generation: str) -> None:
     """The tree names this generation: it is made, and all else of the guest on these storages goes."""
     with _locked(disks):
         for disk in disks:
@@ -191,7 +191,7 @@ def settle(disks: Sequence[Kept], generation: str) -> None:
             shutil.rmtree(other)
 
 
-def _settle(disk: Kept, generation: str) -> None:
+def _settle(disk: ReplicaDisk, generation: str) -> None:
     path = disk.folder / generation
     for patch in [] if path.exists() else disk.folder.glob(f"{generation}.from.*"):
         base = patch.with_name(patch.name.rpartition(".")[2])
@@ -210,14 +210,14 @@ def _settle(disk: Kept, generation: str) -> None:
 
 
 def _apply(patch: Path, base: Path, format: str) -> None:
-    if patch.stat().st_size > pieces.HEAD.size:
+    if patch.stat().st_size > chunks.HEAD.size:
         with patch.open("rb") as stream, contextlib.closing(open_image(str(base), format, writable=True)) as image:
-            for frame in pieces.frames(stream):
+            for frame in chunks.frames(stream):
                 _write(image, frame)
             image.flush()
 
 
-def place(disks: Sequence[Kept], generation: str) -> list[str]:
+def place(disks: Sequence[ReplicaDisk], generation: str) -> list[str]:
     """The copy is the guest's volumes, and stays until `remove`. → where files that were in the way are now."""
     settle(disks, generation)
     moved = []
@@ -233,7 +233,7 @@ def place(disks: Sequence[Kept], generation: str) -> list[str]:
     return moved
 
 
-def retire(disks: Sequence[Kept], *, reuse: bool) -> list[str]:
+def retire(disks: Sequence[ReplicaDisk], *, reuse: bool) -> list[str]:
     """Of volumes whose guest goes on elsewhere. With `reuse` they become the base of its next copy, unless they hold
     snapshots or lean on a template. → where the others are now."""
     moved = []
@@ -257,12 +257,12 @@ def guests(images_folder: str) -> list[int]:
 
 
 def remove(images_folder: str, guest: int) -> None:
-    disk = Kept(images_folder, guest, "any")
+    disk = ReplicaDisk(images_folder, guest, "any")
     with _locked([disk]):
         shutil.rmtree(disk.folder.parent)
 
 
-def _set_aside(disk: Kept) -> str:
+def _set_aside(disk: ReplicaDisk) -> str:
     """Under a name that no guest's file has."""
     others = (disk.place.with_stem(f"{disk.place.stem}-stale-{number}") for number in itertools.count())
     aside = next(each for each in others if not os.path.lexists(each))
@@ -270,7 +270,7 @@ def _set_aside(disk: Kept) -> str:
     return str(aside)
 
 
-def _stands_alone(disk: Kept) -> bool:
+def _stands_alone(disk: ReplicaDisk) -> bool:
     with disk.place.open("rb") as file:
         start = file.read(HEAD_BYTES)
     head = read_head(disk.format, start)
@@ -279,11 +279,11 @@ def _stands_alone(disk: Kept) -> bool:
     return disk.format != "qcow2" or not _SNAPSHOTS.unpack_from(start)[0]
 
 
-def _patch(disk: Kept, generation: str) -> Path:
+def _patch(disk: ReplicaDisk, generation: str) -> Path:
     return disk.folder / f"{generation}.from.{disk.base}"
 
 
-def _size_of(path: Path, disk: Kept) -> int:
+def _size_of(path: Path, disk: ReplicaDisk) -> int:
     """As the guest sees it; -1 for what is not there or no image."""
     if not path.is_file():
         return -1
@@ -294,7 +294,7 @@ def _size_of(path: Path, disk: Kept) -> int:
     return head.size if head else -1
 
 
-def _grow(path: Path, disk: Kept) -> None:
+def _grow(path: Path, disk: ReplicaDisk) -> None:
     size = _size_of(path, disk)
     if size > disk.size:
         raise Conflict(f"The copy of {disk.file} is larger than the disk.")
@@ -307,7 +307,7 @@ def _grow(path: Path, disk: Kept) -> None:
 
 
 @contextlib.contextmanager
-def _locked(disks: Sequence[Kept]) -> Iterator[None]:
+def _locked(disks: Sequence[ReplicaDisk]) -> Iterator[None]:
     """A process of the daemon before this one may still be at work."""
     with contextlib.ExitStack() as opened:
         for folder in sorted({disk.folder.parent.resolve() for disk in disks}):

@@ -20,21 +20,21 @@ from cluster.node.migration.messages import Pull
 from cluster.node.peer_lines import OpenLine
 from cluster.node.replication import messages
 from cluster.node.replication.changes import propose
-from cluster.node.replication.copies import present_disks, shared
+from cluster.node.replication.replicas import present_disks, shared
 from cluster.node.storage.volumes import LOOK_S
 from cluster.node.storage.watch import StorageWatch
 from cluster.replica.operations import AnyOperation, Remove
 from cluster.replication import moves, records, volumes
 from cluster.replication.records import Copy
 from cluster.storage import names
-from cluster.storage.copies import process
+from cluster.storage.replicas import process
 
 BEHIND_S, BEHIND_LOOK_S = 10.0, 0.05  # that this node's tree may be behind the source's
 
 log = logging.getLogger(__name__)
 
 
-class Keeper:
+class Receiver:
     """With `pretend` the cluster is a simulated one, and a copy is its record alone."""
 
     def __init__(
@@ -54,7 +54,7 @@ class Keeper:
             guest_id, held = asked.guest_id, self._held(asked.guest_id, copy)
             if isinstance(asked, messages.PrepareCopy):
                 await self._retire(guest_id)
-                disks = self._kept(guest_id, asked.sizes)
+                disks = self._disks_of(guest_id, asked.sizes)
                 for volume in asked.sizes:
                     self._swept.get(storage_of(volume), set()).add(guest_id)
                 bases = await process.ask(
@@ -62,14 +62,14 @@ class Keeper:
                 )
                 return dict(zip(asked.sizes, bases, strict=True))
             if isinstance(asked, messages.CopyDigests):
-                disk = self._kept(guest_id, {asked.volume: 0}, {asked.volume: asked.base})[0]
+                disk = self._disks_of(guest_id, {asked.volume: 0}, {asked.volume: asked.base})[0]
                 return await process.ask("digests", disk=disk, first=asked.first, count=asked.count)
             if isinstance(asked, messages.ReceiveCopy):
                 return await self._receive(asked)
             return await process.ask("settle", disks=held, generation=asked.counting)
 
     async def _receive(self, asked: messages.ReceiveCopy) -> None:
-        disks = self._kept(asked.guest_id, asked.sizes, asked.bases)
+        disks = self._disks_of(asked.guest_id, asked.sizes, asked.bases)
         async with process.started(
             "receive", disks=disks, counting=asked.counting, generation=asked.generation
         ) as worker:
@@ -160,7 +160,9 @@ class Keeper:
                     await self._disks.empty(guest_id, volumes.alone(volume), size)
             return []
         try:
-            moved: list[str] = await process.ask("place", disks=self._kept(guest_id, sizes), generation=copy.generation)
+            moved: list[str] = await process.ask(
+                "place", disks=self._disks_of(guest_id, sizes), generation=copy.generation
+            )
         except QuireError as error:
             raise TaskFailed(
                 Message("The replica on {node} cannot be used. {message}", node=self._files.node, message=error.message)
@@ -226,7 +228,7 @@ class Keeper:
                     Message("Guest {guest_id} still runs on {node}. Stop it there.", guest_id=guest_id, node=node)
                 )
             reuse = self._is_target(guest_id) and self._copy(guest_id) is None
-            for moved in await process.ask("retire", disks=self._kept(guest_id, left), reuse=reuse):
+            for moved in await process.ask("retire", disks=self._disks_of(guest_id, left), reuse=reuse):
                 log.info("A stale disk of guest %d is kept as %s.", guest_id, moved)
             for volume in left:
                 self._swept.get(storage_of(volume), set()).add(guest_id)
@@ -248,10 +250,10 @@ class Keeper:
         held = []
         for volume, disk in copy.disks.items() if copy else ():
             with contextlib.suppress(NotFound):
-                held += self._kept(guest_id, {volume: disk.size})
+                held += self._disks_of(guest_id, {volume: disk.size})
         return held
 
-    def _kept(
+    def _disks_of(
         self, guest_id: int, sizes: Mapping[str, int], bases: Mapping[str, str] | None = None
     ) -> list[dict[str, Any]]:
         return [

@@ -16,14 +16,14 @@ from cluster.control.backup_requests import FileChunk, FileEntry
 from cluster.errors import Busy, InvalidInput
 from cluster.message import Message
 from cluster.node.backup.archives import Archives
-from cluster.node.backup.holding import empty
+from cluster.node.backup.locks import empty
 
 WAIT_S, KEPT_S = 10.0, 600.0
 AT_ONCE, KEPT_MAX = 4, 64
-PIECE_BYTES, ROWS_MAX = 1 << 20, 10_000
+CHUNK_BYTES, ROWS_MAX = 1 << 20, 10_000
 
 
-class Browsing:
+class FileRestore:
     def __init__(self, archives: Archives, cache: Path) -> None:
         self._archives, self._cache = archives, cache
         self._work: dict[tuple[str, str, str], asyncio.Task[Any]] = {}
@@ -33,7 +33,7 @@ class Browsing:
         rows = await self._result("files", volume, _plain(path))
         return sorted(rows, key=lambda each: (each["type"] not in "dv", each["name"]))[:ROWS_MAX]
 
-    async def piece(self, volume: str, path: str, offset: int) -> FileChunk:
+    async def chunk(self, volume: str, path: str, offset: int) -> FileChunk:
         file, is_folder = await self._result("extract", volume, path := _plain(path))
         size, data = await asyncio.to_thread(_read, file, max(offset, 0))
         return {
@@ -100,4 +100,4 @@ def _plain(path: str) -> str:
 
 def _read(path: Path, offset: int) -> tuple[int, bytes]:
     with path.open("rb") as file:
-        return os.fstat(file.fileno()).st_size, os.pread(file.fileno(), PIECE_BYTES, offset)
+        return os.fstat(file.fileno()).st_size, os.pread(file.fileno(), CHUNK_BYTES, offset)

@@ -29,7 +29,7 @@ BUFFERS = "backup-buffer"  # in a storage's folder
 TIDY_S = 5.0
 
 
-class Holding:
+class BackupLocks:
     def __init__(self, guests: Guests, archives: Archives) -> None:
         self._guests, self._files, self._archives = guests, guests.files, archives
 
@@ -71,7 +71,7 @@ class Holding:
     async def release(self, task: Task, guest_id: int) -> None:
         """The guest goes on before the store is asked, or any storage."""
         config = self._files.here(guest_id).config
-        await self._let_go_on(task, guest_id, config)
+        await self._resume(task, guest_id, config)
         if buffer := unfinished.said(config, unfinished.BUFFER):
             await empty(Path(buffer))
         if unfinished.images(config):
@@ -93,7 +93,7 @@ class Holding:
         except QuireError:
             task.log("What was written so far is removed with the guest's next backup.")
 
-    async def _let_go_on(self, task: Task, guest_id: int, config: GuestConfig) -> None:
+    async def _resume(self, task: Task, guest_id: int, config: GuestConfig) -> None:
         is_machine = config.kind is Kind.MACHINE
         host = self._guests.hypervisor if is_machine else self._guests.containers.host
         run = (await host.running()).get(guest_id)

@@ -14,13 +14,13 @@ from typing import IO, Any
 
 from cluster.control.failures import to_wire
 from cluster.errors import Changed, QuireError, Unavailable
-from cluster.storage.copies import keeping, sending
-from cluster.storage.copies.disks import stamp_of
-from cluster.storage.copies.pieces import Sent
+from cluster.storage.replicas import receiving, sending
+from cluster.storage.replicas.chunks import SourceDisk
+from cluster.storage.replicas.disks import stamp_of
 
 ACTS: dict[str, Callable[..., Any]] = {
-    "prepare": keeping.prepare, "digests": keeping.digests, "settle": keeping.settle, "place": keeping.place,
-    "retire": keeping.retire, "guests": keeping.guests, "remove": keeping.remove,
+    "prepare": receiving.prepare, "digests": receiving.digests, "settle": receiving.settle, "place": receiving.place,
+    "retire": receiving.retire, "guests": receiving.guests, "remove": receiving.remove,
     "make_buffer": sending.make_buffer, "remove_buffer": sending.remove_buffer,
     "stamps": lambda paths: [stamp_of(path) for path in paths],
 }  # fmt: skip
@@ -28,12 +28,12 @@ ACTS: dict[str, Callable[..., Any]] = {
 
 def act(name: str, given: dict[str, Any], stream: IO[bytes], ask: Callable[[str], None]) -> Any:
     if name == "send":
-        disks = [Sent(**each) for each in given["disks"]]
+        disks = [SourceDisk(**each) for each in given["disks"]]
         return sending.send(disks, given["generation"], stream, ask if given["is_running"] else None)
-    given |= {key: [keeping.Kept(**each) for each in given[key]] for key in ("disks", "held") if key in given}
-    given |= {"disk": keeping.Kept(**given["disk"])} if "disk" in given else {}
+    given |= {key: [receiving.ReplicaDisk(**each) for each in given[key]] for key in ("disks", "held") if key in given}
+    given |= {"disk": receiving.ReplicaDisk(**given["disk"])} if "disk" in given else {}
     if name == "receive":
-        return keeping.receive(**given, stream=sys.stdin.buffer)
+        return receiving.receive(**given, stream=sys.stdin.buffer)
     return ACTS[name](**given)
 
 
