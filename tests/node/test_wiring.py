@@ -61,7 +61,9 @@ def foreign_assignments(source):
     """Attributes of other objects that a constructor assigns."""
     methods = [method for each in builders(ast.parse(source)) for method in each]
     stores = (each for method in methods for each in ast.walk(method) if isinstance(each, ast.Attribute))
-    return [ast.unparse(each) for each in stores if isinstance(each.ctx, ast.Store) and ast.unparse(each.value) != "self"]
+    return [
+        ast.unparse(each) for each in stores if isinstance(each.ctx, ast.Store) and ast.unparse(each.value) != "self"
+    ]
 
 
 def test_the_composition_root_refers_to_nothing_that_is_constructed_later():

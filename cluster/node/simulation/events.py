@@ -1,17 +1,14 @@
-"""What befalls a pretended cluster, drawn from its seed: nodes die and come back, daemons restart, the network splits.
+"""Random faults of a simulated cluster, drawn from its seed: node failures, daemon restarts and partitions.
 
-The first minute is quiet. This node itself never dies; it may find itself alone for a while, and says so.
+The first minute is quiet. The local node never fails, but it may be partitioned from the others.
 """
 
 from __future__ import annotations
 
 import asyncio
 import random
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from cluster.node.simulation.peer import SimulatedPeer
-    from cluster.node.simulation.world import World
+from cluster.node.simulation.peer import SimulatedCluster, SimulatedPeer
 
 QUIET_S = 60.0
 EVERY_S = (20.0, 70.0)
@@ -24,7 +21,7 @@ NOTES = (
 )  # fmt: skip
 
 
-async def live(world: World, peers: list[SimulatedPeer], dice: random.Random) -> None:
+async def live(world: SimulatedCluster, peers: list[SimulatedPeer], dice: random.Random) -> None:
     """For ever, one thing after another."""
     await asyncio.sleep(QUIET_S)
     while peers:
@@ -32,7 +29,7 @@ async def live(world: World, peers: list[SimulatedPeer], dice: random.Random) ->
         await asyncio.sleep(dice.uniform(*EVERY_S))
 
 
-async def _happen(world: World, peers: list[SimulatedPeer], dice: random.Random) -> None:
+async def _happen(world: SimulatedCluster, peers: list[SimulatedPeer], dice: random.Random) -> None:
     peer, drawn = dice.choice(peers), dice.random()
     if drawn < 0.4:
         peer.log(dice.choice(NOTES))
@@ -52,7 +49,7 @@ async def _away(peer: SimulatedPeer, dice: random.Random, *, with_host: bool) ->
     await peer.rise()
 
 
-async def _split(world: World, peers: list[SimulatedPeer], dice: random.Random) -> None:
+async def _split(world: SimulatedCluster, peers: list[SimulatedPeer], dice: random.Random) -> None:
     """A few nodes on a side of their own; now and then most of them, so that this side stops writing."""
     few = max(1, len(peers) // 3)
     count = few if dice.random() < 0.8 else len(peers) - few

@@ -9,14 +9,17 @@ import asyncio
 import contextlib
 import hashlib
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Coroutine
+from typing import Protocol
 
 from cluster import version
+from cluster.availability.timing import Timing
 from cluster.engine.base import EngineEvent, GroupChanged
 from cluster.engine.simulated import SimulatedEngine
+from cluster.engine.simulated_network import SimulatedNetwork
 from cluster.errors import QuireError, Unavailable
 from cluster.hypervisor.simulated import address_of
-from cluster.model import Node
+from cluster.model import LinkState, Node
 from cluster.node.engine.connection import Connection, NoService
 from cluster.node.simulation.availability import PeerAgent
 from cluster.node.simulation.figures import Host
@@ -44,18 +47,29 @@ from cluster.storage.definition import PATH as STORAGES
 from cluster.storage.definition import storages
 from cluster.store.memory import MemoryDisk
 
-if TYPE_CHECKING:
-    from cluster.node.simulation.world import World
-
 INFORMATION = 6  # syslog's priority
 PORT = 8006
 LEFT_S = 600 * 86400.0  # until a pretended certificate ends
 
 
+class SimulatedCluster(Protocol):
+    """The part of `World` that its peers and faults use."""
+
+    seed: int
+    network: SimulatedNetwork
+    names: dict[int, str]
+    timing: Timing
+
+    def spawn(self, work: Coroutine[None, None, None]) -> asyncio.Task[None]: ...
+    def links_of(self, node_id: int) -> tuple[LinkState, ...]: ...
+    async def history(self, wanted: Fetch) -> HistoryFetched: ...
+    async def fail_link(self, node_id: int, link: int, for_s: float) -> None: ...
+
+
 class SimulatedPeer:
     """`rise` and `die`, any number of times."""
 
-    def __init__(self, world: World, node: Node, snapshot: Snapshot, lineage: str) -> None:
+    def __init__(self, world: SimulatedCluster, node: Node, snapshot: Snapshot, lineage: str) -> None:
         self.node = node
         self.disk = MemoryDisk(lineage, node.node_id, snapshot, blank=False)
         self.driver: Driver | None = None
