@@ -88,6 +88,7 @@ nav:
   - Internals:
       - Contributing: CONTRIBUTING.md
       - internals/contract.md
+      - internals/compatibility.md
       - internals/threat-model.md
       - internals/attacks.md
       - internals/ui-components.md

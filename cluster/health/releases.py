@@ -1,6 +1,6 @@
 """Nodes of two releases in one cluster: which is the older, and which node to upgrade next. Pure.
 
-What a newer node may say to an older one is in docs/tasks/upgrades.md.
+What a newer node may say to an older one is in docs/internals/compatibility.md.
 """
 
 from __future__ import annotations

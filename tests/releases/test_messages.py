@@ -1,4 +1,4 @@
-"""A node of the release before reads what today's nodes send, and the other way round (docs/tasks/upgrades.md)."""
+"""A node of the release before reads what today's nodes send, and the other way round."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ SENT = {
     "asked": ("cluster.node.store.catch_up:Wanted", "cluster.node.store.catch_up:Wanted"),
     "history": ("cluster.node.store.catch_up:History", "cluster.node.store.catch_up:History"),
 }
-# Messages that the previous release does not know, by channel. docs/tasks/upgrades.md has the rules for sending them.
+# Messages that the previous release does not know, by channel. docs/internals/compatibility.md has the rules.
 NEW: dict[str, set[str]] = {"status": {"IdReserved", "HostChecksRequest", "HostReport"}}
 
 
