@@ -1,30 +1,47 @@
-"""Requests for looking before and after: pre-flight of create and join, what a check has found so far, leftovers.
+"""Requests for preflight checks, host checks and the comparison of all nodes.
 
-A check runs in the daemon and is followed by its id: every finding is told to subscribers as a change `check`
-({id, kind, done, findings}), and the whole so far can be asked for. What a finding is: `cluster/health/findings.py`.
-"""
+A check that returns an ID runs in the background, and publishes its progress under the topic `check`."""
 
-from __future__ import annotations
+from dataclasses import dataclass, field
+from typing import NotRequired, Required, TypedDict
 
 from cluster.control.request import Request
+from cluster.health.findings import Finding
+from cluster.health.survey import SurveyResult as SurveyResult  # the site may import only from here
 from cluster.secret import Secret
 
 
-class CheckHost(Request, tag="check.host"):
-    """Run the host checks of any node. → [finding with `command`]. Raises NotFound, PeerError, Busy."""
+class CheckResult(TypedDict):
+    """A check result. `severity` is ok, info, warning or error. `fix` identifies a fix that a client can apply:
+    remove-leftovers (DELETE /cluster/config/leftovers), choose-address, or empty. Host checks also return `command`, a
+    shell command that applies the advice on `node`, or an empty string."""
 
+    code: str
+    severity: str
+    sentence: str
+    firm: bool
+    node: str
+    why: str
+    advice: str
+    fix: str
+    command: NotRequired[str]
+
+
+class CheckStarted(TypedDict):
+    id: str
+
+
+class CheckHost(Request[list[CheckResult]], tag="check.host"):
     node: str
 
 
-class CheckCreate(Request, tag="check.create"):
-    """Look whether this node can found a cluster with these links. → {id}. Raises InvalidInput, Busy."""
-
+class CheckCreate(Request[CheckStarted], tag="check.create"):
     links: dict[int, str] = {}
     user: str = "root@pam"
 
 
-class CheckJoin(Request, tag="check.join"):
-    """Look from both sides whether this node can join; fields as JoinCluster's. → {id}. Raises InvalidInput, Busy."""
+class CheckJoin(Request[CheckStarted], tag="check.join"):
+    """Checks a join from both sides. The fields are as in JoinCluster."""
 
     hostname: str
     fingerprint: str
@@ -36,15 +53,22 @@ class CheckJoin(Request, tag="check.join"):
     user: str = "root@pam"
 
 
-class CheckMembers(Request, tag="check.members"):
-    """Compare all nodes, as VerifyCluster does, told as they answer. → {id}. Raises NotInCluster, Busy."""
+class CheckMembers(Request[CheckStarted], tag="check.members"):
+    """Like VerifyCluster, but in the background."""
 
     user: str = "root@pam"
 
 
-class CheckState(Request, tag="check.state"):
-    """→ {id, kind, done, findings: [{code, severity, sentence, firm, node, why, advice, fix}]}; with `after` not before
-    there are more findings than that, or it is done, or `wait_s` are over. Raises NotFound."""
+@dataclass
+class CheckProgress:
+    id: str
+    kind: str
+    done: bool = False
+    findings: list[Finding] = field(default_factory=list)
+
+
+class CheckState(Request[CheckProgress], tag="check.state"):
+    """Waits up to `wait_s` until the check is done or has more than `after` findings."""
 
     id: str
     after: int = -1
@@ -52,16 +76,21 @@ class CheckState(Request, tag="check.state"):
     user: str = "root@pam"
 
 
-class RemoveLeftovers(Request, tag="check.remove-leftovers"):
-    """Move what a former cluster left on this node into a backup. → {backup, files: [path]}. Raises Conflict on a node
-    that is in a cluster or is changing."""
+class LeftoversRemoved(TypedDict):
+    """`backup` is the name of the directory among this node's backups, or empty if there was nothing to back up."""
+
+    backup: str
+    files: list[str]
+
+
+class RemoveLeftovers(Request[LeftoversRemoved], tag="check.remove-leftovers"):
+    """Moves the files that a previous cluster left on this node into a backup."""
 
     user: str = "root@pam"
 
 
-class MembersPreflight(Request, tag="check.as-member"):
-    """A node that would join asks its members to look at it: see cluster/membership/preflight/mutual.py. → {nodes,
-    now_s, took_s}. Raises NotInCluster, Busy, InvalidInput."""
+class MembersPreflight(Request[SurveyResult], tag="check.as-member"):
+    """A joining node has all members test their connections to it."""
 
     node: str
     address: str
@@ -71,8 +100,8 @@ class MembersPreflight(Request, tag="check.as-member"):
     user: str = "root@pam"
 
 
-class TokenPreflight(Request, tag="join-token.preflight"):
-    """The same, by a node that shows a join token."""
+class TokenPreflight(Request[SurveyResult], tag="join-token.preflight"):
+    """Like MembersPreflight, authenticated by a join token."""
 
     token: Secret
     cluster: str
@@ -84,11 +113,29 @@ class TokenPreflight(Request, tag="join-token.preflight"):
     links: dict[int, str] = {}
 
 
-class CheckNode(Request, tag="cluster.check"):
-    """Is this node fit to be, or become, a member? → [{code, severity: ok|warning|error, sentence}], never empty."""
+class CheckNode(Request[list[CheckResult]], tag="cluster.check"):
+    """Checks whether this node is healthy, or ready to become a member."""
 
 
-class VerifyCluster(Request, tag="cluster.verify"):
-    """Compare all nodes: configuration, key, store, certificates, versions, clocks. → {nodes: [{name, online,
-    config_version, config_digest, revision: [epoch, index], store_digest, version, clock_ms}], findings: [{node, code,
-    severity, sentence, advice}]}. Raises NotInCluster."""
+class VerifiedNode(TypedDict, total=False):
+    """The state reported by a node. For a node that did not respond, only `name` and `online` are set."""
+
+    name: Required[str]
+    online: Required[bool]
+    config_version: int
+    config_digest: str
+    revision: list[int]
+    store_digest: str
+    version: str
+    corosync: str
+    certificate: str
+    clock_ms: int
+
+
+class VerificationResult(TypedDict):
+    nodes: list[VerifiedNode]
+    findings: list[Finding]
+
+
+class VerifyCluster(Request[VerificationResult], tag="cluster.verify"):
+    """Compares the configuration, key, store, certificate, version and clock of all nodes."""

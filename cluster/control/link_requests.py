@@ -1,40 +1,77 @@
-"""Requests about links, the witness and expected votes: typed as in `requests.py`, whose rules hold here too."""
+"""Requests about corosync links and expected votes."""
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+from typing import TypedDict
+
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
+from cluster.model import LinkTrialState
 
 
-class Links(Request, tag="cluster.links"):
-    """→ [{node, peer, link, address, peer_address, connected, latency_us, latency_ave_us, latency_max_us, loss,
-    retries, flaps, mtu}]: every link of every node towards every peer, this node's measured now and the others' as
-    they told within the last seconds; `connected` and all after it are null where a node has told nothing.
-    Raises NotInCluster."""
-
-
-class LinkHistory(Request, tag="cluster.link-history"):
-    """→ {step_s, there: rows, back: rows}: what the latency of a link between two nodes was, as `node` measured it and
-    as `peer` did; rows are [{time, latency_us, latency_max_us, down}], oldest first, latencies null where nothing is
-    known. `frame` is hour or day. Raises NotInCluster, NotFound, InvalidInput."""
+class LinkRow(TypedDict):
+    """A link from `node` to `peer`, as measured by `node`. Latencies are in microseconds and `loss` is a fraction from
+    0 to 1. Values that the node has not reported are null."""
 
     node: str
     peer: str
     link: int
-    frame: str = "hour"
+    address: str
+    peer_address: str
+    connected: bool | None
+    latency_us: int | None
+    latency_ave_us: int | None
+    latency_max_us: int | None
+    loss: float | None
+    retries: int | None
+    flaps: int | None
+    mtu: int | None
 
 
-class PlanLinks(Request, tag="cluster.plan-links"):
-    """What changing links would come to; takes what ChangeLinks takes. → {steps: [sentence], warnings: [sentence]}.
-    Raises NotInCluster, NotFound, Conflict, InvalidInput naming `linkN`."""
+class Links(Request[list[LinkRow]], tag="cluster.links"):
+    """This node's links are measured now. The other nodes' values are a few seconds old."""
 
+
+class LatencyRow(TypedDict):
+    """The mean and maximum latency in the interval that starts at `time` (Unix timestamp), or null if there is no
+    data."""
+
+    time: int
+    latency_us: int | None
+    latency_max_us: int | None
+    down: bool
+
+
+class LatencyHistory(TypedDict):
+    """The latency history of a link. `there` is measured by `node`, and `back` by `peer`."""
+
+    step_s: int
+    there: list[LatencyRow]
+    back: list[LatencyRow]
+
+
+class LinkHistory(Request[LatencyHistory], tag="cluster.link-history"):
+    node: str
+    peer: str
+    link: int
+    frame: str = "hour"  # or "day"
+
+
+class LinkChangePreview(TypedDict):
+    steps: list[str]
+    warnings: list[str]
+
+
+class PlanLinks(Request[LinkChangePreview], tag="cluster.plan-links"):
     links: dict[int, str]
 
 
-class ChangeLinks(Request, tag="cluster.change-links"):
-    """Change links of the running cluster, one at a time, on trial. → {upid}. `links` maps a link's number to
-    "NODE=ADDRESS,…,priority=N" (nodes that are not named keep theirs) or to "remove". What is not confirmed within
-    `confirm_s` goes back on every node; with `at_once` it confirms itself when every node hears every peer over it.
-    Raises what PlanLinks raises, and Conflict while another change is on trial."""
+class ChangeLinks(Request[TaskStarted], tag="cluster.change-links"):
+    """`links` maps link numbers to `NODE=ADDRESS,…,priority=N` (other nodes keep their address) or to `remove`.
+
+    Every node reverts the change unless it is confirmed within `confirm_s`. With `at_once` it is confirmed
+    automatically when all changed links are up."""
 
     links: dict[int, str]
     confirm_s: int = 60
@@ -42,34 +79,53 @@ class ChangeLinks(Request, tag="cluster.change-links"):
     user: str = "root@pam"
 
 
-class ConfirmLinks(Request, tag="cluster.confirm-links"):
-    """The change of links on trial stays. → null. Raises NotFound where there is none, NoQuorum."""
-
+class ConfirmLinks(Request[None], tag="cluster.confirm-links"):
     user: str = "root@pam"
 
 
-class RevertLinks(Request, tag="cluster.revert-links"):
-    """The change of links on trial goes back now. → null. Raises NotFound where there is none, NoQuorum."""
-
+class RevertLinks(Request[None], tag="cluster.revert-links"):
     user: str = "root@pam"
 
 
-class LinkTrial(Request, tag="cluster.link-trial"):
-    """→ {user, deadline_s}: the change of links on trial, and until when (unix) it may be confirmed; null where there
-    is none."""
+class LinkTrial(Request[LinkTrialState | None], tag="cluster.link-trial"):
+    """The link change that is pending confirmation, or that was reverted recently."""
 
 
-class PlanExpected(Request, tag="cluster.plan-expected"):
-    """What expecting so many votes would mean; tries whether absent nodes answer, two seconds at most. → {votes,
-    configured_votes, present_votes, needed_now, needed_votes, quorate, absent: [{node, votes, answers_at: [address]}],
-    sentences: [str], obstacle}. Raises NotInCluster, InvalidInput, Unavailable."""
+@dataclass(frozen=True, slots=True)
+class Absent:
+    """A node that is not in the current membership. If any of its addresses responds, the node is not considered
+    powered off."""
+
+    node: str
+    votes: int
+    answers_at: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ExpectedPlan:
+    """`needed_votes` and `quorate` describe the quorum with `votes` expected votes."""
+
+    votes: int
+    configured_votes: int
+    present_votes: int
+    needed_now: int
+    needed_votes: int
+    quorate: bool
+    absent: tuple[Absent, ...]
+    sentences: tuple[str, ...]
+    obstacle: str
+
+
+class PlanExpected(Request[ExpectedPlan], tag="cluster.plan-expected"):
+    """Also probes the absent nodes, for up to two seconds."""
 
     expected: int
 
 
-class SetExpected(Request, tag="cluster.set-expected"):
-    """Expect so many votes for `lasts_s`, or until all nodes are back; as many as are configured: at once as
-    configured. → as PlanExpected. Raises also Conflict where an absent node answers, unless `force`."""
+class SetExpected(Request[ExpectedPlan], tag="cluster.set-expected"):
+    """Lowers the expected votes for `lasts_s`, or until all nodes are back. The configured total ends that at once.
+
+    `force` is needed if an absent node responds."""
 
     expected: int
     lasts_s: int = 600

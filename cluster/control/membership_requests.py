@@ -2,24 +2,42 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
+from typing import Annotated, Literal, TypedDict
+
+import msgspec
+
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 from cluster.secret import Secret
 
 
-class ClusterConfig(Request, tag="cluster.config"):
-    """→ {totem: {...}|null, nodes: [{name, nodeid, quorum_votes, ringN_addr…, node}], digest, fault}: what holds of
-    corosync.conf, values as strings. `fault` says what is wrong with the committed file."""
+class ClusterConfiguration(TypedDict):
+    """The corosync.conf in effect, with values as strings. `fault` describes an error in the committed file."""
+
+    totem: dict[str, object] | None
+    nodes: list[dict[str, str]]
+    digest: str
+    fault: str
 
 
-class JoinInfo(Request, tag="cluster.join-info"):
-    """→ the object of GET /cluster/config/join (control-plane reference §3.1). Raises NotInCluster."""
+class ClusterConfig(Request[ClusterConfiguration], tag="cluster.config"):
+    pass
 
+
+class JoinInformation(TypedDict):
+    preferred_node: str
+    config_digest: str
+    totem: dict[str, object] | None
+    nodelist: list[dict[str, str]]  # the sections of corosync.conf, plus pve_addr and pve_fp
+
+
+class JoinInfo(Request[JoinInformation], tag="cluster.join-info"):
     node: str | None = None
 
 
-class CreateCluster(Request, tag="cluster.create"):
-    """→ {upid}. `links` maps link number to "address[,priority=n]" as PVE writes link strings.
-    Raises Conflict, InvalidInput."""
+class CreateCluster(Request[TaskStarted], tag="cluster.create"):
+    """`links` maps link numbers to `address[,priority=n]`."""
 
     clustername: str
     links: dict[int, str] = {}
@@ -29,9 +47,8 @@ class CreateCluster(Request, tag="cluster.create"):
     user: str = "root@pam"
 
 
-class JoinCluster(Request, tag="cluster.join"):
-    """→ {upid}. Raises Conflict when already in a cluster (without force), InvalidInput. With
-    `token` no password is needed; `brings`: what this node has of its own comes along."""
+class JoinCluster(Request[TaskStarted], tag="cluster.join"):
+    """A `token` replaces the password. With `brings`, this node's own configuration is imported."""
 
     hostname: str
     fingerprint: str
@@ -46,19 +63,39 @@ class JoinCluster(Request, tag="cluster.join"):
     user: str = "root@pam"
 
 
-class DecodeInvitation(Request, tag="cluster.decode-invitation"):
-    """Read a pasted join string, asking no other node. → {address, fingerprint, cluster_name,
-    links: [{number, peer_address, address}], warnings: [str], token, cluster_uuid}. Raises InvalidInput (field
-    `invitation`).
+class InvitedLink(TypedDict):
+    number: int
+    peer_address: str | None
+    address: str  # this node's default address on the link, or empty
 
-    A link's `address` is the one this node would take there by itself, empty where there is none."""
+
+class DecodedInvitation(TypedDict):
+    address: str
+    fingerprint: str
+    cluster_name: str
+    links: list[InvitedLink]
+    warnings: list[str]
+    token: str
+    cluster_uuid: str
+
+
+class DecodeInvitation(Request[DecodedInvitation], tag="cluster.decode-invitation"):
+    """Parses a pasted join string without contacting another node."""
 
     text: str
 
 
-class AddNode(Request, tag="cluster.add-node"):
-    """The peer's side of a join. → {corosync_authkey (latin-1 text of the key's bytes),
-    corosync_conf, cluster_uuid, undo_token, warnings: [str]}."""
+@dataclass(frozen=True, slots=True)
+class AddedNode:
+    corosync_authkey: str = field(repr=False)  # the key's bytes as Latin-1 text
+    corosync_conf: str
+    cluster_uuid: str
+    undo_token: str = field(repr=False)
+    warnings: tuple[str, ...]
+
+
+class AddNode(Request[AddedNode], tag="cluster.add-node"):
+    """The member's side of a join."""
 
     node: str
     links: dict[int, str] = {}
@@ -70,40 +107,69 @@ class AddNode(Request, tag="cluster.add-node"):
     user: str = "root@pam"
 
 
-class UndoAddNode(Request, tag="cluster.undo-add-node"):
-    """Take back an AddNode whose joiner gave up, if that node was never seen online since. → null.
-
-    `undo_token` is the secret AddNode returned; it is good for this one addition only, until the joiner is online.
-    """
+class UndoAddNode(Request[None], tag="cluster.undo-add-node"):
+    """Withdraws an addition whose join failed. `undo_token` is valid until that node has come online."""
 
     node: str
     undo_token: Secret
 
 
-class LeaveCluster(Request, tag="cluster.leave"):
-    """→ {upid}. This node leaves its cluster and becomes stand-alone. With `force` also where the cluster cannot be
-    asked, for want of quorum; a node that is away and answers yet forbids that but for `even_if_alive`. Raises
-    NotInCluster, Conflict; a refusal for want of quorum is the task's outcome."""
+class LeaveCluster(Request[TaskStarted], tag="cluster.leave"):
+    """`force` also works without quorum, but needs `even_if_alive` if an absent node still responds."""
 
     force: bool = False
     even_if_alive: bool = False
     user: str = "root@pam"
 
 
-class RemovalPlan(Request, tag="cluster.removal-plan"):
-    """What taking `node` out would mean. → {node, node_id, online, before, after, obstacle, warnings: [str],
-    references: [{path, kind, what, becomes}], order: [str], declarable}; before and after:
-    {nodes, online, expected_votes, present_votes, needed_votes, quorate}. `obstacle` is a sentence where it cannot be
-    done as things are, else ""; with `declarable` it can where the node is declared gone for good. Raises NotInCluster,
-    NotFound."""
+@dataclass(frozen=True, slots=True)
+class VoteCount:
+    nodes: int
+    online: int
+    expected_votes: int
+    present_votes: int
+    needed_votes: int
+    quorate: bool
 
+
+@dataclass(frozen=True, slots=True)
+class Reference:
+    """A reference to the node, and how the removal affects it."""
+
+    path: str
+    kind: str  # storage, permission, ha, job, alert, ssh, guest, certificate or file
+    what: str
+    becomes: str
+
+
+@dataclass(frozen=True, slots=True)
+class RemovalPreview:
+    """A node removal plan. If `declarable` is true, declaring the node permanently lost clears `obstacle`. `order`
+    lists the recommended steps."""
+
+    node: str
+    node_id: int
+    online: bool
+    before: VoteCount
+    after: VoteCount
+    obstacle: str
+    warnings: tuple[str, ...]
+    references: tuple[Reference, ...] = ()
+    order: tuple[str, ...] = ()
+    declarable: bool = False
+
+
+class RemovalPlan(Request[RemovalPreview], tag="cluster.removal-plan"):
     node: str
 
 
-class RemoveNode(Request, tag="cluster.remove-node"):
-    """Take another node out of the cluster. → {warnings: [str]}, or with `task` at once {upid}. Raises NotInCluster,
-    NotFound, Conflict (the asked node itself, the last one), NoQuorum, Busy, OutcomeUnknown; with `task` the last three
-    are its outcome. `gone`: the user declares that it never comes back, so half of the votes is enough."""
+class RemovalResult(TypedDict, total=False):
+    upid: str  # with `task`
+    warnings: list[str]  # without
+
+
+class RemoveNode(Request[RemovalResult], tag="cluster.remove-node"):
+    """With `gone`, the user declares the node permanently lost, so half of the votes are enough."""
 
     node: str
     task: bool = False
@@ -111,83 +177,152 @@ class RemoveNode(Request, tag="cluster.remove-node"):
     user: str = "root@pam"
 
 
-class RemovedNodes(Request, tag="cluster.removed-nodes"):
-    """→ [{node, node_id, time_s, user, left: bool, undo_until_s}], newest first: who was taken out or left, and until
-    when that can be taken back; 0 where it cannot."""
+class RemovedNode(TypedDict):
+    """A removed node. `undo_until_s` is 0 if the removal cannot be undone. `left` indicates that the node itself left
+    the cluster."""
+
+    node: str
+    node_id: int
+    time_s: int
+    user: str
+    left: bool
+    undo_until_s: int
 
 
-class UndoRemoval(Request, tag="cluster.undo-removal"):
-    """Take a removal back, within a day. → {warnings: [str]}: what could not be put back. Raises NotInCluster,
-    NotFound, Conflict, NoQuorum, Busy, OutcomeUnknown."""
+class RemovedNodes(Request[list[RemovedNode]], tag="cluster.removed-nodes"):
+    """Newest first."""
 
+
+class RemovalUndone(TypedDict):
+    warnings: list[str]  # about files that could not be restored
+
+
+class UndoRemoval(Request[RemovalUndone], tag="cluster.undo-removal"):
     node: str
     user: str = "root@pam"
 
 
-class PeerStanding(Request, tag="peer.standing"):
-    """A machine asks whether it still is a member. → {removed: {time_s, user}|null, admission: {corosync_conf,
-    corosync_authkey}|null}: the second for one whose removal was taken back, if `proof` shows the key it knew."""
+class Removal(msgspec.Struct, frozen=True):
+    time_s: int
+    user: Annotated[str, msgspec.Meta(max_length=200)]
+
+
+class Admission(msgspec.Struct, frozen=True):
+    corosync_conf: str
+    corosync_authkey: Annotated[str, msgspec.Meta(pattern=r"^[\u0000-\u00ff]*$")]  # its bytes as Latin-1 text
+
+
+class MembershipStatus(msgspec.Struct, frozen=True):
+    """Neither field is set if the member knows of no removal."""
+
+    removed: Removal | None = None
+    admission: Admission | None = None
+
+
+class PeerStanding(Request[MembershipStatus], tag="peer.standing"):
+    """A node checks whether it is still a member. `proof` is made with the corosync key that it has."""
 
     node_id: int
     proof: Secret
     body: bytes
 
 
-class FormerStores(Request, tag="cluster.former-stores"):
-    """→ {joined: {cluster, time_s, backup, undo_until_s} | null, copies: [{name, time_s, size}]}: the join that may be
-    undone now, and the copies of its own store that this node keeps, newest first."""
+class UndoableJoin(TypedDict):
+    cluster: str
+    time_s: int
+    backup: str
+    undo_until_s: int
 
 
-class UndoJoin(Request, tag="cluster.undo-join"):
-    """→ {upid}. This node leaves and is again what it was before. `force` as for leaving. Raises NotFound, Conflict."""
+class StoreBackup(TypedDict):
+    name: str
+    time_s: int
+    size: int
+
+
+class StateBeforeJoin(TypedDict):
+    joined: UndoableJoin | None
+    copies: list[StoreBackup]  # newest first
+
+
+class FormerStores(Request[StateBeforeJoin], tag="cluster.former-stores"):
+    pass
+
+
+class UndoJoin(Request[TaskStarted], tag="cluster.undo-join"):
+    """Leaves the cluster and restores the state from before the join. `force` is as for LeaveCluster."""
 
     force: bool = False
     user: str = "root@pam"
 
 
-class ContentTaken(Request, tag="cluster.content-taken"):
-    """→ {files: {path: SHA-1}, storages: {head: SHA-1}, guests: [number]}: what a joining node's own files could
-    collide with. Nothing secret is named."""
+class ContentInUse(TypedDict):
+    """The SHA-1 digests of files (by path) and storages (by section header), and the guest IDs in use."""
+
+    files: dict[str, str]
+    storages: dict[str, str]
+    guests: list[int]
+
+
+class ContentTaken(Request[ContentInUse], tag="cluster.content-taken"):
+    user: str = "root@pam"
+
+
+ImportOutcome = Literal["kept", "renamed", "re-numbered", "dropped"]
+
+
+@dataclass(frozen=True, slots=True)
+class ImportItem:
+    """An item to import. `becomes` is the outcome, and `sentence` explains it."""
+
+    path: str
+    what: str
+    becomes: ImportOutcome
+    sentence: str
+
+
+class PlanImport(Request[list[ImportItem]], tag="cluster.plan-import"):
+    """Previews the import of this node's configuration into a cluster without conflicting names or IDs."""
 
     user: str = "root@pam"
 
 
-class PlanImport(Request, tag="cluster.plan-import"):
-    """→ [{path, what, becomes, sentence}]: what would become of this node's own configuration in a cluster that has
-    nothing of the same names and numbers; empty where the node has none. `becomes`: kept, renamed, re-numbered,
-    dropped."""
-
-    user: str = "root@pam"
-
-
-class Rename(Request, tag="cluster.rename"):
-    """Call a node, or with an empty `node` the cluster, `name`. → {upid}. Raises InvalidInput, NotInCluster, Conflict;
-    what stands against it is the task's outcome."""
+class Rename(Request[TaskStarted], tag="cluster.rename"):
+    """Renames `node`, or the cluster if `node` is empty."""
 
     name: str
     node: str = ""
     user: str = "root@pam"
 
 
-class Plan(Request, tag="cluster.plan"):
-    """What the workflow of `asked` would do: its checks are made, on the other node as well, and nothing is changed.
-    → {steps: [sentence], warnings: [sentence], obstacle}: `obstacle` is why it would be refused now, else "". Raises
-    InvalidInput as that request does."""
+@dataclass(frozen=True, slots=True)
+class Preview:
+    """A preview of a task. `obstacle` is the reason why the task would currently be rejected, or empty."""
+
+    steps: tuple[str, ...]
+    warnings: tuple[str, ...] = ()
+    obstacle: str = ""
+
+
+class Plan(Request[Preview], tag="cluster.plan"):
+    """A dry run of `asked`: its checks run, also on the peer, and nothing changes."""
 
     asked: CreateCluster | JoinCluster | LeaveCluster | AddNode | Rename
     user: str = "root@pam"
 
 
-class PlanUndoRemoval(Request, tag="cluster.plan-undo-removal"):
-    """What taking the removal of `node` back would do. → as Plan."""
-
+class PlanUndoRemoval(Request[Preview], tag="cluster.plan-undo-removal"):
     node: str
     user: str = "root@pam"
 
 
-class RenewCertificate(Request, tag="node.renew-certificate"):
-    """This node's certificate, made anew where there is none fit for use, or with `force` in any case. → {renewed,
-    fingerprint}. Raises NoQuorum, Unavailable."""
+class CertificateRenewal(TypedDict):
+    renewed: bool
+    fingerprint: str
+
+
+class RenewCertificate(Request[CertificateRenewal], tag="node.renew-certificate"):
+    """Issues a new certificate if this node has no usable one, or always with `force`."""
 
     force: bool = False
     user: str = "root@pam"

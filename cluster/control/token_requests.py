@@ -1,43 +1,67 @@
-"""Requests about join tokens: making, listing and revoking them, and what a joining node does with one."""
+"""Requests that manage join tokens, and those that a joining node authenticates with one."""
 
 from __future__ import annotations
 
+from typing import TypedDict
+
+from cluster.control.membership_requests import AddedNode, JoinInformation
 from cluster.control.request import Request
 from cluster.secret import Secret
 
 
-class TokenCreate(Request, tag="join-token.create"):
-    """→ {name, uses, expires_s, invitation, command, address, fingerprint}: `invitation` is the join string with the
-    token in it, which nobody can read again. Raises NotInCluster, InvalidInput, Conflict, NoQuorum."""
+class NewJoinToken(TypedDict):
+    """A new join token. `invitation` is the join string, which contains the token and cannot be retrieved again."""
 
+    name: str
+    uses: int
+    expires_s: int
+    invitation: str
+    command: str
+    address: str
+    fingerprint: str
+
+
+class TokenCreate(Request[NewJoinToken], tag="join-token.create"):
     name: str
     uses: int = 1
     hours: float = 3
     user: str = "root@pam"
 
 
-class TokenRows(Request, tag="join-token.list"):
-    """→ [{name, state: good|used-up|expired|revoked, uses, used_by: [node], made_s, expires_s, user}], newest first."""
+class JoinTokenRow(TypedDict):
+    name: str
+    state: str  # good, used-up, expired or revoked
+    uses: int
+    used_by: list[str]
+    made_s: int
+    expires_s: int
+    user: str
 
 
-class TokenRevoke(Request, tag="join-token.revoke"):
-    """→ null. Raises NotFound."""
+class TokenRows(Request[list[JoinTokenRow]], tag="join-token.list"):
+    """Newest first."""
 
+
+class TokenRevoke(Request[None], tag="join-token.revoke"):
     name: str
     user: str = "root@pam"
 
 
-class TokenOpen(Request, tag="join-token.open"):
-    """A joining node shows its token. → {apiversion, information}: the second as JoinInfo answers. Nothing is used up.
-    Raises the kinds of TokenRefused."""
+class TokenAccepted(TypedDict):
+    apiversion: int
+    information: JoinInformation
+
+
+class TokenOpen(Request[TokenAccepted], tag="join-token.open"):
+    """Returns the join information. Does not count as a use of the token."""
 
     token: Secret
     cluster: str
     time: int
 
 
-class TokenAdd(Request, tag="join-token.add"):
-    """As AddNode, by a joining node that has a token."""
+class TokenAdd(Request[AddedNode], tag="join-token.add"):
+    """Like AddNode, authenticated by a join token."""
 
     token: Secret
     cluster: str

@@ -83,3 +83,22 @@ class Listed:
     name: str
     node_id: int
     addresses: Mapping[int, str]
+
+
+@dataclass(frozen=True, slots=True)
+class MemberSurvey:
+    """A member's system information and connectivity test results. `apart_s` is how far its clock is ahead of the
+    responding node's."""
+
+    facts: NodeFacts
+    ways: tuple[Way, ...] = ()
+    apart_s: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class SurveyResult:
+    """`now_s` is the responding node's clock, and `took_s` the duration of the survey."""
+
+    nodes: tuple[MemberSurvey, ...]
+    now_s: float
+    took_s: float

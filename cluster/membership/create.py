@@ -10,6 +10,7 @@ import uuid
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from cluster.control.membership_requests import Preview
 from cluster.corosync import conf, names
 from cluster.corosync.conf.edits import TOKEN_COEFFICIENT_MS
 from cluster.errors import InvalidInput
@@ -17,7 +18,7 @@ from cluster.membership import waiting
 from cluster.membership.host import Host
 from cluster.membership.preflight import local as preflight
 from cluster.membership.workflow.clock import Clock
-from cluster.membership.workflow.dry_run import Foretold, foretell
+from cluster.membership.workflow.dry_run import preview
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
 from cluster.message import Message
@@ -76,8 +77,8 @@ async def create(host: Host, plan: CreatePlan, journal: Journal, account: Accoun
     await run(_Creation(host, plan, clock).workflow(), journal, account)
 
 
-async def foretell_create(host: Host, plan: CreatePlan, user: str, clock: Clock) -> Foretold:
-    return await foretell(_Creation(host, plan, clock).workflow(), user)
+async def preview_create(host: Host, plan: CreatePlan, user: str, clock: Clock) -> Preview:
+    return await preview(_Creation(host, plan, clock).workflow(), user)
 
 
 def undo_steps(host: Host) -> dict[str, UndoStep]:

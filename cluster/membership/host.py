@@ -33,7 +33,25 @@ class StoredFile:
     digest: str
 
 
-class Host(Protocol):
+class BaseHost(Protocol):
+    """The methods that link changes and the witness setup also use."""
+
+    async def store_read(self, path: str) -> StoredFile | None: ...
+
+    async def store_state(self) -> StoreState:
+        """The store is writable when it is synchronized, in a settled view that holds a majority."""
+
+    async def online_nodes(self) -> frozenset[str]:
+        """The configured nodes that are in the current membership, including this one."""
+
+    async def check_configuration(self, conf: bytes) -> None:
+        """Runs `corosync -t`. Raises InvalidInput with its output."""
+
+    async def cluster_log(self, sentence: str) -> None:
+        """Never raises."""
+
+
+class Host(BaseHost, Protocol):
     """One node, as workflows see it."""
 
     name: str  # the node's name
@@ -58,16 +76,8 @@ class Host(Protocol):
         """What the engine knows now. `running` is also True for a corosync somebody else started."""
         ...
 
-    async def store_state(self) -> StoreState:
-        """Writable or not, with the reason. Writable means: synchronised, in a settled view that holds a majority."""
-        ...
-
     async def told_removed(self) -> bool:
         """Has a member said that this node was taken out, which its own copy of the tree does not know?"""
-        ...
-
-    async def online_nodes(self) -> frozenset[str]:
-        """Names of the configured nodes that are members now, this one included."""
         ...
 
     async def answering_nodes(self) -> Mapping[str, tuple[str, ...]]:
@@ -86,10 +96,6 @@ class Host(Protocol):
 
     async def generate_key(self) -> bytes:
         """A new corosync key: 256 random bytes. Nothing is written."""
-        ...
-
-    async def check_configuration(self, conf: bytes) -> None:
-        """Ask the engine whether it would take this file (`corosync -t`). Raises InvalidInput with its words."""
         ...
 
     async def install_configuration(self, conf: bytes, key: bytes) -> None:
@@ -118,10 +124,6 @@ class Host(Protocol):
         ...
 
     # --- the store ----------------------------------------------------------------------------------------------------
-
-    async def store_read(self, path: str) -> StoredFile | None:
-        """A committed file of the tree as this node has it; None when there is none."""
-        ...
 
     async def running_machines(self) -> frozenset[int]:
         """Those that libvirt knows by their ids, which cannot change while they run."""
@@ -218,10 +220,6 @@ class Host(Protocol):
     async def refresh_certificate(self) -> str:
         """Issue this node's certificate from the cluster's CA in the tree, store it, and serve it after a short grace
         delay (open pages hear of it first). Returns its fingerprint. Raises NoQuorum, Unavailable."""
-        ...
-
-    async def cluster_log(self, sentence: str) -> None:
-        """One line for the cluster's log. Never raises."""
         ...
 
     async def settle(self) -> None:

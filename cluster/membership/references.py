@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
 
+from cluster.control.membership_requests import Reference
 from cluster.message import Message
 
 GUEST = re.compile(r"nodes/([^/]+)/(?:qemu-server|lxc)/([0-9]+)\.conf")
@@ -36,16 +36,6 @@ PATHS = tuple(KINDS)
 def guests_in(paths: Iterable[str]) -> frozenset[int]:
     """The numbers of the guests whose configurations are among these."""
     return frozenset(int(found[2]) for path in paths if (found := GUEST.fullmatch(path)))
-
-
-@dataclass(frozen=True, slots=True)
-class Reference:
-    """`kind` is storage, permission, ha, job, alert, ssh, guest, certificate or file; `becomes` is a sentence."""
-
-    path: str
-    kind: str
-    what: str
-    becomes: str
 
 
 def references(files: Mapping[str, bytes], paths: Iterable[str], node: str) -> tuple[Reference, ...]:

@@ -5,19 +5,21 @@ A pre-flight is begun and then followed by its id; what members do for a node th
 
 from __future__ import annotations
 
-from typing import Any
-
-from msgspec import UNSET, UnsetType
-
 from cluster.control.check_requests import (
     CheckCreate,
     CheckHost,
     CheckJoin,
     CheckNode,
+    CheckProgress,
+    CheckResult,
+    CheckStarted,
     CheckState,
+    LeftoversRemoved,
     MembersPreflight,
     RemoveLeftovers,
+    SurveyResult,
     TokenPreflight,
+    VerificationResult,
     VerifyCluster,
 )
 from cluster.control.membership_requests import DecodeInvitation
@@ -25,13 +27,13 @@ from cluster.errors import InvalidInput
 from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
+from datacenter.api.endpoint import Endpoint, NoParameters, Parameters
 from datacenter.api.membership import LinkParameters
 from datacenter.api.nodes import NodeParameters
 from datacenter.api.permission import AUDIT, NODE_AUDIT, PUBLIC, ROOT
 from datacenter.api.types import Address, Count, Filter, Fingerprint, Host, NodeId, NodeName, Password, Time, Token
 
-LOOK_S = 25.0  # members answer within 12 s, or are told of as silent
+TIMEOUT_S = 25.0  # members answer within 12 s, or are told of as silent
 INVITATION_FORM = "Give the join information, or the peer's hostname with its fingerprint."
 
 
@@ -63,134 +65,143 @@ class TokenMemberParameters(MemberParameters, kw_only=True):
     time: Time
 
 
-class FindingRow(Row):
-    """A check result. `severity` is ok, info, warning or error. `fix` identifies a fix that a client can apply:
-    remove-leftovers (DELETE /cluster/config/leftovers), choose-address, or empty. Host checks also return `command`, a
-    shell command that applies the advice on `node`, or an empty string."""
-
-    code: str
-    severity: str
-    sentence: str
-    firm: bool
-    node: str
-    why: str
-    advice: str
-    fix: str
-    command: str | UnsetType = UNSET
+async def check(_call: Call, _params: NoParameters) -> list[CheckResult]:
+    return await gateway.call(CheckNode(), timeout_s=TIMEOUT_S)
 
 
-class Begun(Row):
-    id: str
+async def check_host(_call: Call, params: NodeParameters) -> list[CheckResult]:
+    return await gateway.call(CheckHost(params.node), timeout_s=TIMEOUT_S)
 
 
-class CheckRow(Row):
-    id: str
-    kind: str
-    done: bool
-    findings: list[FindingRow]
-
-
-class Verified(Row):
-    """The state reported by each node. For a node that did not respond, only `online` is reported."""
-
-    nodes: list[dict[str, Any]]
-    findings: list[FindingRow]
-
-
-class SetAside(Row):
-    """`backup` is the name of the directory among this node's backups, or empty if there was nothing to back up."""
-
-    backup: str
-    files: list[str]
-
-
-class LookedAt(Row):
-    """`nodes` contains each member's system information, connectivity test results and clock offset (`apart_s`)."""
-
-    nodes: list[dict[str, Any]]
-    now_s: float
-    took_s: float
-
-
-async def check(_call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
-    return await gateway.call(CheckNode(), timeout_s=LOOK_S)
-
-
-async def check_host(_call: Call, asked: NodeParameters) -> list[dict[str, Any]]:
-    return await gateway.call(CheckHost(asked.node), timeout_s=LOOK_S)
-
-
-async def begin(call: Call, asked: CheckParameters) -> dict[str, Any]:
-    if not asked.invitation and not asked.hostname:
-        return await gateway.call(CheckCreate(links=asked.links(), user=call.user))
-    shown: dict[str, Any] = await gateway.call(DecodeInvitation(text=asked.invitation)) if asked.invitation else {}
-    hostname, fingerprint = shown.get("address") or asked.hostname, shown.get("fingerprint") or asked.fingerprint
+async def begin(call: Call, params: CheckParameters) -> CheckStarted:
+    if not params.invitation and not params.hostname:
+        return await gateway.call(CheckCreate(links=params.links(), user=call.user))
+    hostname, fingerprint, token, uuid = params.hostname, params.fingerprint, "", ""
+    if params.invitation:
+        invitation = await gateway.call(DecodeInvitation(text=params.invitation))
+        hostname, fingerprint = invitation["address"], invitation["fingerprint"]
+        token, uuid = invitation["token"], invitation["cluster_uuid"]
     if not hostname or not fingerprint:
         raise InvalidInput(INVITATION_FORM, fields={"fingerprint": INVITATION_FORM})
     request = CheckJoin(
-        hostname=hostname, fingerprint=fingerprint.upper(), password=Secret(asked.password or ""),
-        links=asked.links(), nodeid=asked.nodeid, token=Secret(shown.get("token", "")),
-        cluster_uuid=shown.get("cluster_uuid", ""), user=call.user,
-    )  # fmt: skip
+        hostname=hostname,
+        fingerprint=fingerprint.upper(),
+        password=Secret(params.password or ""),
+        links=params.links(),
+        nodeid=params.nodeid,
+        token=Secret(token),
+        cluster_uuid=uuid,
+        user=call.user,
+    )
     return await gateway.call(request)
 
 
-async def follow(call: Call, asked: FollowParameters) -> dict[str, Any]:
-    after = -1 if asked.after is None else asked.after
-    request = CheckState(id=asked.id, after=after, wait_s=0 if asked.after is None else 10, user=call.user)
-    return await gateway.call(request, timeout_s=LOOK_S)
+async def follow(call: Call, params: FollowParameters) -> CheckProgress:
+    after = -1 if params.after is None else params.after
+    request = CheckState(id=params.id, after=after, wait_s=0 if params.after is None else 10, user=call.user)
+    return await gateway.call(request, timeout_s=TIMEOUT_S)
 
 
-async def verify(_call: Call, _asked: NoParameters) -> dict[str, Any]:
-    return await gateway.call(VerifyCluster(), timeout_s=LOOK_S)
+async def verify(_call: Call, _params: NoParameters) -> VerificationResult:
+    return await gateway.call(VerifyCluster(), timeout_s=TIMEOUT_S)
 
 
-async def remove_leftovers(call: Call, _asked: NoParameters) -> dict[str, Any]:
+async def remove_leftovers(call: Call, _params: NoParameters) -> LeftoversRemoved:
     return await gateway.call(RemoveLeftovers(user=call.user))
 
 
-async def as_member(call: Call, asked: MemberParameters) -> dict[str, Any]:
+async def as_member(call: Call, params: MemberParameters) -> SurveyResult:
     request = MembersPreflight(
-        node=asked.node, address=asked.address, port=asked.port, nonce=asked.nonce, links=asked.links(), user=call.user
+        node=params.node,
+        address=params.address,
+        port=params.port,
+        nonce=params.nonce,
+        links=params.links(),
+        user=call.user,
     )
-    return await gateway.call(request, timeout_s=LOOK_S)
+    return await gateway.call(request, timeout_s=TIMEOUT_S)
 
 
-async def by_token(_call: Call, asked: TokenMemberParameters) -> dict[str, Any]:
+async def by_token(_call: Call, params: TokenMemberParameters) -> SurveyResult:
     request = TokenPreflight(
-        token=Secret(asked.token), cluster=asked.cluster or "", time=asked.time, node=asked.node,
-        address=asked.address, port=asked.port, nonce=asked.nonce, links=asked.links(),
-    )  # fmt: skip
-    return await gateway.call(request, timeout_s=LOOK_S)
+        token=Secret(params.token),
+        cluster=params.cluster or "",
+        time=params.time,
+        node=params.node,
+        address=params.address,
+        port=params.port,
+        nonce=params.nonce,
+        links=params.links(),
+    )
+    return await gateway.call(request, timeout_s=TIMEOUT_S)
 
 
 CONFIG = "/cluster/config"
 ENDPOINTS = (
     Endpoint(
-        "GET", f"{CONFIG}/check", "Check whether this node is healthy or ready to become a cluster member.", check,
-        AUDIT, returns=list[FindingRow],
+        "GET",
+        f"{CONFIG}/check",
+        "Check whether this node is healthy or ready to become a cluster member.",
+        check,
+        AUDIT,
+        returns=list[CheckResult],
     ),
     # Not forwarded: the daemon queries all nodes, to compare them.
-    Endpoint("GET", "/nodes/{node}/checks", "Run the host checks of a node.", check_host, NODE_AUDIT, NodeParameters,
-             list[FindingRow]),
-    Endpoint("POST", f"{CONFIG}/check", "Start a preflight check for creating or joining a cluster.", begin, ROOT,
-             CheckParameters, Begun),
     Endpoint(
-        "GET", f"{CONFIG}/check/{{id}}", "Get the results of a preflight check. With `after`, wait for new results.",
-        follow, AUDIT, FollowParameters, CheckRow,
-    ),
-    Endpoint("GET", f"{CONFIG}/verify", "Verify that all nodes are consistent.", verify, AUDIT, returns=Verified),
-    Endpoint(
-        "DELETE", f"{CONFIG}/leftovers", "Move the files left on this node by a previous cluster into a backup.",
-        remove_leftovers, ROOT, returns=SetAside,
+        "GET",
+        "/nodes/{node}/checks",
+        "Run the host checks of a node.",
+        check_host,
+        NODE_AUDIT,
+        NodeParameters,
+        list[CheckResult],
     ),
     Endpoint(
-        "POST", f"{CONFIG}/preflight", "Run preflight checks on a joining node. Called by the joining node.", as_member,
-        ROOT, MemberParameters, LookedAt,
+        "POST",
+        f"{CONFIG}/check",
+        "Start a preflight check for creating or joining a cluster.",
+        begin,
+        ROOT,
+        CheckParameters,
+        CheckStarted,
+    ),
+    Endpoint(
+        "GET",
+        f"{CONFIG}/check/{{id}}",
+        "Get the results of a preflight check. With `after`, wait for new results.",
+        follow,
+        AUDIT,
+        FollowParameters,
+        CheckProgress,
+    ),
+    Endpoint(
+        "GET", f"{CONFIG}/verify", "Verify that all nodes are consistent.", verify, AUDIT, returns=VerificationResult
+    ),
+    Endpoint(
+        "DELETE",
+        f"{CONFIG}/leftovers",
+        "Move the files left on this node by a previous cluster into a backup.",
+        remove_leftovers,
+        ROOT,
+        returns=LeftoversRemoved,
+    ),
+    Endpoint(
+        "POST",
+        f"{CONFIG}/preflight",
+        "Run preflight checks on a joining node. Called by the joining node.",
+        as_member,
+        ROOT,
+        MemberParameters,
+        SurveyResult,
     ),
     # Public: who joins with a token has nothing else to show.
     Endpoint(
-        "POST", f"{CONFIG}/tokens/preflight", "Run preflight checks on a joining node, authenticated by a join token.",
-        by_token, PUBLIC, TokenMemberParameters, LookedAt,
+        "POST",
+        f"{CONFIG}/tokens/preflight",
+        "Run preflight checks on a joining node, authenticated by a join token.",
+        by_token,
+        PUBLIC,
+        TokenMemberParameters,
+        SurveyResult,
     ),
-)  # fmt: skip
+)

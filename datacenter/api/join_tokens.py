@@ -3,23 +3,23 @@ is itself asked to join with one at /cluster/config/join/token."""
 
 from __future__ import annotations
 
-from typing import Any
-
-from cluster.control.membership_requests import DecodeInvitation, JoinCluster
-from cluster.control.token_requests import TokenAdd, TokenCreate, TokenOpen, TokenRevoke, TokenRows
+from cluster.control.membership_requests import AddedNode, DecodeInvitation, JoinCluster
+from cluster.control.token_requests import (
+    JoinTokenRow,
+    NewJoinToken,
+    TokenAccepted,
+    TokenAdd,
+    TokenCreate,
+    TokenOpen,
+    TokenRevoke,
+    TokenRows,
+)
 from cluster.errors import InvalidInput
 from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
-from datacenter.api.membership import (
-    ADD_TIMEOUT_S,
-    Addition,
-    AddParameters,
-    JoinInformation,
-    JoiningParameters,
-    join_at,
-)
+from datacenter.api.membership import ADD_TIMEOUT_S, AddParameters, JoinInformationRow, JoiningParameters, join_at
 from datacenter.api.permission import AUDIT, PUBLIC, ROOT
 from datacenter.api.types import Count, Filter, LongText, Time, Token
 
@@ -56,82 +56,60 @@ class InvitedParameters(JoiningParameters, kw_only=True):
     invitation: LongText
 
 
-class MadeToken(Row):
-    """A new join token. `invitation` is the join string, which contains the token and cannot be retrieved again."""
-
-    name: str
-    uses: int
-    expires_s: int
-    invitation: str
-    command: str
-    address: str
-    fingerprint: str
-
-
-class ListedToken(Row):
-    name: str
-    state: str
-    uses: int
-    used_by: list[str]
-    made_s: int
-    expires_s: int
-    user: str
-
-
 class Opened(Row):
     apiversion: int
-    information: JoinInformation
+    information: JoinInformationRow
 
 
-async def create(call: Call, asked: NewToken) -> dict[str, Any]:
-    return await gateway.call(TokenCreate(name=asked.name, uses=asked.uses, hours=asked.hours, user=call.user))
+async def create(call: Call, params: NewToken) -> NewJoinToken:
+    return await gateway.call(TokenCreate(name=params.name, uses=params.uses, hours=params.hours, user=call.user))
 
 
-async def rows(_call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
+async def rows(_call: Call, _params: NoParameters) -> list[JoinTokenRow]:
     return await gateway.call(TokenRows())
 
 
-async def revoke(call: Call, asked: NamedToken) -> None:
-    await gateway.call(TokenRevoke(name=asked.name, user=call.user))
+async def revoke(call: Call, params: NamedToken) -> None:
+    await gateway.call(TokenRevoke(name=params.name, user=call.user))
 
 
-async def opened(_call: Call, asked: ShownToken) -> dict[str, Any]:
-    return await gateway.call(TokenOpen(token=Secret(asked.token), cluster=asked.cluster or "", time=asked.time))
+async def opened(_call: Call, params: ShownToken) -> TokenAccepted:
+    return await gateway.call(TokenOpen(token=Secret(params.token), cluster=params.cluster or "", time=params.time))
 
 
-async def add(_call: Call, asked: AddWithToken) -> dict[str, Any]:
+async def add(_call: Call, params: AddWithToken) -> AddedNode:
     request = TokenAdd(
-        token=Secret(asked.token),
-        cluster=asked.cluster or "",
-        time=asked.time,
-        node=asked.node,
-        links=asked.links(),
-        nodeid=asked.nodeid,
-        votes=asked.votes,
-        force=asked.force,
-        new_node_ip=asked.new_node_ip,
-        apiversion=asked.apiversion,
+        token=Secret(params.token),
+        cluster=params.cluster or "",
+        time=params.time,
+        node=params.node,
+        links=params.links(),
+        nodeid=params.nodeid,
+        votes=params.votes,
+        force=params.force,
+        new_node_ip=params.new_node_ip,
+        apiversion=params.apiversion,
     )
     return await gateway.call(request, timeout_s=ADD_TIMEOUT_S)
 
 
-async def join(call: Call, asked: InvitedParameters) -> str:
-    shown = await gateway.call(DecodeInvitation(text=asked.invitation))
-    if not shown["token"]:
+async def join(call: Call, params: InvitedParameters) -> str:
+    invitation = await gateway.call(DecodeInvitation(text=params.invitation))
+    if not invitation["token"]:
         raise InvalidInput(NO_TOKEN, fields={"invitation": NO_TOKEN})
     peer = JoinCluster(
-        hostname=shown["address"],
-        fingerprint=shown["fingerprint"],
-        token=Secret(shown["token"]),
-        cluster_uuid=shown["cluster_uuid"],
+        hostname=invitation["address"],
+        fingerprint=invitation["fingerprint"],
+        token=Secret(invitation["token"]),
+        cluster_uuid=invitation["cluster_uuid"],
     )
-    return await join_at(peer, call, asked)
+    return await join_at(peer, call, params)
 
 
 TOKENS = "/cluster/config/tokens"
 ENDPOINTS = (
-    Endpoint("GET", TOKENS, "List the join tokens.", rows, AUDIT, returns=list[ListedToken]),
-    Endpoint("POST", TOKENS, "Create a join token.", create, ROOT, NewToken, MadeToken, secret=True),
+    Endpoint("GET", TOKENS, "List the join tokens.", rows, AUDIT, returns=list[JoinTokenRow]),
+    Endpoint("POST", TOKENS, "Create a join token.", create, ROOT, NewToken, NewJoinToken, secret=True),
     Endpoint("DELETE", TOKENS, "Revoke a join token.", revoke, ROOT, NamedToken),
     Endpoint(
         "POST", "/cluster/config/join/token",
@@ -145,6 +123,6 @@ ENDPOINTS = (
     ),
     Endpoint(
         "POST", f"{TOKENS}/nodes/{{node}}", "Add a node to the cluster, authenticated by a join token.", add, PUBLIC,
-        AddWithToken, Addition, secret=True,
+        AddWithToken, AddedNode, secret=True,
     ),
 )  # fmt: skip

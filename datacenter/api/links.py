@@ -2,49 +2,31 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Literal
 
 import msgspec
 
 from cluster.control.link_requests import (
     ChangeLinks,
     ConfirmLinks,
+    LatencyHistory,
+    LinkChangePreview,
     LinkHistory,
+    LinkRow,
     Links,
     LinkTrial,
     PlanLinks,
     RevertLinks,
 )
+from cluster.model import LinkTrialState
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
+from datacenter.api.endpoint import Endpoint, NoParameters, Parameters
+from datacenter.api.nodes import NodeParameters
 from datacenter.api.permission import AUDIT, NODE_AUDIT, ROOT
 from datacenter.api.types import Count, LinkWish, NodeName
 
 CHANGE_TIMEOUT_S = 30.0
-
-
-class NodeParameters(Parameters, kw_only=True):
-    node: NodeName
-
-
-class LinkRow(Row):
-    """A link from `node` to `peer`, as measured by `node`. Latencies are in microseconds and `loss` is a fraction from
-    0 to 1. Values that the node has not reported are null."""
-
-    node: str
-    peer: str
-    link: int
-    address: str
-    peer_address: str
-    connected: bool | None
-    latency_us: int | None
-    latency_ave_us: int | None
-    latency_max_us: int | None
-    loss: float | None
-    retries: int | None
-    flaps: int | None
-    mtu: int | None
 
 
 class HistoryParameters(Parameters, kw_only=True):
@@ -56,34 +38,16 @@ class HistoryParameters(Parameters, kw_only=True):
     timeframe: Literal["hour", "day"] = "hour"
 
 
-class LatencyRow(Row):
-    """The mean and maximum latency in the interval that starts at `time` (Unix timestamp), or null if there is no
-    data."""
-
-    time: int
-    latency_us: int | None
-    latency_max_us: int | None
-    down: bool
+async def history(_call: Call, params: HistoryParameters) -> LatencyHistory:
+    return await gateway.call(LinkHistory(params.node, params.peer, params.link, params.timeframe))
 
 
-class LatencyHistory(Row):
-    """The latency history of a link. `there` is measured by `node`, and `back` by `peer`."""
-
-    step_s: int
-    there: list[LatencyRow]
-    back: list[LatencyRow]
-
-
-async def history(_call: Call, asked: HistoryParameters) -> dict[str, Any]:
-    return await gateway.call(LinkHistory(asked.node, asked.peer, asked.link, asked.timeframe))
-
-
-async def links(_call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
+async def links(_call: Call, _params: NoParameters) -> list[LinkRow]:
     return await gateway.call(Links())
 
 
-async def node_links(_call: Call, asked: NodeParameters) -> list[dict[str, Any]]:
-    return [row for row in await gateway.call(Links()) if row["node"] == asked.node]
+async def node_links(_call: Call, params: NodeParameters) -> list[LinkRow]:
+    return [row for row in await gateway.call(Links()) if row["node"] == params.node]
 
 
 class ChangeParameters(Parameters, kw_only=True):
@@ -105,37 +69,25 @@ class ChangeParameters(Parameters, kw_only=True):
         return {number: text for number, text in texts.items() if text is not None}
 
 
-class Plan(Row):
-    steps: list[str]
-    warnings: list[str]
+async def plan(_call: Call, params: ChangeParameters) -> LinkChangePreview:
+    return await gateway.call(PlanLinks(links=params.wishes()))
 
 
-class Trial(Row):
-    """A link change that is pending confirmation: the user who started it and the deadline (Unix timestamp)."""
-
-    user: str
-    deadline_s: float
-
-
-async def plan(_call: Call, asked: ChangeParameters) -> dict[str, Any]:
-    return await gateway.call(PlanLinks(links=asked.wishes()))
-
-
-async def change(call: Call, asked: ChangeParameters) -> str:
-    wishes = asked.wishes()
-    request = ChangeLinks(links=wishes, confirm_s=asked.confirm_s, at_once=asked.at_once, user=call.user)
+async def change(call: Call, params: ChangeParameters) -> str:
+    wishes = params.wishes()
+    request = ChangeLinks(links=wishes, confirm_s=params.confirm_s, at_once=params.at_once, user=call.user)
     return (await gateway.call(request))["upid"]
 
 
-async def trial(_call: Call, _asked: NoParameters) -> dict[str, Any] | None:
+async def trial(_call: Call, _params: NoParameters) -> LinkTrialState | None:
     return await gateway.call(LinkTrial())
 
 
-async def confirm(call: Call, _asked: NoParameters) -> None:
+async def confirm(call: Call, _params: NoParameters) -> None:
     await gateway.call(ConfirmLinks(user=call.user), timeout_s=CHANGE_TIMEOUT_S)
 
 
-async def revert(call: Call, _asked: NoParameters) -> None:
+async def revert(call: Call, _params: NoParameters) -> None:
     await gateway.call(RevertLinks(user=call.user), timeout_s=CHANGE_TIMEOUT_S)
 
 
@@ -150,11 +102,11 @@ ENDPOINTS = (
     ),
     Endpoint(
         "GET", "/cluster/config/links/plan", "Preview the steps and warnings for a link change.", plan, AUDIT,
-        ChangeParameters, Plan,
+        ChangeParameters, LinkChangePreview,
     ),
     Endpoint(
         "GET", "/cluster/config/links/trial", "Get the link change that is pending confirmation.", trial, AUDIT,
-        returns=Trial | None,
+        returns=LinkTrialState | None,
     ),
     Endpoint("POST", "/cluster/config/links/trial", "Confirm the pending link change.", confirm, ROOT),
     Endpoint("DELETE", "/cluster/config/links/trial", "Revert the pending link change.", revert, ROOT),

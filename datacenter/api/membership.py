@@ -11,11 +11,13 @@ import msgspec
 
 from cluster.control.host_requests import QdeviceStatus
 from cluster.control.membership_requests import (
+    AddedNode,
     AddNode,
     ClusterConfig,
     CreateCluster,
     JoinCluster,
     JoinInfo,
+    JoinInformation,
     UndoAddNode,
 )
 from cluster.secret import Secret
@@ -118,87 +120,81 @@ class ListedNode(OpenRow):
     pve_fp: str
 
 
-class JoinInformation(Row):
+class JoinInformationRow(Row):
     preferred_node: str
     config_digest: str
     totem: dict[str, Any]
     nodelist: list[ListedNode]
 
 
-class Addition(Row):
-    corosync_authkey: str
-    corosync_conf: str
-    warnings: list[str]
-    undo_token: str
-    cluster_uuid: str
-
-
-async def create(call: Call, asked: CreateParameters) -> str:
+async def create(call: Call, params: CreateParameters) -> str:
     request = CreateCluster(
-        clustername=asked.clustername,
-        links=asked.links(),
-        nodeid=asked.nodeid,
-        votes=asked.votes,
-        token_coefficient=asked.token_coefficient,
+        clustername=params.clustername,
+        links=params.links(),
+        nodeid=params.nodeid,
+        votes=params.votes,
+        token_coefficient=params.token_coefficient,
         user=call.user,
     )
     return (await gateway.call(request))["upid"]
 
 
-async def join(call: Call, asked: JoinParameters) -> str:
-    fingerprint, password = asked.fingerprint.upper(), Secret(asked.password)
-    return await join_at(JoinCluster(hostname=asked.hostname, fingerprint=fingerprint, password=password), call, asked)
+async def join(call: Call, params: JoinParameters) -> str:
+    fingerprint, password = params.fingerprint.upper(), Secret(params.password)
+    return await join_at(
+        JoinCluster(hostname=params.hostname, fingerprint=fingerprint, password=password), call, params
+    )
 
 
-async def join_at(peer: JoinCluster, call: Call, asked: JoiningParameters) -> str:
+async def join_at(peer: JoinCluster, call: Call, params: JoiningParameters) -> str:
     """→ the task's upid. `peer` says where to join, and by what it lets this node in."""
     request = msgspec.structs.replace(
         peer,
-        links=asked.links(),
-        nodeid=asked.nodeid,
-        votes=asked.votes,
-        force=asked.force,
-        brings=asked.brings,
+        links=params.links(),
+        nodeid=params.nodeid,
+        votes=params.votes,
+        force=params.force,
+        brings=params.brings,
         user=call.user,
     )
     return (await gateway.call(request))["upid"]
 
 
-async def add_node(call: Call, asked: AddParameters) -> dict[str, Any]:
+async def add_node(call: Call, params: AddParameters) -> AddedNode:
     request = AddNode(
-        node=asked.node,
-        links=asked.links(),
-        nodeid=asked.nodeid,
-        votes=asked.votes,
-        force=asked.force,
-        new_node_ip=asked.new_node_ip,
-        apiversion=asked.apiversion,
+        node=params.node,
+        links=params.links(),
+        nodeid=params.nodeid,
+        votes=params.votes,
+        force=params.force,
+        new_node_ip=params.new_node_ip,
+        apiversion=params.apiversion,
         user=call.user,
     )
     return await gateway.call(request, timeout_s=ADD_TIMEOUT_S)
 
 
-async def undo_add_node(_call: Call, asked: UndoParameters) -> None:
-    await gateway.call(UndoAddNode(node=asked.node, undo_token=Secret(asked.undo_token)), timeout_s=ADD_TIMEOUT_S)
+async def undo_add_node(_call: Call, params: UndoParameters) -> None:
+    await gateway.call(UndoAddNode(node=params.node, undo_token=Secret(params.undo_token)), timeout_s=ADD_TIMEOUT_S)
 
 
-async def join_information(_call: Call, asked: JoinInfoParameters) -> dict[str, Any]:
-    return await gateway.call(JoinInfo(node=asked.node))
+async def join_information(_call: Call, params: JoinInfoParameters) -> JoinInformation:
+    return await gateway.call(JoinInfo(node=params.node))
 
 
-async def nodes(_call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
+async def nodes(_call: Call, _params: NoParameters) -> list[dict[str, str]]:
     return (await gateway.call(ClusterConfig()))["nodes"]
 
 
-async def totem(_call: Call, _asked: NoParameters) -> dict[str, Any] | None:
+async def totem(_call: Call, _params: NoParameters) -> dict[str, object] | None:
     return (await gateway.call(ClusterConfig()))["totem"]
 
 
-async def api_version(_call: Call, _asked: NoParameters) -> int:
+async def api_version(_call: Call, _params: NoParameters) -> int:
     return API_VERSION
 
 
-async def qdevice(_call: Call, _asked: NoParameters) -> dict[str, str]:
+async def qdevice(_call: Call, _params: NoParameters) -> dict[str, str]:
     return await gateway.call(QdeviceStatus())
 
 
@@ -220,7 +216,7 @@ ENDPOINTS = (
         join_information,
         AUDIT,
         JoinInfoParameters,
-        JoinInformation,
+        JoinInformationRow,
     ),
     Endpoint("POST", "/cluster/config/join", "Join this node to an existing cluster.", join, ROOT, JoinParameters, str),
     Endpoint(
@@ -238,7 +234,7 @@ ENDPOINTS = (
         add_node,
         ROOT,
         AddParameters,
-        Addition,
+        AddedNode,
         secret=True,
     ),
     # Public: who joins may have lost its ticket's worth with its store. The token is good for this one addition.

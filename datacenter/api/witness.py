@@ -3,8 +3,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import msgspec
 
 from cluster.control.witness_requests import RemoveWitness, SetUpWitness, WitnessTold
@@ -23,7 +21,7 @@ class SetUpParameters(Parameters, kw_only=True):
     force: bool = False
 
 
-class NodesPart(Row):
+class WitnessNode(Row):
     """A node's connection to the witness. `state` is the state reported by corosync-qdevice, or empty if the service is
     not running. `tls` indicates whether the connection is encrypted, and is null if there is no connection."""
 
@@ -51,23 +49,24 @@ class WitnessRow(Row):
     connected: bool
     since_s: float | None
     advice: str
-    nodes: list[NodesPart] = msgspec.field(default_factory=list)
+    nodes: list[WitnessNode] = msgspec.field(default_factory=list)
 
 
-async def set_up(call: Call, asked: SetUpParameters) -> str:
-    request = SetUpWitness(invitation=asked.invitation, force=asked.force, user=call.user)
+async def set_up(call: Call, params: SetUpParameters) -> str:
+    request = SetUpWitness(invitation=params.invitation, force=params.force, user=call.user)
     return (await gateway.call(request))["upid"]
 
 
-async def remove(call: Call, _asked: NoParameters) -> str:
+async def remove(call: Call, _params: NoParameters) -> str:
     return (await gateway.call(RemoveWitness(user=call.user)))["upid"]
 
 
-async def told(_call: Call, _asked: NoParameters) -> dict[str, Any]:
-    found = await gateway.call(WitnessTold())
-    parts = [{"node": node, **seen} for node, seen in found.pop("seen")]
-    kept = NodesPart.__struct_fields__
-    return {**found, "nodes": [{name: part[name] for name in kept} for part in parts]}
+async def status(_call: Call, _params: NoParameters) -> WitnessRow:
+    state = await gateway.call(WitnessTold())
+    row = {name: getattr(state, name) for name in WitnessRow.__struct_fields__ if name != "nodes"}
+    fields = [name for name in WitnessNode.__struct_fields__ if name != "node"]
+    nodes = [WitnessNode(node=node, **{name: getattr(seen, name) for name in fields}) for node, seen in state.seen]
+    return WitnessRow(**row, nodes=nodes)
 
 
 ENDPOINTS = (
@@ -77,7 +76,7 @@ ENDPOINTS = (
     ),
     Endpoint("DELETE", "/cluster/config/qdevice", "Remove the cluster's witness (QDevice).", remove, ROOT, returns=str),
     Endpoint(
-        "GET", "/cluster/config/qdevice/status", "Get the status of the witness and the nodes connected to it.", told,
+        "GET", "/cluster/config/qdevice/status", "Get the status of the witness and the nodes connected to it.", status,
         AUDIT, returns=WitnessRow,
     ),
 )  # fmt: skip

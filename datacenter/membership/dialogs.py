@@ -8,7 +8,9 @@ from typing import Any
 from django.http import HttpResponse
 from django.utils.translation import gettext
 
+from cluster.control.membership_requests import RemoveNode
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 from cluster.errors import InvalidInput, QuireError
 from datacenter import gateway
 from datacenter.pages import fragment
@@ -32,7 +34,9 @@ async def show_form(request: Any, act: Act, **values: Any) -> HttpResponse:
     return await views.standalone(request, act, values=values)
 
 
-async def start_task(request: Any, act: Act, build: Callable[[Values], Awaitable[Request]]) -> HttpResponse:
+async def start_task(
+    request: Any, act: Act, build: Callable[[Values], Awaitable[Request[TaskStarted] | RemoveNode]]
+) -> HttpResponse:
     """`build` turns the input into a daemon request. Errors go to their fields; the task replaces the dialog."""
     try:
         started = await gateway.call(await build(forms.read(act, request.POST)))

@@ -43,7 +43,7 @@ async def expected(request: Any) -> HttpResponse:
     cluster = (await load_picture()).cluster
     votes = max(1, cluster.quorum.total_votes if cluster.quorum is not None else 1)
     plan = await gateway.call(PlanExpected(expected=votes), timeout_s=TIMEOUT_S)
-    return await dialogs.show_form(request, _form(FORCE) if plan["obstacle"] else _form(), plan=plan, expected=votes)
+    return await dialogs.show_form(request, _form(FORCE) if plan.obstacle else _form(), plan=plan, expected=votes)
 
 
 def _form(*more: Field) -> Act:

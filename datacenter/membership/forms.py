@@ -8,12 +8,11 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from typing import Any
 
 from django.http import QueryDict
 from django.utils.translation import gettext
 
-from cluster.control.membership_requests import CreateCluster, JoinCluster
+from cluster.control.membership_requests import CreateCluster, DecodedInvitation, JoinCluster
 from cluster.errors import InvalidInput
 from cluster.model import LINKS_MAX
 from cluster.secret import Secret
@@ -45,7 +44,7 @@ def read_create(form: QueryDict, user: str) -> CreateCluster:
     return CreateCluster(clustername=name, links=links, nodeid=nodeid, votes=votes, user=user)
 
 
-def read_join(form: QueryDict, invitation: dict[str, Any] | None, user: str) -> JoinCluster:
+def read_join(form: QueryDict, invitation: DecodedInvitation | None, user: str) -> JoinCluster:
     """`invitation` is the decoded join string, None when the peer was entered by hand. Raises InvalidInput."""
     problems: dict[str, str] = {}
     prefix = "" if invitation is not None else "manual-"
@@ -55,7 +54,7 @@ def read_join(form: QueryDict, invitation: dict[str, Any] | None, user: str) -> 
         problems["hostname"] = gettext("Enter the address of a cluster node.")
     if not fingerprint:
         problems["fingerprint"] = gettext("Enter the fingerprint from the cluster's Join Information.")
-    token = invitation.get("token", "") if invitation else ""
+    token = invitation["token"] if invitation else ""
     password = "" if token else str(form.get("password") or "")
     if not password and not token:
         problems["password"] = gettext("Enter the peer's password for root@pam.")
@@ -71,7 +70,7 @@ def read_join(form: QueryDict, invitation: dict[str, Any] | None, user: str) -> 
         password=Secret(password),
         links=links,
         token=Secret(token),
-        cluster_uuid=invitation.get("cluster_uuid", "") if invitation else "",
+        cluster_uuid=invitation["cluster_uuid"] if invitation else "",
         brings=form.get("brings") == "1",
         user=user,
     )

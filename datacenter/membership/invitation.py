@@ -10,15 +10,15 @@ import base64
 import json
 import re
 from dataclasses import dataclass
-from typing import Any
 
+from cluster.control.membership_requests import JoinInformation
 from cluster.errors import NotFound
 
 LINK_ADDRESS = re.compile(r"(?:ring|link)([0-7])_addr")
 
 
 @dataclass(frozen=True, slots=True)
-class JoinInformation:
+class JoinString:
     """Three values to copy; `text` contains the other two."""
 
     address: str
@@ -26,18 +26,18 @@ class JoinInformation:
     text: str
 
 
-def join_information(answer: dict[str, Any]) -> JoinInformation:
+def join_information(information: JoinInformation) -> JoinString:
     """From the result of the JoinInfo request. Raises NotFound when it lacks the preferred node."""
-    preferred = next((node for node in answer["nodelist"] if node["name"] == answer["preferred_node"]), None)
+    preferred = next((node for node in information["nodelist"] if node["name"] == information["preferred_node"]), None)
     if preferred is None:
-        raise NotFound(f"{answer['preferred_node']} is not in the cluster's list of nodes.")
+        raise NotFound(f"{information['preferred_node']} is not in the cluster's list of nodes.")
     links = {found[1]: preferred[key] for key in sorted(preferred) if (found := LINK_ADDRESS.fullmatch(key))}
     content = {
         "ipAddress": preferred["pve_addr"],
         "fingerprint": preferred["pve_fp"],
         "peerLinks": links,
         "ring_addr": list(links.values()),
-        "totem": answer["totem"],
+        "totem": information["totem"],
     }
     packed = json.dumps(content, separators=(",", ":")).encode()
-    return JoinInformation(preferred["pve_addr"], preferred["pve_fp"], base64.b64encode(packed).decode())
+    return JoinString(preferred["pve_addr"], preferred["pve_fp"], base64.b64encode(packed).decode())

@@ -13,7 +13,9 @@ from cluster.control.membership_requests import (
     FormerStores,
     LeaveCluster,
     Plan,
+    Preview,
     RemovalPlan,
+    RemovalPreview,
     RemoveNode,
     UndoJoin,
     UndoRemoval,
@@ -42,8 +44,8 @@ EVEN_IF_ALIVE = Field("even-if-alive", _("Leave even if another node is alive"),
 async def remove(request: Any, name: str) -> HttpResponse:
     if request.method == "GET":
         plan = await gateway.call(RemovalPlan(node=name))
-        blocked = bool(plan["obstacle"]) and not plan["declarable"]
-        act = _removal_form(name, declarable=plan["declarable"], blocked=blocked)
+        blocked = bool(plan.obstacle) and not plan.declarable
+        act = _removal_form(name, declarable=plan.declarable, blocked=blocked)
         return await dialogs.show_form(request, act, plan=plan, blocked=blocked)
 
     async def removal(values: Values) -> RemoveNode:
@@ -74,7 +76,7 @@ async def leave(request: Any) -> HttpResponse:
     if request.method == "GET":
         plan, separation = await _leave_plans(local, user)
         options = [FORCE] if separation else []
-        options += [EVEN_IF_ALIVE] if separation and separation["obstacle"] else []
+        options += [EVEN_IF_ALIVE] if separation and separation.obstacle else []
         act = _leave_form(local, *options)
         return await dialogs.show_form(request, act, name=local, plan=plan, separation=separation)
 
@@ -90,14 +92,14 @@ def _leave_form(name: str, *options: Field) -> Act:
     return dialogs.form("membership/_leave.html", _("Leave Cluster"), _("Leave"), *fields, dangerous=True)
 
 
-async def _leave_plans(local: str, user: str) -> tuple[Values | None, Values | None]:
+async def _leave_plans(local: str, user: str) -> tuple[RemovalPreview | None, Preview | None]:
     """The plan of a regular leave, and that of a forced one if the regular one is blocked. A node that has already
     been removed has neither."""
     try:
         plan = await gateway.call(RemovalPlan(node=local))
     except QuireError:
         return None, None
-    if not plan["obstacle"]:
+    if not plan.obstacle:
         return plan, None
     return plan, await gateway.call(Plan(LeaveCluster(force=True, user=user), user), timeout_s=TIMEOUT_S)
 

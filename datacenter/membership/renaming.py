@@ -10,7 +10,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods
 
-from cluster.control.membership_requests import Plan, Rename
+from cluster.control.membership_requests import Plan, Preview, Rename
 from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.permission import ROOT
@@ -40,20 +40,19 @@ async def rename(request: Any, name: str = "") -> HttpResponse:
 
     async def renaming(values: Values) -> Rename:
         wanted = Rename(values["name"], name, user)
-        if obstacle := (await _plan(wanted))["obstacle"]:
+        if obstacle := (await _plan(wanted)).obstacle:
             raise dialogs.invalid("name", obstacle)
         return wanted
 
     return await dialogs.start_task(request, act, renaming)
 
 
-async def _preview(wanted: Rename) -> Values:
+async def _preview(wanted: Rename) -> Preview:
     try:
         return await _plan(wanted)
     except InvalidInput as error:
-        return {"obstacle": next(iter(error.fields.values()), error.message)}
+        return Preview((), obstacle=next(iter(error.fields.values()), error.message))
 
 
-async def _plan(wanted: Rename) -> Values:
-    plan: Values = await gateway.call(Plan(wanted, wanted.user), timeout_s=PLAN_TIMEOUT_S)
-    return plan
+async def _plan(wanted: Rename) -> Preview:
+    return await gateway.call(Plan(wanted, wanted.user), timeout_s=PLAN_TIMEOUT_S)

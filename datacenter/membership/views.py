@@ -9,7 +9,14 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods, require_POST
 
-from cluster.control.membership_requests import DecodeInvitation, FormerStores, JoinInfo, PlanImport, RemovedNodes
+from cluster.control.membership_requests import (
+    DecodedInvitation,
+    DecodeInvitation,
+    FormerStores,
+    JoinInfo,
+    PlanImport,
+    RemovedNodes,
+)
 from cluster.control.status_requests import Interfaces
 from cluster.errors import InvalidInput, QuireError
 from cluster.model import LINKS_MAX
@@ -105,15 +112,14 @@ async def decode(request: Any) -> HttpResponse:
     return fragment(request, "membership/_invitation.html", **found)
 
 
-async def _decoded(request: Any) -> dict[str, Any]:
+async def _decoded(request: Any) -> DecodedInvitation:
     """Raises InvalidInput for the field `invitation`."""
     text = request.POST.get("invitation", "").strip()
     if not text:
         raise dialogs.invalid("invitation", gettext("Paste the join information here."))
     if len(text) > INVITATION_CHARS_MAX:
         raise dialogs.invalid("invitation", gettext("This text is too long to be join information."))
-    decoded: dict[str, Any] = await gateway.call(DecodeInvitation(text=text))
-    return decoded
+    return await gateway.call(DecodeInvitation(text=text))
 
 
 async def _link_choices() -> dict[str, Any]:

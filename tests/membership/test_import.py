@@ -11,7 +11,7 @@ from cluster.guests import adoption
 from cluster.guests.config import GuestConfig, render
 from cluster.membership.join.import_plan import Taken, plan_import, taken
 from cluster.membership.join.plan import plan_join
-from cluster.membership.join.workflow import foretell_join
+from cluster.membership.join.workflow import preview_join
 from cluster.secret import Secret
 from tests.membership.world import FINGERPRINTS, PASSWORD
 
@@ -105,7 +105,7 @@ async def test_what_was_planned_is_in_the_cluster_and_all_of_it_in_the_copy(two:
 async def test_the_plan_is_told_before_anything_is_asked_for(two: Any) -> None:
     before = [host.disk.snapshot() for host in two.network.hosts]
     plan = plan_join(two.beta, two.alpha.address, FINGERPRINTS[two.alpha.address], Secret(PASSWORD), brings=True)
-    told = await foretell_join(two.beta, plan, two.peer, "root@pam", two.clock)
+    told = await preview_join(two.beta, plan, two.peer, "root@pam", two.clock)
     assert told.obstacle == "" and any("Gets ID 102" in line for line in told.warnings)
     assert [host.disk.snapshot() for host in two.network.hosts] == before
 
@@ -141,7 +141,7 @@ async def test_a_peer_that_does_not_tell_what_it_has_is_joined_all_the_same(two:
 async def test_a_machine_runs_through_a_join_unless_it_gets_another_id(two: Any, running: int, joins: bool) -> None:
     two.beta.machines = frozenset({running})
     plan = plan_join(two.beta, two.alpha.address, FINGERPRINTS[two.alpha.address], Secret(PASSWORD), brings=True)
-    told = await foretell_join(two.beta, plan, two.peer, "root@pam", two.clock)
+    told = await preview_join(two.beta, plan, two.peer, "root@pam", two.clock)
     assert told.obstacle == "" if joins else "Shut down these guests first" in told.obstacle
 
 

@@ -10,7 +10,7 @@ from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput, NoQuorum, Unavailable
 from cluster.membership.removal import tombstone
 from cluster.membership.rename import changes as rename_changes
-from cluster.membership.rename.workflow import foretell_rename, plan_rename, rename
+from cluster.membership.rename.workflow import plan_rename, preview_rename, rename
 from tests.membership.world import Story
 
 FILES = {
@@ -104,7 +104,7 @@ async def test_a_name_that_is_not_free_is_refused_before_anything_changes(
 ) -> None:
     three.alpha.disk.store.files |= {**removed("ghost", three), "nodes/haunted/config": b""}
     before = dict(three.alpha.disk.store.files)
-    told = await foretell_rename(three.alpha, plan_rename(node, name), "root@pam", three.clock)
+    told = await preview_rename(three.alpha, plan_rename(node, name), "root@pam", three.clock)
     assert why in told.obstacle and why in await three.failed(give(three, node, name))
     assert three.alpha.disk.store.files == before
 
@@ -117,7 +117,7 @@ def removed(name: str, three: Any, *, ago_s: int = 0, reinstated: bool = False) 
 @pytest.mark.parametrize("stone", [{"reinstated": True}, {"ago_s": 2 * 86400}])
 async def test_the_name_of_a_node_that_cannot_come_back_any_more_is_free(three: Any, stone: dict[str, Any]) -> None:
     three.alpha.disk.store.files |= removed("ghost", three, **stone)
-    told = await foretell_rename(three.alpha, plan_rename("gamma", "ghost"), "root@pam", three.clock)
+    told = await preview_rename(three.alpha, plan_rename("gamma", "ghost"), "root@pam", three.clock)
     assert told.obstacle == ""
 
 
@@ -135,7 +135,7 @@ async def test_an_offline_node_is_not_renamed_behind_its_back(three: Any) -> Non
 
 async def test_asking_for_the_plan_changes_nothing(three: Any) -> None:
     before = [host.disk.snapshot() for host in three.network.hosts]
-    told = await foretell_rename(three.alpha, plan_rename("gamma", "delta"), "root@pam", three.clock)
+    told = await preview_rename(three.alpha, plan_rename("gamma", "delta"), "root@pam", three.clock)
     assert told.obstacle == "" and told.steps[1] == "Rename the node gamma to delta in the configuration"
     assert [host.disk.snapshot() for host in three.network.hosts] == before
 

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from cluster import codec
 from cluster.corosync import conf
 from cluster.errors import NotInCluster, PeerError, PeerRefused, QuireError, TaskFailed
 from cluster.membership.create import create, plan_create
@@ -177,7 +178,7 @@ class FakePeer:
         if path == "/cluster/config/apiversion":
             return 1
         if path == "/cluster/config/join/taken":
-            return import_content.as_plain(await import_content.what_is_taken(host))
+            return codec.to_builtins(await import_content.what_is_taken(host))
         if path == "/cluster/config/join":
             return _join_information(host)
         additions = self._world.additions[host.name]

@@ -11,20 +11,20 @@ import asyncio
 import contextlib
 import secrets
 from collections.abc import AsyncIterator, Mapping
-from dataclasses import dataclass, field
 from pathlib import Path
 
+from cluster.control.membership_requests import AddedNode
 from cluster.corosync import conf, names
 from cluster.deadline import time_limit
-from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, NoQuorum, NotInCluster, QuireError, Unavailable
+from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, NoQuorum, QuireError, Unavailable
 from cluster.membership import waiting
+from cluster.membership.configuration import read_configuration
 from cluster.membership.host import Host
 from cluster.membership.join.pending import FormerEntry, PendingMember, PendingMembers, token_digest
 from cluster.membership.join.queue import Queue
 from cluster.membership.join.tokens import JoinToken, JoinTokens
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
-from cluster.message import Message
 from cluster.model import Link, Node
 
 CONFIGURATION = "corosync.conf"
@@ -35,17 +35,6 @@ STARTING_S = 8.0  # and for this node's store; both together within a peer's pat
 UNWRITTEN_S = 20.0  # until an addition that is not in corosync.conf is taken for one that will not come
 GONE_S = 15.0  # how long a withdrawal waits until the withdrawn node is seen to have left
 POLL_S = 0.2
-
-
-@dataclass(frozen=True, slots=True)
-class AddedNode:
-    """What the joiner gets. Key and token show themselves nowhere."""
-
-    corosync_authkey: str = field(repr=False)  # the key's bytes as latin-1 text
-    corosync_conf: str = ""
-    cluster_uuid: str = ""
-    undo_token: str = field(default="", repr=False)
-    warnings: tuple[str, ...] = ()
 
 
 class Additions:
@@ -106,7 +95,7 @@ class Additions:
             changed = conf.render(extended).encode()
             await self._host.check_configuration(changed)
             if dry_run:
-                return AddedNode("", changed.decode(), warnings=warnings)
+                return AddedNode("", changed.decode(), "", "", warnings)
             await waiting.key_at_rest(self._host, document.nodes(), self._clock)
             key = await self._host.read_local_key()
             if key is None:
@@ -204,9 +193,7 @@ class Additions:
         return Link(numbers[0], address)
 
     async def _document(self) -> tuple[conf.Document, str]:
-        stored = await self._host.store_read(CONFIGURATION)
-        if stored is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        stored = await read_configuration(self._host)
         return conf.parse(stored.data), stored.digest
 
     async def _verified(self, document: conf.Document) -> tuple[str, ...]:

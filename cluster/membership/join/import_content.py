@@ -32,10 +32,6 @@ async def what_is_taken(host: Host) -> Taken:
     return taken({path: data for path, data in (await own_files(host)).items() if not path.startswith("priv/")})
 
 
-def as_plain(one: Taken) -> dict[str, object]:
-    return {"files": dict(one.files), "storages": dict(one.storages), "guests": sorted(one.guests)}
-
-
 def read_taken(data: object) -> Taken:
     """What a member says of itself, as a stranger's word. Raises PeerError."""
     try:

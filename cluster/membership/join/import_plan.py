@@ -10,8 +10,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Literal
 
+from cluster.control.membership_requests import ImportItem, ImportOutcome
 from cluster.membership import references
 from cluster.message import Message
 from cluster.replica.operations import digest_of
@@ -41,24 +41,11 @@ class Taken:
     guests: frozenset[int] = frozenset()
 
 
-Becomes = Literal["kept", "renamed", "re-numbered", "dropped"]
-
-
-@dataclass(frozen=True, slots=True)
-class Row:
-    """`becomes` in one word, `sentence` in one line."""
-
-    path: str
-    what: str
-    becomes: Becomes
-    sentence: str
-
-
 @dataclass(frozen=True, slots=True)
 class ImportPlan:
     """`files` are to be made; `storages` are sections to add to storage.cfg."""
 
-    rows: tuple[Row, ...] = ()
+    rows: tuple[ImportItem, ...] = ()
     files: Mapping[str, bytes] = field(default_factory=dict)
     storages: tuple[bytes, ...] = ()
 
@@ -76,7 +63,7 @@ def plan_import(own: Mapping[str, bytes], node: str, theirs: Taken) -> ImportPla
 class _Planning:
     def __init__(self, node: str, theirs: Taken, own: Mapping[str, bytes]) -> None:
         self._node, self._theirs, self._own = node, theirs, own
-        self._rows: list[Row] = []
+        self._rows: list[ImportItem] = []
         self._files: dict[str, bytes] = {}
         self._storage_names: dict[bytes, bytes] = {}  # former name → new name
         self._numbers = self._numbered()
@@ -152,15 +139,15 @@ class _Planning:
         found = _VOLUME.fullmatch(line)
         return line if found is None else found[1] + self._storage_names.get(found[2], found[2]) + found[3]
 
-    def _put(self, path: str, target: str, data: bytes, changed: Becomes) -> None:
+    def _put(self, path: str, target: str, data: bytes, changed: ImportOutcome) -> None:
         self._files[target] = data
         if target == path:
             self._tell(path, "", "kept", Message("Imported unchanged."))
         else:
             self._tell(path, "", changed, Message("Imported as {target}.", target=target))
 
-    def _tell(self, path: str, what: str, becomes: Becomes, sentence: str) -> None:
-        self._rows.append(Row(path, what, becomes, sentence))
+    def _tell(self, path: str, what: str, becomes: ImportOutcome, sentence: str) -> None:
+        self._rows.append(ImportItem(path, what, becomes, sentence))
 
 
 def _storages(data: bytes) -> list[tuple[str, list[bytes]]]:

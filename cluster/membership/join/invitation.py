@@ -17,6 +17,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NoReturn
 
+from cluster.control.membership_requests import DecodedInvitation, JoinInformation
 from cluster.corosync import names
 from cluster.corosync.conf.document import link_number
 from cluster.errors import InvalidInput, NotFound, Unavailable
@@ -52,7 +53,7 @@ class Invitation:
         return ("This string does not name the peer's address on every link; choose the networks with care.",)
 
 
-def describe(invitation: Invitation, likely: Mapping[int, str]) -> dict[str, Any]:
+def describe(invitation: Invitation, likely: Mapping[int, str]) -> DecodedInvitation:
     """As the site shows it. `likely` is this node's own address on each link (`link_choice.py`)."""
     return {
         "address": invitation.address,
@@ -68,7 +69,7 @@ def describe(invitation: Invitation, likely: Mapping[int, str]) -> dict[str, Any
     }
 
 
-def encode(join_info: Mapping[str, Any], token: str = "", cluster_uuid: str = "") -> str:
+def encode(join_info: JoinInformation, token: str = "", cluster_uuid: str = "") -> str:
     """The join string for what `GET /cluster/config/join` answers, with a join token if there is one.
 
     Raises `NotFound`, `Unavailable`."""
@@ -78,8 +79,8 @@ def encode(join_info: Mapping[str, Any], token: str = "", cluster_uuid: str = ""
         raise NotFound(Message("No node named {preferred} is part of the cluster.", preferred=preferred))
     if not node.get("pve_fp") or not node.get("pve_addr"):
         raise Unavailable(f"The address or the certificate's fingerprint of {preferred} is not known yet.")
-    numbered = sorted((link_number(key), address) for key, address in node.items() if link_number(key) is not None)
-    content = {
+    numbered = sorted((number, address) for key, address in node.items() if (number := link_number(key)) is not None)
+    content: dict[str, object] = {
         "ipAddress": node["pve_addr"],
         "fingerprint": node["pve_fp"],
         "peerLinks": {str(number): address for number, address in numbered},

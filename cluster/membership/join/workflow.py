@@ -14,6 +14,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from cluster.control.membership_requests import Preview
 from cluster.errors import Conflict, PeerError, PeerRefused
 from cluster.health import preflight as judge
 from cluster.membership import waiting
@@ -31,7 +32,7 @@ from cluster.membership.join.undo import Joined, JoinMemory
 from cluster.membership.preflight import local as preflight
 from cluster.membership.references import guests_in
 from cluster.membership.workflow.clock import Clock
-from cluster.membership.workflow.dry_run import Foretold, foretell
+from cluster.membership.workflow.dry_run import preview
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
 from cluster.message import Message
@@ -55,9 +56,9 @@ async def join(
     await run(_Joining(host, plan, peers, clock, memory).workflow(), journal, account)
 
 
-async def foretell_join(host: Host, plan: JoinPlan, peers: Peers, user: str, clock: Clock) -> Foretold:
+async def preview_join(host: Host, plan: JoinPlan, peers: Peers, user: str, clock: Clock) -> Preview:
     """Signs in on the peer and asks it what it is; nothing is changed there either."""
-    return await foretell(_Joining(host, plan, peers, clock).workflow(), user)
+    return await preview(_Joining(host, plan, peers, clock).workflow(), user)
 
 
 def undo_steps(host: Host, peers: Peers, *, at_start: bool = False) -> dict[str, UndoStep]:

@@ -11,33 +11,24 @@ from collections.abc import Mapping
 from typing import Protocol
 
 from cluster.corosync import conf
-from cluster.errors import Conflict, InvalidInput, NoQuorum, NotInCluster, Unavailable
-from cluster.membership.host import StoredFile
+from cluster.errors import Conflict, InvalidInput, NoQuorum, Unavailable
+from cluster.membership.configuration import read_configuration
+from cluster.membership.host import BaseHost
 from cluster.membership.links.plan import LinkPlan, LinkStep
 from cluster.membership.links.trial import Trial
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
 from cluster.message import Message
-from cluster.model import LinkState, StoreState
+from cluster.model import LinkState
 
 STEP_S = 30.0
 POLL_S = 0.1
 CONFIGURATION = "corosync.conf"
 
 
-class LinkHost(Protocol):
+class LinkHost(BaseHost, Protocol):
     """What this workflow asks of its node; `cluster/node/links/host.py` is the real one."""
-
-    async def store_read(self, path: str) -> StoredFile | None: ...
-
-    async def store_state(self) -> StoreState: ...
-
-    async def online_nodes(self) -> frozenset[str]: ...
-
-    async def check_configuration(self, text: bytes) -> None: ...
-
-    async def cluster_log(self, sentence: str) -> None: ...
 
     async def commit_links(self, document: bytes, expected_digest: str, trial: Trial | None) -> None:
         """Commit corosync.conf, with the trial's record where there is one, and have every member read it. Raises
@@ -122,9 +113,7 @@ class _Changing:
 
     def _changer(self, step: LinkStep, *, armed: bool):  # type: ignore[no-untyped-def]
         async def change(run: Run) -> str:
-            stored = await self._host.store_read(CONFIGURATION)
-            if stored is None:
-                raise NotInCluster(Message("This node is not in a cluster."))
+            stored = await read_configuration(self._host)
             if not armed:
                 if conf.parse(stored.data).config_version >= step.document.config_version:
                     raise Conflict("The configuration was changed by someone else meanwhile; try again.")

@@ -14,8 +14,9 @@ from dataclasses import dataclass, replace
 import msgspec
 
 from cluster.corosync import conf
-from cluster.errors import Conflict, NoQuorum, NotInCluster
+from cluster.errors import Conflict, NoQuorum
 from cluster.membership import waiting
+from cluster.membership.configuration import read_configuration
 from cluster.membership.host import Host
 from cluster.membership.join.add_node import CONFIGURATION, Additions
 from cluster.membership.links.plan import LinkWish
@@ -23,7 +24,6 @@ from cluster.membership.removal import tombstone
 from cluster.membership.removal.remove_node import Tell, certificate_shown
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.workflow.clock import Clock
-from cluster.message import Message
 from cluster.model import Node
 from cluster.replica.operations import digest_of
 
@@ -64,9 +64,7 @@ async def move_node(host: Host, additions: Additions, clock: Clock, move: Move, 
     """Raises NotInCluster, NotFound, Conflict, NoQuorum, Busy, OutcomeUnknown, Unavailable."""
     node = move.node
     async with additions.in_turn():
-        stored = await host.store_read(CONFIGURATION)
-        if stored is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        stored = await read_configuration(host)
         document = conf.parse(stored.data)
         former = next((one for one in document.nodes() if one.name == node.name), node)
         if node.name in await host.online_nodes():

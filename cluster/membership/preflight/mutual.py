@@ -19,7 +19,7 @@ from cluster.corosync.conf.document import link_number
 from cluster.errors import PeerError, PeerRefused, QuireError
 from cluster.health import preflight as judge
 from cluster.health.findings import Finding, finding
-from cluster.health.survey import UDP_PORT, Listed, NodeFacts, Wanted, Way
+from cluster.health.survey import UDP_PORT, Listed, MemberSurvey, NodeFacts, SurveyResult, Wanted, Way
 from cluster.membership.host import Host
 from cluster.membership.join import answer as join_answer
 from cluster.membership.join.link_choice import chosen_links
@@ -34,25 +34,6 @@ from cluster.model import Link
 
 ANSWERS_MAX = 256
 Tell = Callable[[Sequence[Finding]], None]
-
-
-@dataclass(frozen=True, slots=True)
-class MemberAnswer:
-    """A member's facts, and what it measured on the ways to and from the joining node."""
-
-    facts: NodeFacts
-    ways: tuple[Way, ...] = ()
-    apart_s: float = 0.0
-
-
-@dataclass(frozen=True, slots=True)
-class MembersAnswer:
-    """All of them, by the one that was asked: its clock when it answered, how long it took; each answer's `apart_s` is
-    how far ahead of that clock the other's was."""
-
-    nodes: tuple[MemberAnswer, ...]
-    now_s: float
-    took_s: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -195,7 +176,7 @@ def _heard(exchange: Exchange, joiner: Joiner, members: Sequence[Listed]) -> lis
 
 async def _asked(
     session: PeerSession, joiner: Joiner, clock: Clock
-) -> tuple[list[MemberAnswer], list[tuple[str, float]]] | Finding:
+) -> tuple[list[MemberSurvey], list[tuple[str, float]]] | Finding:
     links = {f"link{number}": address for number, address in joiner.links.items()}
     begun_s = clock.unix_s()
     try:
@@ -221,10 +202,10 @@ async def _asked(
     return list(said.nodes), [(each.facts.name, ahead_s + each.apart_s) for each in said.nodes]
 
 
-def read_answer(data: Any) -> MembersAnswer:
+def read_answer(data: Any) -> SurveyResult:
     """A peer's word. Raises PeerError where it has not the form it should have."""
     try:
-        said = msgspec.convert(data, MembersAnswer, strict=False)
+        said = msgspec.convert(data, SurveyResult, strict=False)
     except msgspec.ValidationError as error:
         raise PeerError("The peer did not say what it found in a way this node understands.") from error
     if len(said.nodes) > ANSWERS_MAX:

@@ -9,9 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from cluster.control.membership_requests import Preview
 from cluster.corosync import conf
-from cluster.errors import Conflict, NoQuorum, NotInCluster
+from cluster.errors import Conflict, NoQuorum
 from cluster.membership import waiting
+from cluster.membership.configuration import read_configuration
 from cluster.membership.create import engine_word, local_undo_steps
 from cluster.membership.host import Host
 from cluster.membership.join.add_node import CONFIGURATION
@@ -22,7 +24,7 @@ from cluster.membership.removal.remove_node import farewell
 from cluster.membership.removal.undo import back
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
-from cluster.membership.workflow.dry_run import Foretold, foretell
+from cluster.membership.workflow.dry_run import preview
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
 from cluster.message import Message
@@ -41,8 +43,8 @@ async def leave(
     await run(_Leaving(host, force, clock, even_if_alive=even_if_alive).workflow(), journal, account)
 
 
-async def foretell_leave(host: Host, force: bool, user: str, clock: Clock, even_if_alive: bool = False) -> Foretold:
-    return await foretell(_Leaving(host, force, clock, even_if_alive=even_if_alive).workflow(), user)
+async def preview_leave(host: Host, force: bool, user: str, clock: Clock, even_if_alive: bool = False) -> Preview:
+    return await preview(_Leaving(host, force, clock, even_if_alive=even_if_alive).workflow(), user)
 
 
 async def undo_join(
@@ -114,9 +116,7 @@ class _Leaving:
         )
 
     async def _check(self, run: Run) -> str:
-        stored = await self._host.store_read(CONFIGURATION)
-        if stored is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        stored = await read_configuration(self._host)
         self._document, self._digest = conf.parse(stored.data), stored.digest
         self._cluster_name = self._document.cluster_name
         if self._document.node(self._host.name) is None or await self._host.told_removed():

@@ -7,48 +7,17 @@ Pure arithmetic on the configuration and on who is online; the numbers are voteq
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
 
+from cluster.control.membership_requests import RemovalPreview, VoteCount
 from cluster.errors import Conflict, NoQuorum, NotFound
 from cluster.health.what_if import quorum
-from cluster.membership.references import Reference
 from cluster.message import Message
 from cluster.model import Node
 
 
-@dataclass(frozen=True, slots=True)
-class Standing:
-    """A cluster in numbers: configured nodes, nodes online, votes expected, present and needed."""
-
-    nodes: int
-    online: int
-    expected_votes: int
-    present_votes: int
-    needed_votes: int
-    quorate: bool
-
-
-@dataclass(frozen=True, slots=True)
-class RemovalPlan:
-    """`online`: is the node a member now? `obstacle` is why it cannot be removed as things are, else empty.
-    With `declarable` it can be where it is declared gone for good. `references` are what names it; `order` is what to
-    do before and after, as sentences."""
-
-    node: str
-    node_id: int
-    online: bool
-    before: Standing
-    after: Standing
-    obstacle: str
-    warnings: tuple[str, ...]
-    references: tuple[Reference, ...] = ()
-    order: tuple[str, ...] = ()
-    declarable: bool = False
-
-
 def plan_removal(
     nodes: Iterable[Node], online: Collection[str], name: str, writable: bool | None = None
-) -> RemovalPlan:
+) -> RemovalPreview:
     """`writable` is the store's word; without, the configured votes are counted. Raises NotFound for a node that is not
     in the nodelist."""
     nodes = tuple(nodes)
@@ -56,8 +25,8 @@ def plan_removal(
     if node is None:
         raise NotFound(Message("No node named {name} is part of the cluster.", name=name))
     rest = tuple(one for one in nodes if one is not node)
-    before, after = _standing(nodes, online), _standing(rest, online)
-    return RemovalPlan(
+    before, after = _count_votes(nodes, online), _count_votes(rest, online)
+    return RemovalPreview(
         name,
         node.node_id,
         name in online,
@@ -68,7 +37,7 @@ def plan_removal(
     )
 
 
-def order_of(plan: RemovalPlan) -> tuple[str, ...]:
+def order_of(plan: RemovalPreview) -> tuple[str, ...]:
     """What to do, and in which order, for this removal to hurt nobody."""
     guests = sum(1 for each in plan.references if each.kind == "guest")
     word = "guest" if guests == 1 else "guests"
@@ -88,21 +57,21 @@ def order_of(plan: RemovalPlan) -> tuple[str, ...]:
     )
 
 
-def check_plan(plan: RemovalPlan) -> None:
+def check_plan(plan: RemovalPreview) -> None:
     """Raises Conflict or NoQuorum with the plan's obstacle."""
     if plan.obstacle:
         raise (NoQuorum if plan.after.nodes else Conflict)(plan.obstacle)
 
 
-def _standing(nodes: tuple[Node, ...], online: Collection[str]) -> Standing:
+def _count_votes(nodes: tuple[Node, ...], online: Collection[str]) -> VoteCount:
     votes = {node.node_id: node.votes for node in nodes}
     present = [node.node_id for node in nodes if node.name in online]
     decided = quorum.decide(votes, present, quorum.Options())
     quorate = decided.quorate and bool(nodes)
-    return Standing(len(nodes), len(present), decided.expected_votes, decided.total_votes, decided.quorum, quorate)
+    return VoteCount(len(nodes), len(present), decided.expected_votes, decided.total_votes, decided.quorum, quorate)
 
 
-def _obstacle(name: str, rest: tuple[Node, ...], before: Standing, after: Standing, writable: bool | None) -> str:
+def _obstacle(name: str, rest: tuple[Node, ...], before: VoteCount, after: VoteCount, writable: bool | None) -> str:
     if not rest:
         return Message("{name} is the last node of the cluster and cannot be removed.", name=name)
     if not (before.quorate if writable is None else writable):
@@ -123,7 +92,7 @@ def _obstacle(name: str, rest: tuple[Node, ...], before: Standing, after: Standi
     return ""
 
 
-def _warnings(rest: tuple[Node, ...], after: Standing) -> tuple[str, ...]:
+def _warnings(rest: tuple[Node, ...], after: VoteCount) -> tuple[str, ...]:
     if len(rest) == 2:
         return (Message("Two nodes remain: when either fails, the other has no quorum."),)
     if after.quorate and len(rest) > 1 and after.present_votes == after.needed_votes:

@@ -14,15 +14,16 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 from cluster.availability import resources, status
+from cluster.control.membership_requests import RemovalPreview
 from cluster.corosync import conf, names
-from cluster.errors import Conflict, NoQuorum, NotFound, NotInCluster, Unavailable
+from cluster.errors import Conflict, NoQuorum, NotFound, Unavailable
 from cluster.membership import references, waiting
-from cluster.membership.configuration_reload import finish_earlier
+from cluster.membership.configuration import finish_earlier, read_configuration
 from cluster.membership.host import Host
-from cluster.membership.join.add_node import CONFIGURATION, Additions
+from cluster.membership.join.add_node import Additions
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.lost_node import declare_gone
-from cluster.membership.removal.plan import RemovalPlan, check_plan, order_of, plan_removal
+from cluster.membership.removal.plan import check_plan, order_of, plan_removal
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
@@ -33,12 +34,10 @@ GOES_BY_ITSELF_S = 2.0
 Tell = Callable[[str], None]
 
 
-async def read_plan(host: Host, node: str) -> RemovalPlan:
+async def read_plan(host: Host, node: str) -> RemovalPreview:
     """Raises InvalidInput, NotInCluster, NotFound."""
     name = names.node_name(node)
-    stored = await host.store_read(CONFIGURATION)
-    if stored is None:
-        raise NotInCluster(Message("This node is not in a cluster."))
+    stored = await read_configuration(host)
     document = conf.parse(stored.data)
     await check_still_there(host, document, name)
     writable = (await host.store_state()).writable
@@ -62,9 +61,7 @@ async def remove_node(
     NotFound, Conflict, NoQuorum, Busy, OutcomeUnknown, Unavailable. `tell` hears of each step once it is done."""
     name = names.node_name(node)
     async with additions.in_turn():
-        stored = await host.store_read(CONFIGURATION)
-        if stored is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        stored = await read_configuration(host)
         if name == host.name:
             raise Conflict(f"{name} is the node you are asking. Remove it from another node, or let it leave.")
         document = conf.parse(stored.data)
@@ -149,7 +146,7 @@ def _fingerprint(pem: bytes) -> str:
         return ""
 
 
-async def _tell_engines(host: Host, plan: RemovalPlan, clock: Clock) -> tuple[str, ...]:
+async def _tell_engines(host: Host, plan: RemovalPreview, clock: Clock) -> tuple[str, ...]:
     """The removal holds by now: what fails here is told, not raised. A node that hears of its removal goes by itself;
     one that does not is ended."""
     warnings = []

@@ -9,18 +9,17 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from cluster.control.membership_requests import Preview
 from cluster.corosync import conf, names
-from cluster.errors import Conflict, NoQuorum, NotFound, NotInCluster
+from cluster.errors import Conflict, NoQuorum, NotFound
 from cluster.membership import waiting
-from cluster.membership.configuration_reload import finish_earlier
+from cluster.membership.configuration import finish_earlier, read_configuration
 from cluster.membership.host import Host
 from cluster.membership.join.add_node import CONFIGURATION, Additions
 from cluster.membership.removal import tombstone
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
-from cluster.membership.workflow.dry_run import Foretold
-from cluster.message import Message
 
 
 async def removed_nodes(host: Host) -> list[tombstone.Stone]:
@@ -38,9 +37,7 @@ async def undo_removal(host: Host, additions: Additions, clock: Clock, node: str
     NoQuorum, Busy, OutcomeUnknown."""
     name = names.node_name(node)
     async with additions.in_turn():
-        stored = await host.store_read(CONFIGURATION)
-        if stored is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        stored = await read_configuration(host)
         if conf.parse(stored.data).node(name) is not None:
             await finish_earlier(host)
         changed, tree_change, warnings = await _prepared(host, clock, name, stored.data)
@@ -50,19 +47,17 @@ async def undo_removal(host: Host, additions: Additions, clock: Clock, node: str
         return warnings
 
 
-async def foretell_undo(host: Host, clock: Clock, node: str) -> Foretold:
+async def preview_undo(host: Host, clock: Clock, node: str) -> Preview:
     """As far as `undo_removal` goes before it changes anything. Raises InvalidInput, NotInCluster."""
     name = names.node_name(node)
-    stored = await host.store_read(CONFIGURATION)
-    if stored is None:
-        raise NotInCluster(Message("This node is not in a cluster."))
+    stored = await read_configuration(host)
     try:
         _, tree_change, warnings = await _prepared(host, clock, name, stored.data)
     except (NotFound, Conflict, NoQuorum) as error:
-        return Foretold((), obstacle=error.message)
+        return Preview((), obstacle=error.message)
     files = [path for path in tree_change.written if not path.startswith(f"{tombstone.ROOT}/")]
     steps = [f"Put {len(tree_change.moved)} files of {name}'s folder back.", *(f"Put {path} back." for path in files)]
-    return Foretold((*steps, f"List {name} in corosync.conf again."), warnings)
+    return Preview((*steps, f"List {name} in corosync.conf again."), warnings)
 
 
 async def _prepared(

@@ -9,9 +9,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from cluster.control.membership_requests import Preview
 from cluster.corosync import conf, names
-from cluster.errors import Conflict, InvalidInput, NoQuorum, NotFound, NotInCluster
+from cluster.errors import Conflict, InvalidInput, NoQuorum, NotFound
 from cluster.membership import waiting
+from cluster.membership.configuration import read_configuration
 from cluster.membership.create import engine_word
 from cluster.membership.host import Host
 from cluster.membership.removal import tombstone
@@ -19,7 +21,7 @@ from cluster.membership.removal.remove_node import naming_files
 from cluster.membership.rename import changes as rename_changes
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.workflow.clock import Clock
-from cluster.membership.workflow.dry_run import Foretold, foretell
+from cluster.membership.workflow.dry_run import preview
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
 from cluster.message import Message
@@ -48,8 +50,8 @@ async def rename(host: Host, wish: Wish, journal: Journal, account: Account, clo
     await run(_Renaming(host, wish, clock).workflow(), journal, account)
 
 
-async def foretell_rename(host: Host, wish: Wish, user: str, clock: Clock) -> Foretold:
-    return await foretell(_Renaming(host, wish, clock).workflow(), user)
+async def preview_rename(host: Host, wish: Wish, user: str, clock: Clock) -> Preview:
+    return await preview(_Renaming(host, wish, clock).workflow(), user)
 
 
 def undo_steps(host: Host, *, at_start: bool = False) -> dict[str, UndoStep]:
@@ -105,9 +107,7 @@ class _Renaming:
         )
 
     async def _check(self, run: Run) -> None:
-        stored = await self._host.store_read(CONFIGURATION)
-        if stored is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        stored = await read_configuration(self._host)
         self._document, self._before = conf.parse(stored.data), stored.data
         if self._wish.node:
             await self._check_node()

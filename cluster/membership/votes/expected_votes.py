@@ -8,37 +8,13 @@ it counts the configured votes and stays as it was (`docs/internals/contract.md`
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
 
+from cluster.control.link_requests import Absent, ExpectedPlan
 from cluster.errors import Conflict, InvalidInput
 from cluster.message import Message
 from cluster.model import Node, Quorum
 
 LASTS_MIN_S, LASTS_MAX_S, LASTS_S = 60, 24 * 3600, 600
-
-
-@dataclass(frozen=True, slots=True)
-class Absent:
-    """A node that is not a member, and where something answered when it was tried: then it is not off."""
-
-    node: str
-    votes: int
-    answers_at: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
-class ExpectedPlan:
-    """`needed_votes` is what `votes` expected ones come to; `quorate`: whether those present are enough then."""
-
-    votes: int
-    configured_votes: int
-    present_votes: int
-    needed_now: int
-    needed_votes: int
-    quorate: bool
-    absent: tuple[Absent, ...]
-    sentences: tuple[str, ...]
-    obstacle: str = ""
 
 
 def plan_expected(

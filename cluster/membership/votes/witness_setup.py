@@ -10,37 +10,29 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Protocol
 
+from cluster.control.membership_requests import Preview
 from cluster.corosync import conf
 from cluster.corosync.conf.device_edits import device_errors, device_of, with_device, without_device
-from cluster.errors import Conflict, NoQuorum, NotFound, NotInCluster, PeerError
-from cluster.membership.host import StoredFile
+from cluster.errors import Conflict, NoQuorum, NotFound, PeerError
+from cluster.membership.configuration import read_configuration
+from cluster.membership.host import BaseHost
 from cluster.membership.votes import witness_rule
 from cluster.membership.votes.witness_rule import PATH, WitnessInvitation, WitnessRecord, read_invitation
 from cluster.membership.workflow.clock import Clock
-from cluster.membership.workflow.dry_run import Foretold, foretell
+from cluster.membership.workflow.dry_run import preview
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
 from cluster.message import Message
-from cluster.model import StoreState, WitnessSeen
+from cluster.model import WitnessSeen
 
 CONFIGURATION = "corosync.conf"
 POLL_S = 0.2
 CHECK_S, ENROL_S, COMMIT_S, CONNECT_S, GONE_S = 20.0, 90.0, 30.0, 30.0, 30.0
 
 
-class WitnessHost(Protocol):
+class WitnessHost(BaseHost, Protocol):
     """What these workflows ask of their node; `cluster/node/membership/witness_host.py` is the real one,
     `fake_witness_host.py` the fake."""
-
-    async def store_read(self, path: str) -> StoredFile | None: ...
-
-    async def store_state(self) -> StoreState: ...
-
-    async def online_nodes(self) -> frozenset[str]: ...
-
-    async def check_configuration(self, text: bytes) -> None: ...
-
-    async def cluster_log(self, sentence: str) -> None: ...
 
     async def enrol(self, invitation: WitnessInvitation, cluster: str) -> tuple[bytes, bytes]:
         """Make a key for the cluster and have the witness sign it → (its authority's certificate, the bundle). Asking
@@ -70,13 +62,13 @@ async def set_up_witness(
     await run(_SettingUp(host, read_invitation(text), force, clock, record_id).workflow(text), journal, account)
 
 
-async def foretell_set_up(host: WitnessHost, text: str, force: bool, clock: Clock, user: str) -> Foretold:
+async def preview_set_up(host: WitnessHost, text: str, force: bool, clock: Clock, user: str) -> Preview:
     """Raises InvalidInput."""
-    return await foretell(_SettingUp(host, read_invitation(text), force, clock, "").workflow(text), user)
+    return await preview(_SettingUp(host, read_invitation(text), force, clock, "").workflow(text), user)
 
 
-async def foretell_removal(host: WitnessHost, clock: Clock, user: str) -> Foretold:
-    return await foretell(_Removing(host, clock).workflow(), user)
+async def preview_removal(host: WitnessHost, clock: Clock, user: str) -> Preview:
+    return await preview(_Removing(host, clock).workflow(), user)
 
 
 async def remove_witness(host: WitnessHost, journal: Journal, account: Account, clock: Clock) -> None:
@@ -179,9 +171,7 @@ class _SettingUp:
         return enrol
 
     async def _commit(self, run: Run) -> None:
-        stored = await self._host.store_read(CONFIGURATION)
-        if stored is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        stored = await read_configuration(self._host)
         document = conf.parse(stored.data)
         if witness_rule.algorithm_for(len(document.nodes()), self._force) != self._algorithm:
             raise Conflict("A node was added or removed meanwhile; try again.")
@@ -237,9 +227,7 @@ class _Removing:
             raise NotFound("This cluster has no QDevice.")
 
     async def _commit(self, run: Run) -> None:
-        stored = await self._host.store_read(CONFIGURATION)
-        if stored is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        stored = await read_configuration(self._host)
         document = conf.parse(stored.data)
         rendered = conf.render(conf.raise_version(without_device(document))).encode()
         await self._host.check_configuration(rendered)
@@ -253,9 +241,7 @@ class _Removing:
 
 
 async def _whole(host: WitnessHost, refusal: str) -> conf.Document:
-    stored = await host.store_read(CONFIGURATION)
-    if stored is None:
-        raise NotInCluster(Message("This node is not in a cluster."))
+    stored = await read_configuration(host)
     state = await host.store_state()
     if not state.writable:
         raise NoQuorum(f"{refusal}: {state.reason or 'the cluster has no quorum'}")

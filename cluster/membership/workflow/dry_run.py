@@ -7,20 +7,11 @@ running them means is `steps.py`.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 
+from cluster.control.membership_requests import Preview
 from cluster.deadline import time_limit
 from cluster.errors import QuireError
 from cluster.membership.workflow.steps import Run, Step, Workflow
-
-
-@dataclass(frozen=True, slots=True)
-class Foretold:
-    """`obstacle` is why it would be refused as things are, else empty."""
-
-    steps: tuple[str, ...]
-    warnings: tuple[str, ...] = ()
-    obstacle: str = ""
 
 
 class _Listener(Run):
@@ -49,7 +40,7 @@ class _Listener(Run):
         self.heard.append(line)
 
 
-async def foretell(workflow: Workflow, user: str) -> Foretold:
+async def preview(workflow: Workflow, user: str) -> Preview:
     """Never raises for what a step finds."""
     listener = _Listener(workflow.facts, user)
     titles = tuple(step.title for step in (*workflow.steps, *workflow.finishing))
@@ -58,8 +49,8 @@ async def foretell(workflow: Workflow, user: str) -> Foretold:
             break  # what comes later may need what this one makes
         obstacle = await _look(step, listener)
         if obstacle:
-            return Foretold(titles, tuple(listener.heard), obstacle)
-    return Foretold(titles, tuple(listener.heard))
+            return Preview(titles, tuple(listener.heard), obstacle)
+    return Preview(titles, tuple(listener.heard))
 
 
 async def _look(step: Step, listener: _Listener) -> str:

@@ -9,7 +9,6 @@ import asyncio
 import secrets
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING
 
 from cluster.errors import Busy, PeerError, Unavailable
 from cluster.health.hosts.checks import check_host, check_simulated, compare_hosts
@@ -18,13 +17,13 @@ from cluster.health.hosts.findings import HostFinding, note
 from cluster.health.releases import is_before
 from cluster.message import Message
 from cluster.model import NodeState
-from cluster.node.checks.host_facts import HostCollector, HostFiles
+from cluster.node.checks.host_facts import HostCollector
 from cluster.node.checks.host_messages import HostChecksRequest, HostReport
-from cluster.node.checks.surveyor import NodeSurveyor
+from cluster.node.options import Options
+from cluster.node.status.board import Board
+from cluster.node.status.publisher import Publisher
 from cluster.node.status.replies import Replies
-
-if TYPE_CHECKING:
-    from cluster.node.parts import Parts
+from cluster.node.store.local_store import LocalStore
 
 FIRST_RELEASE = "0.3.0"  # older nodes ignore the request
 RESPONSE_S = 6.0
@@ -33,24 +32,23 @@ SIMULATED_PLATFORM = Platform("GenuineIntel", "7.2.0")
 
 
 class HostChecks:
-    def __init__(self, daemon: Parts, surveyor: NodeSurveyor) -> None:
-        self._daemon, self._options = daemon, daemon.options
-        self._collector = HostCollector(
-            daemon.options,
-            daemon.hypervisor,
-            surveyor.resolve,
-            lambda: daemon.availability.driver.watchdog.problem,
-            daemon.storages.all,
-            HostFiles(),
-        )
-        self._replies = Replies(daemon, "A host check")
+    def __init__(
+        self,
+        options: Options,
+        store: LocalStore,
+        board: Board,
+        publisher: Publisher,
+        replies: Replies,
+        collector: HostCollector,
+    ) -> None:
+        self._options, self._store, self._publisher = options, store, publisher
+        self._replies, self._collector = replies, collector
         self._pending: dict[str, dict[int, asyncio.Future[HostReport]]] = {}  # by request ID and node ID
-        daemon.board.subscribe(HostChecksRequest, self._on_message)
-        daemon.board.subscribe(HostReport, self._on_message)
+        board.subscribe(HostChecksRequest, self._on_message)
+        board.subscribe(HostReport, self._on_message)
 
-    async def of_node(self, name: str) -> list[HostFinding]:
-        """One node's findings and the comparison of all nodes. Raises NotFound, PeerError and Busy."""
-        node = self._daemon.forwarding.locate(name)
+    async def of_node(self, node: NodeState) -> list[HostFinding]:
+        """One node's findings and the comparison of all nodes. Raises PeerError and Busy."""
         reports = {} if _obstacle(node) else await self._collect((node.name,))
         if node.name not in reports:
             raise PeerError(_not_available(node))
@@ -72,7 +70,7 @@ class HostChecks:
         return [*found, *_compare(reports)]
 
     def _nodes(self) -> Sequence[NodeState]:
-        state = self._daemon.publisher.state
+        state = self._publisher.state
         return state.nodes if state is not None else ()
 
     async def _collect(self, names: tuple[str, ...]) -> dict[str, HostReport]:
@@ -107,7 +105,7 @@ class HostChecks:
             future = self._pending.get(message.id, {}).get(node_id)
             if future is not None and not future.done():
                 future.set_result(message)
-        elif node_id != self._daemon.local_store.replica.node_id:
+        elif node_id != self._store.replica.node_id:
             self._replies.give(partial(self._report, message))
 
     async def _report(self, request: HostChecksRequest) -> HostReport:

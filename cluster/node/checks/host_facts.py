@@ -20,6 +20,7 @@ from cluster.guests.firmware import OVMF
 from cluster.health.hosts.facts import FilterTable, GuestSupport, HostFacts, Kvm, Platform, Watchdog, WatchdogDevice
 from cluster.hypervisor.base import Abilities, Hypervisor
 from cluster.node.availability.watchdog import ENVIRONMENT, STANDARD
+from cluster.node.availability.watchdog import Watchdog as HaWatchdog
 from cluster.node.checks.surveyor import time_source
 from cluster.node.host.clock import synchronised
 from cluster.node.host.facts import read_facts
@@ -156,19 +157,17 @@ async def _output(*command: str) -> str | None:
 
 
 class HostCollector:
-    """`resolve` returns the addresses of a name. `watchdog_problem` returns HA's last error with the watchdog."""
-
     def __init__(
         self,
         options: Options,
         hypervisor: Hypervisor,
         resolve: Callable[[str], Awaitable[tuple[str, ...]]],
-        watchdog_problem: Callable[[], str],
+        ha_watchdog: HaWatchdog,
         storages: Callable[[], Sequence[Storage]],
         files: HostFiles,
     ) -> None:
         self._options, self._hypervisor, self._files = options, hypervisor, files
-        self._resolve, self._watchdog_problem, self._storages = resolve, watchdog_problem, storages
+        self._resolve, self._ha_watchdog, self._storages = resolve, ha_watchdog, storages
 
     async def platform(self) -> Platform:
         host, abilities = await asyncio.gather(asyncio.to_thread(read_facts), self._abilities())
@@ -223,7 +222,7 @@ class HostCollector:
         device = await asyncio.to_thread(self._files.watchdog, path)
         if await asyncio.to_thread(self._options.machines_dir.with_name("watchdog.sock").exists):
             # HA has tried to open the device, and its result is more reliable than any guess.
-            problem = self._watchdog_problem()
+            problem = self._ha_watchdog.problem
             return Watchdog(path, "usable" if device == "busy" and not problem else device, problem)
         if device == "missing" and path == STANDARD and await _output("modprobe", "--dry-run", "softdog") is not None:
             return Watchdog(path, "softdog")

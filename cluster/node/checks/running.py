@@ -10,9 +10,10 @@ import logging
 import secrets
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from typing import Any
 
+from cluster.control.check_requests import CheckProgress
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NotFound, QuireError
 from cluster.health.findings import Finding
@@ -27,25 +28,15 @@ log = logging.getLogger(__name__)
 Tell = Callable[[Sequence[Finding]], None]
 
 
-@dataclass
-class CheckState:
-    """What a check has found so far."""
-
-    id: str
-    kind: str
-    done: bool = False
-    findings: list[Finding] = field(default_factory=list)
-
-
 class Checks:
     """`publish` tells subscribers how a check stands now; `run` lets it run beside other things, until the daemon
     ends."""
 
     def __init__(
-        self, publish: Callable[[CheckState], None], run: Callable[[Coroutine[Any, Any, None]], object]
+        self, publish: Callable[[CheckProgress], None], run: Callable[[Coroutine[Any, Any, None]], object]
     ) -> None:
         self._publish, self._begin = publish, run
-        self._kept: OrderedDict[str, CheckState] = OrderedDict()
+        self._kept: OrderedDict[str, CheckProgress] = OrderedDict()
         self._running: set[str] = set()
         self._moved = asyncio.Event()
 
@@ -53,7 +44,7 @@ class Checks:
         """Begin; returns the id. Raises Busy."""
         if len(self._running) >= RUNNING_MAX:
             raise Busy("Several checks are running on this node already. Try again in a few seconds.")
-        state = CheckState(secrets.token_hex(8), kind)
+        state = CheckProgress(secrets.token_hex(8), kind)
         self._kept[state.id] = state
         while len(self._kept) > KEPT_MAX:
             self._kept.popitem(last=False)
@@ -61,7 +52,7 @@ class Checks:
         self._begin(self._run(state, work))
         return state.id
 
-    async def state(self, id_: str, after: int = -1, wait_s: float = 0) -> CheckState:
+    async def state(self, id_: str, after: int = -1, wait_s: float = 0) -> CheckProgress:
         """Raises NotFound."""
         loop = asyncio.get_running_loop()
         until_s = loop.time() + min(max(wait_s, 0.0), WAIT_S)
@@ -78,7 +69,7 @@ class Checks:
             except TimeoutError:
                 continue
 
-    async def _run(self, state: CheckState, work: Callable[[Tell], Awaitable[None]]) -> None:
+    async def _run(self, state: CheckProgress, work: Callable[[Tell], Awaitable[None]]) -> None:
         def tell(findings: Sequence[Finding]) -> None:
             room = FINDINGS_MAX - len(state.findings)
             state.findings += [_bounded(each) for each in findings[: max(room, 0)]]
@@ -99,7 +90,7 @@ class Checks:
             self._running.discard(state.id)
             self._tell(state)
 
-    def _tell(self, state: CheckState) -> None:
+    def _tell(self, state: CheckProgress) -> None:
         self._publish(state)
         moved, self._moved = self._moved, asyncio.Event()
         moved.set()

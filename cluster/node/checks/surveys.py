@@ -13,21 +13,19 @@ import time
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
 
 import msgspec
 
-from cluster.errors import Busy, NotInCluster
-from cluster.health.survey import UDP_PORT, Way
-from cluster.membership.preflight.mutual import Joiner, MemberAnswer, MembersAnswer
+from cluster.errors import Busy
+from cluster.health.survey import UDP_PORT, MemberSurvey, SurveyResult, Way
+from cluster.membership.preflight.mutual import Joiner
 from cluster.membership.preflight.surveyor import NAMES_MAX
-from cluster.message import Message
 from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
 from cluster.node.checks.surveyor import NodeSurveyor
+from cluster.node.membership.preconditions import cluster_document
+from cluster.node.status.board import Board
 from cluster.node.status.replies import Replies
-
-if TYPE_CHECKING:
-    from cluster.node.parts import Parts
+from cluster.node.store.local_store import LocalStore
 
 ANSWER_S, POLL_S = 12.0, 0.05  # a busy member is waited for; one that left the group is not
 
@@ -35,20 +33,16 @@ ANSWER_S, POLL_S = 12.0, 0.05  # a busy member is waited for; one that left the 
 class Surveys:
     """This node's part in surveys, and asking for one."""
 
-    def __init__(self, daemon: Parts) -> None:
-        self._daemon = daemon
-        self.surveyor = NodeSurveyor(daemon.options)
+    def __init__(self, name: str, store: LocalStore, board: Board, replies: Replies, surveyor: NodeSurveyor) -> None:
+        self._name, self._store, self._board, self._replies, self.surveyor = name, store, board, replies, surveyor
         self._id = ""
         self._heard: dict[int, tuple[Surveyed, float]] = {}
-        self._replies = Replies(daemon, "A survey")
-        daemon.board.subscribe(SurveyAsked, self._hear)
-        daemon.board.subscribe(Surveyed, self._hear)
+        board.subscribe(SurveyAsked, self._hear)
+        board.subscribe(Surveyed, self._hear)
 
-    async def ask(self, joiner: Joiner | None = None, within_s: float = ANSWER_S) -> MembersAnswer:
+    async def ask(self, joiner: Joiner | None = None, within_s: float = ANSWER_S) -> SurveyResult:
         """What every member says that answers. Raises NotInCluster, Busy, Unavailable."""
-        document = self._daemon.document()
-        if document is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        document = cluster_document(self._store)
         if self._id:
             raise Busy("The members are being asked already. Try again in a few seconds.")
         begun_s, self._id, self._heard = time.monotonic(), secrets.token_hex(8), {}
@@ -63,14 +57,14 @@ class Surveys:
             self._replies.say(asked)
             await self._answers(begun_s + within_s)
             nodes = tuple(
-                MemberAnswer(said.facts, said.ways, said.facts.time_s - at_s) for said, at_s in self._heard.values()
+                MemberSurvey(said.facts, said.ways, said.facts.time_s - at_s) for said, at_s in self._heard.values()
             )
-            return MembersAnswer(nodes, time.time(), time.monotonic() - begun_s)
+            return SurveyResult(nodes, time.time(), time.monotonic() - begun_s)
         finally:
             self._id = ""
 
     async def _answers(self, until_s: float) -> None:
-        while not self._daemon.board.members <= self._heard.keys() and time.monotonic() < until_s:  # noqa: ASYNC110
+        while not self._board.members <= self._heard.keys() and time.monotonic() < until_s:  # noqa: ASYNC110
             await asyncio.sleep(POLL_S)
 
     def _hear(self, node_id: int, message: SurveyAsked | Surveyed) -> None:
@@ -81,8 +75,8 @@ class Surveys:
             self._replies.give(partial(self._answer_to, message))
 
     async def _answer_to(self, asked: SurveyAsked) -> Surveyed:
-        document = self._daemon.document()
-        mine = document.node(self._daemon.options.name) if document is not None else None
+        document = self._store.document()
+        mine = document.node(self._name) if document is not None else None
         links = {link.number: link.address for link in mine.links} if mine is not None else {}
         facts, ways = await asyncio.gather(self.surveyor.facts(links, asked.names), self._ways(asked, links))
         facts = replace(facts, time_s=time.time())  # as of now: by how it is heard, clocks are compared
@@ -91,7 +85,7 @@ class Surveys:
     async def _ways(self, asked: SurveyAsked, own: Mapping[int, str]) -> tuple[Way, ...]:
         if not asked.joiner:
             return ()
-        name, shared = self._daemon.options.name, {n: own[n] for n in own.keys() & asked.links.keys()}
+        name, shared = self._name, {n: own[n] for n in own.keys() & asked.links.keys()}
         targets = [(n, asked.links[n]) for n in shared]
         async with self.surveyor.exchange(asked.nonce, shared, targets, patient=False) as exchange:
             reached, _ = await asyncio.gather(self.surveyor.reach(asked.address, asked.port), exchange.complete())

@@ -10,30 +10,33 @@ import asyncio
 import contextlib
 import hashlib
 import time
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any
 
 from cluster import version
+from cluster.control.check_requests import VerifiedNode
 from cluster.corosync import conf
-from cluster.errors import NotInCluster
 from cluster.health.findings import Finding, Severity, finding
 from cluster.health.preflight import CLOCK_ERROR_S, CLOCK_WARNING_S
 from cluster.message import Message
 from cluster.model import Node
 from cluster.node.certificates import certificate_authority, custom, first_start
 from cluster.node.certificates.own_files import version_of
+from cluster.node.certificates.served import ServedCertificate
+from cluster.node.checks.surveyor import NodeSurveyor
+from cluster.node.membership.preconditions import cluster_document
+from cluster.node.options import Options
 from cluster.node.status import messages
+from cluster.node.status.board import Board
 from cluster.node.status.replies import Replies
-
-if TYPE_CHECKING:
-    from cluster.node.parts import Parts
+from cluster.node.status.view import ViewTracker
+from cluster.node.store.local_store import LocalStore
 
 ANSWER_S, POLL_S = 5.0, 0.05
 LOOKS, LOOK_AGAIN_S = 5, 0.3
 SERVED_S = 30.0  # after a certificate was written its node serves it, a grace delay included
-Answered = Callable[[str, "Heard"], None]
+Answered = Callable[[str], None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,19 +56,24 @@ class Verification:
     """`verify` tells `answered` of each node when it is heard first."""
 
     def __init__(
-        self, daemon: Parts, corosync_version: Callable[[], Awaitable[str]], now_s: Callable[[], float] = time.time
+        self,
+        options: Options,
+        store: LocalStore,
+        board: Board,
+        replies: Replies,
+        surveyor: NodeSurveyor,
+        served: ServedCertificate,
+        view: ViewTracker,
     ) -> None:
-        self._daemon, self._corosync_version, self._now_s = daemon, corosync_version, now_s
+        self._options, self._store, self._board, self._replies = options, store, board, replies
+        self._surveyor, self._served, self._view = surveyor, served, view
         self._heard: dict[int, Heard] = {}
-        self._replies = Replies(daemon, "The question how this node stands")
-        daemon.board.subscribe(messages.StandingAsked, self._hear)
-        daemon.board.subscribe(messages.Standing, self._hear)
+        board.subscribe(messages.StandingAsked, self._hear)
+        board.subscribe(messages.Standing, self._hear)
 
-    async def verify(self, answered: Answered = lambda name, one: None) -> tuple[dict[int, Heard], list[Finding]]:
+    async def verify(self, answered: Answered = lambda name: None) -> tuple[dict[int, Heard], list[Finding]]:
         """Who said what, by node id, and what is not as it should be. Raises NotInCluster, Unavailable."""
-        document = self._daemon.document()
-        if document is None:
-            raise NotInCluster("This node is not in a cluster, so there is nothing to compare it with.")
+        document = cluster_document(self._store)
         heard: dict[int, Heard] = {}
         names = {node.node_id: node.name for node in document.nodes()}
         for _ in range(LOOKS):
@@ -75,7 +83,7 @@ class Verification:
                 break
             await asyncio.sleep(LOOK_AGAIN_S)
         certified = {node.name: self._certificate_fault(node.name) for node in document.nodes()}
-        late = {one.node_id for one in self._daemon.local_store.replica.behind}
+        late = {one.node_id for one in self._store.replica.behind}
         stored = {node.name: self._stored_certificate(node.name) for node in document.nodes()}
         return heard, [
             *compare(document, heard, certified), *compare_certificates(document, heard, stored),
@@ -90,62 +98,61 @@ class Verification:
             for node_id in self._heard.keys() - told:
                 told.add(node_id)
                 if node_id in names:
-                    answered(names[node_id], self._heard[node_id])
-            if self._daemon.board.members <= told or time.monotonic() > end_s:
+                    answered(names[node_id])
+            if self._board.members <= told or time.monotonic() > end_s:
                 return dict(self._heard)
             await asyncio.sleep(POLL_S)
 
     def _hear(self, node_id: int, message: messages.StandingAsked | messages.Standing) -> None:
         if isinstance(message, messages.Standing):
-            self._heard[node_id] = Heard(message, self._now_s())
+            self._heard[node_id] = Heard(message, time.time())
         else:
             self._replies.give(self._own)
 
     async def _own(self) -> messages.Standing:
-        corosync = await self._corosync_version()
-        daemon = self._daemon
-        options, replica = daemon.options, daemon.local_store.replica
+        corosync = await self._surveyor.corosync_version()
+        options, replica = self._options, self._store.replica
         text = options.configuration.read_bytes() if options.configuration.exists() else b""
         key = options.authkey.read_bytes() if options.authkey.exists() else b""
         point = replica.machine.log.commit
         return messages.Standing(
-            self._now_s(), version_of(text), conf.digest(text) if text else "",
+            time.time(), version_of(text), conf.digest(text) if text else "",
             hashlib.sha256(b"quire verify" + key).hexdigest() if key else "", point.epoch, point.index,
-            point.hash.hex(), replica.writable, version.VERSION, corosync, daemon.served.fingerprint,
-            tuple(sorted(view.members)) if (view := daemon.view.current()) is not None else (),
+            point.hash.hex(), replica.writable, version.VERSION, corosync, self._served.fingerprint,
+            tuple(sorted(view.members)) if (view := self._view.current()) is not None else (),
         )  # fmt: skip
 
     def _certificate_fault(self, name: str) -> str:
         """Why a node's certificate in the tree is not fit for use; "" when it is."""
-        tree = self._daemon.local_store.tree
+        tree = self._store.tree
         path, _ = first_start.certificate_paths(name)
         certificate, authority = tree.read(path), tree.read(first_start.AUTHORITY)
         if certificate is None or authority is None:
             return "has no certificate in the cluster configuration"
-        now = datetime.fromtimestamp(self._now_s(), UTC)
+        now = datetime.fromtimestamp(time.time(), UTC)
         if certificate_authority.needs_renewal(certificate, authority, name, [], now):
             return "has a certificate that has expired, has the wrong name or was not issued by the cluster CA"
         return ""
 
     def _stored_certificate(self, name: str) -> str:
         """Its fingerprint; "" where there is none that can be read, and for one so new that it is not served yet."""
-        tree = self._daemon.local_store.tree
+        tree = self._store.tree
         of_its_own = custom.given(tree, name) is not None
         paths = (custom if of_its_own else first_start).certificate_paths(name)
         entry = tree.find(paths[0])
-        if entry is None or entry.data is None or self._now_s() - entry.mtime_s < SERVED_S:
+        if entry is None or entry.data is None or time.time() - entry.mtime_s < SERVED_S:
             return ""
         with contextlib.suppress(ValueError):
             return certificate_authority.fingerprint(entry.data)
         return ""
 
 
-def rows(document: conf.Document | None, heard: Mapping[int, Heard]) -> list[dict[str, Any]]:
+def rows(document: conf.Document | None, heard: Mapping[int, Heard]) -> list[VerifiedNode]:
     """A row for each node: what it said, for tables."""
     found = []
     for member in document.nodes() if document is not None else ():
         one = heard.get(member.node_id)
-        row: dict[str, Any] = {"name": member.name, "online": one is not None}
+        row: VerifiedNode = {"name": member.name, "online": one is not None}
         if one is not None:
             said = one.said
             row |= {

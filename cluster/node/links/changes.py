@@ -15,7 +15,7 @@ from collections.abc import Callable
 
 from cluster.control.link_requests import ChangeLinks
 from cluster.corosync import conf
-from cluster.errors import NotInCluster, QuireError
+from cluster.errors import QuireError
 from cluster.membership.links import trial as link_trial
 from cluster.membership.links.change import change_links, undo_steps
 from cluster.membership.links.move_node import Move, plan_move
@@ -24,11 +24,11 @@ from cluster.membership.links.trial import Trial
 from cluster.membership.workflow.clock import SystemClock
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import take_back
-from cluster.message import Message
 from cluster.model import LinkTrialState
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.lifecycle import NodeService
 from cluster.node.links.host import NodeLinkHost
+from cluster.node.membership.preconditions import cluster_document
 from cluster.node.membership.workflows import Workflows
 from cluster.node.options import Options
 from cluster.node.status.board import Board
@@ -69,9 +69,7 @@ class LinkChanges(NodeService):
 
     def plan(self, wishes: dict[int, str]) -> LinkPlan | Move:
         """Raises InvalidInput, NotInCluster, NotFound, Conflict."""
-        document = self._local_store.document()
-        if document is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        document = cluster_document(self._local_store)
         loopback = self._options.engine != "corosync"
         wanted = [read_wish(number, text, allow_loopback=loopback) for number, text in sorted(wishes.items())]
         online = {node.name for node in document.nodes() if node.node_id in self._board.members}

@@ -10,8 +10,8 @@ import math
 from array import array
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
-from typing import Any
 
+from cluster.control.link_requests import LatencyRow
 from cluster.model import LinkState
 from cluster.node.metrics.rings import Shape
 
@@ -74,12 +74,12 @@ class Line:
             self._means[passed % self._shape.count] = self._most[passed % self._shape.count] = UNKNOWN
         self._step, self._sum, self._count = step, 0.0, 0
 
-    def rows(self, now_s: float) -> list[dict[str, Any]]:
+    def rows(self, now_s: float) -> list[LatencyRow]:
         """Oldest first, a row for each step there could be."""
         last = int(now_s) // self._shape.step_s
         return [self._row(step) for step in range(last - self._shape.count + 1, last + 1)]
 
-    def _row(self, step: int) -> dict[str, Any]:
+    def _row(self, step: int) -> LatencyRow:
         kept = self._step - self._shape.count < step <= self._step
         mean, most = (array_[step % self._shape.count] if kept else UNKNOWN for array_ in (self._means, self._most))
         known = not math.isnan(mean) and mean != DOWN
@@ -117,7 +117,7 @@ class Past:
             told.count += 1
             told.most_us = max(told.most_us, latency_us)
 
-    def rows(self, frame: str, now_s: float) -> list[dict[str, Any]]:
+    def rows(self, frame: str, now_s: float) -> list[LatencyRow]:
         self._settle(self._told.step)
         return self._lines[frame].rows(now_s)
 
@@ -151,7 +151,7 @@ class LinkHistoryRings:
             return None
         return self._ends.setdefault((node_id, state.peer_id, state.link), Past())
 
-    def rows(self, node_id: int, peer_id: int, link: int, frame: str) -> list[dict[str, Any]]:
+    def rows(self, node_id: int, peer_id: int, link: int, frame: str) -> list[LatencyRow]:
         """A row per step, whatever is known; times are unix, latencies microseconds."""
         return (self._ends.get((node_id, peer_id, link)) or Past()).rows(frame, self._now_s())
 

@@ -23,8 +23,8 @@ class ChangingHost:
     async def online_nodes(self) -> frozenset[str]:
         return await self._host.online_nodes()
 
-    async def check_configuration(self, text: bytes) -> None:
-        await self._host.check_configuration(text)
+    async def check_configuration(self, conf: bytes) -> None:
+        await self._host.check_configuration(conf)
 
     async def cluster_log(self, sentence: str) -> None:
         await self._host.cluster_log(sentence)

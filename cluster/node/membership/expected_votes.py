@@ -15,15 +15,16 @@ from collections.abc import Callable
 import msgspec
 
 from cluster import codec
-from cluster.control.link_requests import SetExpected
-from cluster.errors import NotInCluster, QuireError, Unavailable
+from cluster.control.link_requests import ExpectedPlan, SetExpected
+from cluster.errors import QuireError, Unavailable
 from cluster.membership.votes import expected_votes
-from cluster.membership.votes.expected_votes import ExpectedPlan, plan_expected
+from cluster.membership.votes.expected_votes import plan_expected
 from cluster.message import Message
 from cluster.model import LoweredVotes
 from cluster.node.engine.backend import Backend
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.lifecycle import NodeService
+from cluster.node.membership.preconditions import cluster_document
 from cluster.node.membership.reachability import answering
 from cluster.node.options import Options
 from cluster.node.status.board import Board
@@ -52,9 +53,7 @@ class Expected(NodeService):
 
     async def plan(self, votes: int) -> ExpectedPlan:
         """Raises NotInCluster, InvalidInput, Unavailable."""
-        document = self._local_store.document()
-        if document is None:
-            raise NotInCluster(Message("This node is not in a cluster."))
+        document = cluster_document(self._local_store)
         status = await self._local_store.connection.engine.status()
         if status.quorum is None:
             raise Unavailable(Message("The cluster engine is not responding, so its votes are unknown."))

@@ -12,12 +12,12 @@ import asyncio
 import logging
 import time
 from collections.abc import Callable
-from typing import Annotated
 
 import msgspec
 
 from cluster import codec
 from cluster.control import peer
+from cluster.control.membership_requests import Admission, MembershipStatus
 from cluster.control.proof import proof
 from cluster.corosync.conf import Document, parse
 from cluster.errors import FingerprintMismatch, QuireError, Unavailable
@@ -44,23 +44,6 @@ class Told(msgspec.Struct, frozen=True):
     time_s: int
     user: str
     by: str
-
-
-class Removal(msgspec.Struct, frozen=True):
-    time_s: int
-    user: Annotated[str, msgspec.Meta(max_length=200)]
-
-
-class Admission(msgspec.Struct, frozen=True):
-    corosync_conf: str
-    corosync_authkey: Annotated[str, msgspec.Meta(pattern=r"^[\u0000-\u00ff]*$")]  # its bytes, as latin-1
-
-
-class Answer(msgspec.Struct, frozen=True):
-    """What a member says to the question; neither, when it knows of no removal."""
-
-    removed: Removal | None = None
-    admission: Admission | None = None
 
 
 class Readmission:
@@ -167,11 +150,11 @@ class Readmission:
 
     async def _ask(
         self, name: str, address: str, fingerprint: str, own: list[bytes], deadline_s: float, strangers: dict[str, str]
-    ) -> tuple[str, Answer] | None:
+    ) -> tuple[str, MembershipStatus] | None:
         try:
             for certificate in own:
                 said = await self._ask_as(certificate, address, fingerprint, deadline_s)
-                if said != Answer():
+                if said != MembershipStatus():
                     return name, said
             return None
         except FingerprintMismatch:
@@ -181,13 +164,13 @@ class Readmission:
             log.debug("%s did not say whether this node is a member: %s", name, error)
             return None
 
-    async def _ask_as(self, own: bytes, address: str, fingerprint: str, deadline_s: float) -> Answer:
+    async def _ask_as(self, own: bytes, address: str, fingerprint: str, deadline_s: float) -> MembershipStatus:
         number = self._local_store.replica.node_id
         key = self._options.authkey.read_bytes() if self._options.authkey.exists() else b""
         body = codec.to_json({"node": self._options.name, "fingerprint": certificate_authority.fingerprint(own)})
         shown = proof(key, number, time.time(), body)
         said = await peer.standing(address, self._options.port, fingerprint, number, shown, body, deadline_s)
-        return msgspec.convert(said, Answer)
+        return msgspec.convert(said, MembershipStatus)
 
     def _own_certificates(self) -> list[bytes]:
         """What the members may know this node by: one it got right before it was killed, that in its copy of the tree,
@@ -197,7 +180,7 @@ class Readmission:
         found = [*local_store.replica.machine.not_yet_committed(path), *(one for one in kept if one is not None)]
         return found[:CERTIFICATES_MAX]
 
-    async def _heed(self, by: str, said: Answer) -> None:
+    async def _heed(self, by: str, said: MembershipStatus) -> None:
         document = self._document()
         if said.removed is not None:
             name = document.cluster_name if document is not None else ""

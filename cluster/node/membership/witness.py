@@ -13,6 +13,7 @@ import time
 import uuid
 from collections.abc import Awaitable, Callable
 
+from cluster.control.membership_requests import Preview
 from cluster.control.witness_requests import PlanWitness, RemoveWitness, SetUpWitness
 from cluster.corosync import conf
 from cluster.corosync.conf.device_edits import device_of
@@ -23,14 +24,13 @@ from cluster.health.what_if.quorum import Options as QuorumOptions
 from cluster.membership.votes import witness_rule
 from cluster.membership.votes.witness_rule import WitnessRecord, read_invitation
 from cluster.membership.votes.witness_setup import (
-    foretell_removal,
-    foretell_set_up,
+    preview_removal,
+    preview_set_up,
     remove_witness,
     set_up_witness,
     undo_steps,
 )
 from cluster.membership.workflow.clock import SystemClock
-from cluster.membership.workflow.dry_run import Foretold
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import take_back
 from cluster.model import ClusterState, WitnessSeen, WitnessState
@@ -97,11 +97,11 @@ class Witness(NodeService):
 
         return self._begin("witnessremove", request.user, work)
 
-    async def plan(self, request: PlanWitness) -> Foretold:
+    async def plan(self, request: PlanWitness) -> Preview:
         """Raises InvalidInput."""
         if request.remove:
-            return await foretell_removal(self.host, SystemClock(), request.user)
-        return await foretell_set_up(self.host, request.invitation, request.force, SystemClock(), request.user)
+            return await preview_removal(self.host, SystemClock(), request.user)
+        return await preview_set_up(self.host, request.invitation, request.force, SystemClock(), request.user)
 
     def _begin(self, type_: str, user: str, work: Callable[[TaskContext], Awaitable[None]]) -> str:
         if self._task_runs:

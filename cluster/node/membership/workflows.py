@@ -8,41 +8,43 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any
+from functools import partial
 
 from cluster.control.check_requests import CheckJoin
 from cluster.control.membership_requests import (
+    AddedNode,
     AddNode,
     CreateCluster,
     JoinCluster,
     LeaveCluster,
+    Preview,
+    RemovalResult,
     RemoveNode,
     Rename,
+    UndoableJoin,
     UndoAddNode,
     UndoJoin,
     UndoRemoval,
 )
 from cluster.control.peer import Peer
-from cluster.control.request import as_plain
 from cluster.control.token_requests import TokenAdd
 from cluster.errors import Conflict, NoQuorum, NotInCluster, QuireError
-from cluster.membership.create import CreatePlan, create, foretell_create, plan_create
+from cluster.membership.create import CreatePlan, create, plan_create, preview_create
 from cluster.membership.host import Host
-from cluster.membership.join.add_node import AddedNode, Additions
+from cluster.membership.join.add_node import Additions
 from cluster.membership.join.plan import JoinPlan, plan_join
 from cluster.membership.join.tokens import JoinToken, JoinTokens
 from cluster.membership.join.undo import JoinMemory
-from cluster.membership.join.workflow import foretell_join, join
+from cluster.membership.join.workflow import join, preview_join
 from cluster.membership.links.move_node import Move, move_node
-from cluster.membership.removal.leave import foretell_leave, leave, undo_join
+from cluster.membership.removal.leave import leave, preview_leave, undo_join
 from cluster.membership.removal.remove_node import read_plan, remove_node
-from cluster.membership.removal.tombstone import UNDO_S
-from cluster.membership.removal.undo import foretell_undo, removed_nodes, undo_removal
-from cluster.membership.rename.workflow import foretell_rename, plan_rename, rename
+from cluster.membership.removal.undo import undo_removal
+from cluster.membership.rename.workflow import plan_rename, preview_rename, rename
 from cluster.membership.resume import resume_or_undo
 from cluster.membership.workflow.clock import SystemClock
-from cluster.membership.workflow.dry_run import Foretold
 from cluster.membership.workflow.journal import Journal
+from cluster.message import Message
 from cluster.model import Link
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
@@ -101,24 +103,24 @@ class Workflows(NodeService):
 
         return self._begin("clusterleave", "", request.user, work)
 
-    async def foretell(self, asked: Planned) -> Foretold:
+    async def preview(self, asked: Planned) -> Preview:
         """What that request's workflow would do. Raises InvalidInput as it does."""
         if self.busy:
-            return Foretold((), obstacle=BUSY)
+            return Preview((), obstacle=BUSY)
         if isinstance(asked, CreateCluster):
-            return await foretell_create(self._host, self._created(asked), asked.user, self._clock)
+            return await preview_create(self._host, self._created(asked), asked.user, self._clock)
         if isinstance(asked, JoinCluster):
-            return await foretell_join(self._host, self._joined(asked), self.peer, asked.user, self._clock)
+            return await preview_join(self._host, self._joined(asked), self.peer, asked.user, self._clock)
         if isinstance(asked, LeaveCluster):
-            return await foretell_leave(self._host, asked.force, asked.user, self._clock, asked.even_if_alive)
+            return await preview_leave(self._host, asked.force, asked.user, self._clock, asked.even_if_alive)
         if isinstance(asked, Rename):
             wish = plan_rename(asked.node, asked.name)
-            return await foretell_rename(self._host, wish, asked.user, self._clock)
+            return await preview_rename(self._host, wish, asked.user, self._clock)
         try:
-            planned = await self._add(asked, dry_run=True)
+            planned = await self.add_node(asked, asked.user, dry_run=True)
         except (Conflict, NoQuorum, NotInCluster) as error:
-            return Foretold((), obstacle=error.message)
-        return Foretold((f"List {asked.node} in corosync.conf, for a few minutes until it comes.",), planned.warnings)
+            return Preview((), obstacle=error.message)
+        return Preview((f"List {asked.node} in corosync.conf, for a few minutes until it comes.",), planned.warnings)
 
     def _created(self, asked: CreateCluster) -> CreatePlan:
         return plan_create(
@@ -151,7 +153,7 @@ class Workflows(NodeService):
 
         return self._begin("clusterundojoin", joined.cluster, request.user, work)
 
-    async def joined(self) -> Any:
+    async def joined(self) -> UndoableJoin | None:
         """The join that may be undone now, for pages."""
         one = await self._memory.joined(self._host, self._clock.unix_s())
         if one is None:
@@ -169,24 +171,27 @@ class Workflows(NodeService):
 
     # --- asked by the users of a member -----------------------------------------------------------------------------
 
-    async def plan_removal(self, node: str) -> Any:
-        return as_plain(await read_plan(self._host, node))
-
-    async def remove_node(self, request: RemoveNode, afterwards: Callable[[], Awaitable[None]]) -> Any:
-        """At once, or as a task that tells of each step. `afterwards` sees to what the removed node still knows."""
+    async def remove_node(self, request: RemoveNode, rotate_keys: Callable[[], Awaitable[None]]) -> RemovalResult:
         if self.busy:
             raise Conflict(BUSY)
+        remove = partial(
+            remove_node, self._host, self._additions, self._clock, request.node, request.user, gone=request.gone
+        )
+
+        async def work(context: TaskContext) -> None:
+            context.step(Message("Remove the node"), 0.2)
+            for warning in await remove(context.log):
+                context.warn(warning)
+            context.step(Message("Rotate the keys"), 0.8)
+            await rotate_keys()
+            context.log("Rotate the ticket key: OK")
+            context.log(f"{request.node} was removed from the cluster. The removal can be undone within 24 hours.")
+
         if request.task:
             await read_plan(self._host, request.node)
-            return {
-                "upid": self._tasks.start(
-                    "clusterremove", request.node, request.user, self._removal(request, afterwards)
-                )
-            }
-        warnings = await remove_node(
-            self._host, self._additions, self._clock, request.node, request.user, gone=request.gone
-        )
-        await afterwards()
+            return {"upid": self._tasks.start("clusterremove", request.node, request.user, work)}
+        warnings = await remove()
+        await rotate_keys()
         return {"warnings": list(warnings)}
 
     def move(self, move: Move, user: str) -> str:
@@ -197,62 +202,32 @@ class Workflows(NodeService):
 
         return self._tasks.start("clusterlinks", move.node.name, user, work)
 
-    def _removal(
-        self, request: RemoveNode, afterwards: Callable[[], Awaitable[None]]
-    ) -> Callable[[TaskContext], Awaitable[None]]:
-        async def work(context: TaskContext) -> None:
-            context.step("Take the node out", 0.2)
-            for sentence in await remove_node(
-                self._host, self._additions, self._clock, request.node, request.user, context.log, gone=request.gone
-            ):
-                context.warn(sentence)
-            context.step("Change the keys it knew", 0.8)
-            await afterwards()
-            context.log("Change the key of tickets: OK")
-            context.log(f"{request.node} was removed from the cluster. The removal can be undone within 24 hours.")
-
-        return work
-
-    async def undo_removal(self, request: UndoRemoval) -> Any:
+    async def undo_removal(self, request: UndoRemoval) -> tuple[str, ...]:
         if self.busy:
             raise Conflict(BUSY)
-        warnings = await undo_removal(self._host, self._additions, self._clock, request.node, request.user)
-        return {"warnings": list(warnings)}
-
-    async def plan_undo_removal(self, node: str) -> Any:
-        return as_plain(await foretell_undo(self._host, self._clock, node))
-
-    async def removed_nodes(self) -> Any:
-        now_s = self._clock.unix_s()
-        return [
-            {"node": one.name, "node_id": one.node_id, "time_s": one.time_s, "user": one.user, "left": one.left,
-             "undo_until_s": one.time_s + UNDO_S if one.may_be_undone(now_s) else 0}
-            for one in await removed_nodes(self._host)
-        ]  # fmt: skip
+        return await undo_removal(self._host, self._additions, self._clock, request.node, request.user)
 
     # --- asked by a joining node ------------------------------------------------------------------------------------
 
-    async def add_node(self, request: AddNode) -> Any:
-        return as_plain(await self._add(request))
-
-    async def _add(self, request: AddNode, *, dry_run: bool = False) -> AddedNode:
+    async def add_node(
+        self, request: AddNode | TokenAdd, user: str, token: JoinToken | None = None, *, dry_run: bool = False
+    ) -> AddedNode:
         return await self._additions.add(
-            request.node, request.links, request.nodeid, request.votes, request.force, request.new_node_ip,
-            request.apiversion, request.user, dry_run=dry_run,
-        )  # fmt: skip
+            request.node,
+            links=request.links,
+            nodeid=request.nodeid,
+            votes=request.votes,
+            force=request.force,
+            new_node_ip=request.new_node_ip,
+            apiversion=request.apiversion,
+            user=user,
+            token=token,
+            dry_run=dry_run,
+        )
 
     @property
     def tokens(self) -> JoinTokens:
         return self._additions.tokens
-
-    def now_s(self) -> float:
-        return self._clock.unix_s()
-
-    async def add_with_token(self, request: TokenAdd, token: JoinToken) -> AddedNode:
-        return await self._additions.add(
-            request.node, request.links, request.nodeid, request.votes, request.force, request.new_node_ip,
-            request.apiversion, f"join token {token.name}", token,
-        )  # fmt: skip
 
     async def undo_add_node(self, request: UndoAddNode) -> None:
         await self._additions.withdraw(request.node, request.undo_token.reveal())

@@ -1,9 +1,56 @@
-"""The handlers of one group of subjects."""
+"""Constructs the handlers for membership, links and checks."""
 
 from __future__ import annotations
 
+from functools import partial
+
+from cluster.node.checks.handlers import CheckHandlers
+from cluster.node.checks.host_checks import HostChecks
+from cluster.node.checks.host_facts import HostCollector, HostFiles
+from cluster.node.checks.node_check import NodeCheck
+from cluster.node.checks.running import Checks
+from cluster.node.checks.surveyor import NodeSurveyor
+from cluster.node.checks.surveys import Surveys
+from cluster.node.checks.verification import Verification
+from cluster.node.links.handlers import LinkHandlers
+from cluster.node.membership.handlers import MembershipHandlers
+from cluster.node.membership.join_handlers import JoinHandlers
+from cluster.node.membership.status_handlers import MembershipStatusHandlers
+from cluster.node.membership.vote_handlers import VoteHandlers
 from cluster.node.parts import Parts
+from cluster.node.status.replies import Replies
 
 
 def handlers(node: Parts) -> list[object]:
-    return []
+    options, store, host, workflows = node.options, node.local_store, node.host, node.workflows
+    return [
+        MembershipHandlers(
+            options, store, host, workflows, node.access.rotation, node.served, node.configuration_fault
+        ),
+        JoinHandlers(store, host, workflows, node.publisher),
+        MembershipStatusHandlers(store, node.keys),
+        VoteHandlers(node.witness, node.expected, node.publisher),
+        LinkHandlers(options.name, store, node.board, node.links, node.link_history, node.link_changes),
+        check_handlers(node),
+    ]
+
+
+def check_handlers(node: Parts) -> CheckHandlers:
+    options, store, board = node.options, node.local_store, node.board
+    surveyor, watchdog = NodeSurveyor(options), node.availability.driver.watchdog
+    surveys = Surveys(options.name, store, board, Replies(node, "A survey"), surveyor)
+    collector = HostCollector(options, node.hypervisor, surveyor.resolve, watchdog, node.storages.all, HostFiles())
+    host_checks = HostChecks(options, store, board, node.publisher, Replies(node, "A host check"), collector)
+    replies = Replies(node, "A verification request")
+    return CheckHandlers(
+        options=options,
+        store=store,
+        host=node.host,
+        workflows=node.workflows,
+        forwarding=node.forwarding,
+        checks=Checks(partial(node.publisher.publish, "check"), node.background.run),
+        surveys=surveys,
+        host_checks=host_checks,
+        node_check=NodeCheck(options, store, node.health, node.publisher, node.host, surveys, host_checks),
+        verification=Verification(options, store, board, replies, surveyor, node.served, node.view),
+    )

@@ -42,7 +42,7 @@ async def test_older_and_silent_nodes_are_noted_and_the_local_checks_still_run(t
         silent = replace(own, name="gamma", node_id=3, local=False, online=True)
         monkeypatch.setattr(host_checks.HostChecks, "_nodes", lambda _: (older, own, silent))
         monkeypatch.setattr(host_checks, "RESPONSE_S", 0.1)
-        node.daemon.options = replace(node.daemon.options, hypervisor="simulated")
+        monkeypatch.setattr(type(node.daemon.options), "machines_by", "simulated")
         found = await node.ask(CheckNode())
     notes = {each["node"]: each for each in found if each["code"] == "host-checks"}
     assert "runs Quire 0.2.0. Upgrade it" in notes["beta"]["sentence"]

@@ -7,6 +7,7 @@ import stat
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -42,7 +43,12 @@ def collector(root, hypervisor=None, problem=""):
 
     options = Options("alpha", root, "10.0.0.1", engine="loopback", hypervisor="libvirt", watchdog="/run/pipe")
     return HostCollector(
-        options, hypervisor or SimulatedHypervisor(lambda: 0.0), resolve, lambda: problem, lambda: STORAGES, files
+        options,
+        hypervisor or SimulatedHypervisor(lambda: 0.0),
+        resolve,
+        SimpleNamespace(problem=problem),
+        lambda: STORAGES,
+        files,
     )
 
 

@@ -6,11 +6,18 @@ import asyncio
 
 import pytest
 
-from cluster.control.check_requests import CheckCreate, CheckState, MembersPreflight, RemoveLeftovers, TokenPreflight
+from cluster.control.check_requests import (
+    CheckCreate,
+    CheckProgress,
+    CheckState,
+    MembersPreflight,
+    RemoveLeftovers,
+    TokenPreflight,
+)
 from cluster.errors import InvalidInput, NotFound, NotInCluster
 from cluster.node.checks.survey_messages import SurveyAsked
-from cluster.node.checks.surveys import Surveys
 from cluster.node.status.replies import REPLYING_MAX
+from cluster.node.wiring.membership import check_handlers
 from cluster.secret import Secret
 from tests.node.alone import alone
 
@@ -48,10 +55,10 @@ async def test_a_check_is_followed_to_its_end_and_an_unknown_one_is_not_found(tm
     async with alone(tmp_path / "alpha") as node:
         asking = node.daemon.handlers
         id_ = (await asking[CheckCreate](CheckCreate()))["id"]
-        state = {"done": False, "findings": []}
-        while not state["done"]:
-            state = await asking[CheckState](CheckState(id_, after=len(state["findings"]), wait_s=10))
-        assert {"membership", "space", "bond"} <= {one["code"] for one in state["findings"]}
+        state = CheckProgress(id_, "create")
+        while not state.done:
+            state = await asking[CheckState](CheckState(id_, after=len(state.findings), wait_s=10))
+        assert {"membership", "space", "bond"} <= {one.code for one in state.findings}
         with pytest.raises(NotFound):
             await node.ask(CheckState("nothing"))
 
@@ -70,7 +77,7 @@ async def test_leftovers_are_kept_in_a_backup(tmp_path):
 
 async def test_a_survey_that_goes_wrong_ends_neither_the_daemon_nor_the_next_one(tmp_path, monkeypatch):
     async with alone(tmp_path / "alpha") as node:
-        surveys = Surveys(node.daemon)
+        surveys = check_handlers(node.daemon).surveys
 
         async def surprise(asked):
             raise RuntimeError("surprise")

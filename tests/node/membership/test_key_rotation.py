@@ -18,9 +18,9 @@ from cluster.membership.removal.tombstone import KEY, KEY_ACTIVE, KEY_DUE, KEY_F
 from cluster.model import Link, Node
 from cluster.node.certificates import certificate_authority, own_files
 from cluster.node.certificates.own_files import OwnFiles
-from cluster.node.handlers import membership_status
 from cluster.node.membership import key_rotation
 from cluster.node.membership.key_rotation import KeyRotation
+from cluster.node.membership.status_handlers import MembershipStatusHandlers
 from cluster.node.options import Options
 from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import Tree
@@ -291,11 +291,10 @@ async def ask(office: Office, shown: bytes) -> str:
     do(office.tree, *(Write(path, data) for path, data in written.items()))
     alpha = office.here[0]
     keys = SimpleNamespace(corosync=alpha.disk.read_bytes)
-    node: Any = SimpleNamespace(local_store=alpha.local_store, document=alpha.local_store.document, keys=keys)
     body = msgspec.json.encode({"node": "gamma", "fingerprint": seen})
     request = PeerStanding(3, Secret(proof(shown, 3, now_s, body)), body)
-    said = await membership_status.handlers(node)[PeerStanding](request)
-    return str(said["admission"]["corosync_authkey"])
+    said = await MembershipStatusHandlers(alpha.local_store, keys).status(request)
+    return said.admission.corosync_authkey
 
 
 def certificate_of_gamma() -> bytes:

@@ -1,0 +1,93 @@
+"""Reports to a starting node whether it is still a member, if it presents the fingerprint of its certificate.
+
+A node whose removal was undone gets the current corosync key if it proves that it has an earlier one. A node that
+corosync.conf lists again gets the configuration if it proves that it has the current key. Nobody else learns anything.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hmac
+import time
+from dataclasses import dataclass, field
+
+import msgspec
+
+from cluster.control.membership_requests import Admission, MembershipStatus, PeerStanding, Removal
+from cluster.control.proof import ReplayCache, check_proof
+from cluster.corosync import names
+from cluster.corosync.conf import Document
+from cluster.errors import InvalidInput, Unauthenticated
+from cluster.formats.text import read_text
+from cluster.membership.removal import tombstone
+from cluster.node.access import require
+from cluster.node.access.keys import Keys
+from cluster.node.certificates import certificate_authority, first_start
+from cluster.node.dispatch import handles
+from cluster.node.membership.tombstones import was_removed
+from cluster.node.store.local_store import LocalStore
+from cluster.replica.tree import Tree
+
+
+class Query(msgspec.Struct):
+    node: str
+    fingerprint: str
+
+
+@dataclass(frozen=True)
+class MembershipStatusHandlers:
+    store: LocalStore
+    keys: Keys
+    seen: ReplayCache = field(default_factory=ReplayCache)
+
+    @handles(PeerStanding, require.no_user)
+    async def status(self, request: PeerStanding) -> MembershipStatus:
+        query, unknown = _read_query(request.body), MembershipStatus()
+        document, tree = self.store.document(), self.store.tree
+        if document is None or not self.store.replica.writable:
+            return unknown
+        certificate = tree.read(first_start.certificate_paths(query.node)[0])
+        known = certificate is not None and certificate_authority.fingerprint(certificate) == query.fingerprint
+        listed = document.node(query.node)
+        stored = tree.read(tombstone.stone_path(query.node))
+        stone = tombstone.read(stored) if stored is not None else None
+        if stone is None or not (stone.reinstated or was_removed(tree, query.node)):
+            if listed is None or listed.node_id != request.node_id or not known:
+                return unknown
+            key = self.keys.corosync()
+            check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), self.seen)
+            return _admission(document, key)
+        if not hmac.compare_digest(stone.fingerprint, query.fingerprint) or stone.node_id != request.node_id:
+            return unknown
+        if listed is None:
+            return MembershipStatus(removed=Removal(stone.time_s, stone.user))
+        if not stone.reinstated or not known:
+            return unknown
+        _check_knew_a_key(tree, self.keys.corosync(), request, self.seen)
+        return _admission(document, tree.read(tombstone.KEY) or self.keys.corosync())
+
+
+def _admission(document: Document, key: bytes) -> MembershipStatus:
+    """Uses the configuration in effect, because the committed file may be damaged."""
+    return MembershipStatus(admission=Admission(read_text(document.source).text, key.decode("latin-1")))
+
+
+def _check_knew_a_key(tree: Tree, current: bytes, request: PeerStanding, seen: ReplayCache) -> None:
+    """Accepts the current key and earlier ones: a removal may be undone before the rotation, and a node may have missed
+    several rotations. Raises Unauthenticated, Busy."""
+    proof, now_s = request.proof.reveal(), time.time()
+    former = tree.read(tombstone.KEY_FORMER)
+    for key in (*([former] if former is not None else []), *tombstone.older_keys(tree.read(tombstone.KEY_OLDER))):
+        with contextlib.suppress(Unauthenticated):
+            check_proof(key, proof, request.node_id, request.body, now_s, seen)
+            return
+    check_proof(current, proof, request.node_id, request.body, now_s, seen)
+
+
+def _read_query(body: bytes) -> Query:
+    try:
+        query = msgspec.json.decode(body, type=Query)
+    except msgspec.DecodeError as error:
+        raise InvalidInput("The membership query is malformed.") from error
+    names.node_name(query.node)
+    return query
