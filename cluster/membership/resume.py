@@ -12,7 +12,7 @@ from cluster.errors import QuireError
 from cluster.membership import create
 from cluster.membership.host import Host
 from cluster.membership.join import workflow as join
-from cluster.membership.join.member import Peers
+from cluster.membership.join.peer import Peers
 from cluster.membership.removal import leave
 from cluster.membership.rename import workflow as rename
 from cluster.membership.workflow.journal import Journal, Record

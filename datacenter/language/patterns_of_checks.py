@@ -153,7 +153,7 @@ WHYS = (
     _("Leftover files could reconnect this node to its previous cluster."),
 )
 
-# --- asking the cluster's side (`cluster/membership/preflight/mutual.py`)
+# --- asking the cluster's side (`cluster/membership/join/preflight.py`)
 PEERS = (
     _("The checks on the cluster's nodes were skipped."),
     _("{address} is a member of {name} and accepted the credentials."),

@@ -9,7 +9,7 @@ import pytest
 from cluster.errors import PeerRefused
 from cluster.health.survey import Way
 from cluster.membership.join.plan import plan_join
-from cluster.membership.preflight.mutual import check_create, check_join
+from cluster.membership.join.preflight import check_create, check_join
 from cluster.membership.preflight.surveyor import Measured
 from cluster.membership.workflow.clock import SystemClock
 from cluster.model import Link

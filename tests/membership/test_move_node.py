@@ -9,8 +9,8 @@ import pytest
 from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum, Unavailable
 from cluster.membership.links.move_node import Move, move_node, plan_move
-from cluster.membership.links.own_addresses import lost_addresses
 from cluster.membership.links.plan import LinkWish, plan_links
+from cluster.membership.preflight.own_addresses import lost_addresses
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.undo import removed_nodes, undo_removal
 from cluster.model import Link, Node

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
 from cluster.errors import PeerRefused
-from cluster.membership.join.member import Peers, PeerSession
+from cluster.membership.join.peer import Peers, PeerSession
 from cluster.membership.join.plan import PEER_USER, JoinPlan
 from cluster.membership.workflow.clock import Clock
 from cluster.secret import Secret

@@ -20,12 +20,12 @@ from cluster.health import preflight as judge
 from cluster.membership import waiting
 from cluster.membership.create import engine_word, local_undo_steps
 from cluster.membership.host import Host
-from cluster.membership.join import answer as join_answer
 from cluster.membership.join import guests as join_guests
 from cluster.membership.join import import_content
+from cluster.membership.join import peer_response as join_answer
 from cluster.membership.join.import_plan import Taken, plan_import
 from cluster.membership.join.link_choice import chosen_links
-from cluster.membership.join.member import ANSWER_S, Peers, PeerSession, answered
+from cluster.membership.join.peer import ANSWER_S, Peers, PeerSession, answered
 from cluster.membership.join.plan import JoinPlan
 from cluster.membership.join.token_session import signed_in
 from cluster.membership.join.undo import Joined, JoinMemory

@@ -16,7 +16,7 @@ from cluster.corosync import conf
 from cluster.errors import Conflict
 from cluster.health.findings import Finding, Fix
 from cluster.membership.host import Host
-from cluster.membership.links.own_addresses import lost_addresses
+from cluster.membership.preflight.own_addresses import lost_addresses
 from cluster.membership.references import guests_in
 from cluster.membership.workflow.steps import Run
 from cluster.message import Message

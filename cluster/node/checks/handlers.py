@@ -15,14 +15,14 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.health.findings import Finding
 from cluster.health.survey import SurveyResult
 from cluster.membership.host import Host
-from cluster.membership.preflight.mutual import Joiner, check_create, check_join
+from cluster.membership.join.preflight import Joiner, check_create, check_join
 from cluster.membership.preflight.surveyor import NONCE_BYTES
 from cluster.membership.workflow.clock import SystemClock
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.node_check import NodeCheck
-from cluster.node.checks.running import Checks, Tell
+from cluster.node.checks.runner import Checks, Tell
 from cluster.node.checks.surveys import Surveys
 from cluster.node.checks.verification import Verification, rows
 from cluster.node.dispatch import handles

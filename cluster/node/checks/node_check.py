@@ -12,8 +12,8 @@ from cluster.health.findings import Finding, finding
 from cluster.health.hosts.findings import merge
 from cluster.health.survey import UDP_PORT, NodeFacts, Way
 from cluster.membership.host import Host
+from cluster.membership.join.preflight import alone, ways_to_sites
 from cluster.membership.preflight.local import inspect_now
-from cluster.membership.preflight.mutual import alone, ways_to_sites
 from cluster.message import Message
 from cluster.node.checks import disk
 from cluster.node.checks.host_checks import HostChecks

@@ -18,7 +18,7 @@ import msgspec
 
 from cluster.errors import Busy
 from cluster.health.survey import UDP_PORT, MemberSurvey, SurveyResult, Way
-from cluster.membership.preflight.mutual import Joiner
+from cluster.membership.join.preflight import Joiner
 from cluster.membership.preflight.surveyor import NAMES_MAX
 from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
 from cluster.node.checks.surveyor import NodeSurveyor

@@ -10,7 +10,7 @@ import ipaddress
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from cluster.membership.links.own_addresses import lost_addresses
+from cluster.membership.preflight.own_addresses import lost_addresses
 from cluster.message import Message
 from cluster.model import HostNote
 from cluster.node.host.interfaces import local_addresses, local_networks

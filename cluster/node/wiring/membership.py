@@ -8,7 +8,7 @@ from cluster.node.checks.handlers import CheckHandlers
 from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.host_facts import HostCollector, HostFiles
 from cluster.node.checks.node_check import NodeCheck
-from cluster.node.checks.running import Checks
+from cluster.node.checks.runner import Checks
 from cluster.node.checks.surveyor import NodeSurveyor
 from cluster.node.checks.surveys import Surveys
 from cluster.node.checks.verification import Verification

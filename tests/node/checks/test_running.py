@@ -8,7 +8,7 @@ import pytest
 
 from cluster.errors import Busy, NotFound, Unavailable
 from cluster.health.findings import Finding
-from cluster.node.checks.running import KEPT_MAX, RUNNING_MAX, Checks
+from cluster.node.checks.runner import KEPT_MAX, RUNNING_MAX, Checks
 
 FINE = Finding("udp", "ok", "It passes.")
 

@@ -21,9 +21,9 @@ from cluster.health import preflight as judge
 from cluster.health.findings import Finding, finding
 from cluster.health.survey import UDP_PORT, Listed, MemberSurvey, NodeFacts, SurveyResult, Wanted, Way
 from cluster.membership.host import Host
-from cluster.membership.join import answer as join_answer
+from cluster.membership.join import peer_response as join_answer
 from cluster.membership.join.link_choice import chosen_links
-from cluster.membership.join.member import Peers, PeerSession
+from cluster.membership.join.peer import Peers, PeerSession
 from cluster.membership.join.plan import JoinPlan
 from cluster.membership.join.token_session import PREFLIGHT, signed_in
 from cluster.membership.preflight import local as preflight

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
 from cluster.errors import PeerRefused
-from cluster.membership.join import answer as join_answer
+from cluster.membership.join import peer_response as join_answer
 from cluster.membership.workflow.steps import Run
 from cluster.secret import Secret
 
