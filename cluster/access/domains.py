@@ -15,6 +15,7 @@ from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.formats import sections
 from cluster.formats.key_values import read_property_string
 from cluster.formats.sections import Section, is_true
+from cluster.message import Message
 
 PATH = "domains.cfg"
 BUILT_IN = {"pam": "Linux PAM standard authentication", "pve": "Quire authentication server"}
@@ -108,6 +109,12 @@ def _written(realm: Section) -> Section:
     return Section(realm.kind, realm.name, {**realm.properties, **escaped})
 
 
+def find(realms: Mapping[str, Section], name: str) -> Section:
+    if name not in realms:
+        raise NotFound(Message("Realm {realm} does not exist.", realm=name[: names.REALM_LENGTH_MAX]))
+    return realms[name]
+
+
 def add(realms: dict[str, Section], kind: str, name: str, given: Mapping[str, str]) -> None:
     """Raises InvalidInput, Conflict."""
     if not names.is_realm(name):
@@ -124,9 +131,7 @@ def add(realms: dict[str, Section], kind: str, name: str, given: Mapping[str, st
 
 def change(realms: dict[str, Section], name: str, given: Mapping[str, str], delete: tuple[str, ...]) -> None:
     """Set and take away keys. Raises NotFound, InvalidInput naming the key."""
-    section = realms.get(name)
-    if section is None:
-        raise NotFound(f"There is no realm {name}.")
+    section = find(realms, name)
     settings = KEYS.get(section.kind, ())
     wrong = {key: "is no setting of such a realm" for key in given if key not in settings}
     wrong.update(
@@ -151,5 +156,5 @@ def remove(realms: dict[str, Section], name: str) -> None:
     """Raises NotFound, Conflict for those that are always there."""
     if name in BUILT_IN:
         raise Conflict(f"The realm {name} is always there.")
-    if realms.pop(name, None) is None:
-        raise NotFound(f"There is no realm {name}.")
+    find(realms, name)
+    del realms[name]

@@ -1,27 +1,31 @@
-"""`priv/sessions.cfg`: who signed in from where, and which tickets are good no more before their time.
+"""`priv/sessions.cfg`: the active sessions, and the tickets that were revoked before they expired.
 
-A session begins with a password and goes on with every renewal of its ticket; its ticket is known by user and second
-of issue, which is all a ticket says. What is not in the list is no worse for it: a node that could not write still lets
-people in, and only what was ended is refused. Times are Unix seconds, whole.
+A ticket is identified by its user and the second of its issue. A ticket that is not listed is still valid, because a
+read-only node lets users sign in too. Times are Unix timestamps.
 """
 
 from __future__ import annotations
 
 import json
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, TypedDict
 
 PATH = "priv/sessions.cfg"
 PER_USER_MAX = 50
 SESSIONS_MAX = 2000
 
-Entry = dict[str, Any]
+
+class Entry(TypedDict):
+    user: str
+    started: int
+    address: str
+    node: str
+    issued: int
 
 
 @dataclass(slots=True)
 class Sessions:
-    """`of`: id → {user, started, address, node, issued}; `ended`: user → tickets of this second and before are dead,
-    `ended_tickets`: user → the seconds of single ones."""
+    """Revoked are a user's tickets issued up to the time in `ended`, and those issued at a time in `ended_tickets`."""
 
     of: dict[str, Entry] = field(default_factory=dict)
     ended: dict[str, int] = field(default_factory=dict)
@@ -33,7 +37,7 @@ class Sessions:
         for _, oldest in own[: max(0, len(own) - PER_USER_MAX)]:
             del self.of[oldest]
         while len(self.of) > SESSIONS_MAX:
-            del self.of[min(self.of, key=lambda each: int(self.of[each]["issued"]))]
+            del self.of[min(self.of, key=lambda each: self.of[each]["issued"])]
 
     def renew(self, user: str, former_s: int, issued_s: int) -> None:
         found = self.find(user, former_s)
@@ -45,7 +49,7 @@ class Sessions:
         return next((each for each, one in self.of.items() if (one["user"], one["issued"]) == (user, issued_s)), None)
 
     def end(self, session_id: str) -> bool:
-        """→ was there such a session?"""
+        """Returns whether the session existed."""
         found = self.of.pop(session_id, None)
         if found is None:
             return False
@@ -67,7 +71,7 @@ class Sessions:
         return issued_s <= self.ended.get(user, -1) or issued_s in self.ended_tickets.get(user, ())
 
     def prune(self, before_s: int) -> None:
-        """Forget what tickets issued before `before_s`, which have ended by themselves, were about."""
+        """Drops the entries of tickets issued before `before_s`, which have expired."""
         self.of = {each: one for each, one in self.of.items() if one["issued"] >= before_s}
         self.ended = {user: at for user, at in self.ended.items() if at >= before_s}
         kept = {user: [at for at in tickets if at >= before_s] for user, tickets in self.ended_tickets.items()}
@@ -75,7 +79,7 @@ class Sessions:
 
 
 def parse(data: bytes) -> Sessions:
-    """What cannot be read is nothing: a damaged file must lock nobody out."""
+    """A damaged file reads as empty, so that it cannot lock users out."""
     try:
         content = json.loads(data) if data.strip() else {}
         of = {str(each): _entry(one) for each, one in content.get("sessions", {}).items()}
@@ -91,6 +95,6 @@ def render(sessions: Sessions) -> bytes:
     return json.dumps(content, separators=(",", ":"), sort_keys=True).encode()
 
 
-def _entry(one: Entry) -> Entry:
-    texts = {key: str(one[key]) for key in ("user", "address", "node")}
-    return {**texts, **{key: int(one[key]) for key in ("started", "issued")}}
+def _entry(one: dict[str, Any]) -> Entry:
+    user, address, node = (str(one[key]) for key in ("user", "address", "node"))
+    return Entry(user=user, started=int(one["started"]), address=address, node=node, issued=int(one["issued"]))

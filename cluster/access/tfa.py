@@ -60,19 +60,6 @@ class SecondFactors:
         if UNREAD in user:
             yield UNREAD, {"id": UNREAD, "description": "could not be read"}
 
-    def described(self, name: str) -> list[Entry]:
-        """Entries as clients see them: no secret among it."""
-        return [
-            {
-                "id": str(entry.get("id", "")),
-                "type": kind,
-                "description": str(entry.get("description") or ""),
-                "created": int(entry.get("created") or 0),
-                "enable": bool(entry.get("enable", True)),
-            }
-            for kind, entry in self.entries(name)
-        ]
-
     def find(self, name: str, entry_id: str) -> tuple[str, Entry]:
         """Raises NotFound."""
         for kind, entry in self.entries(name):

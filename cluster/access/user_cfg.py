@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from typing import Literal
 
 from cluster.access import names, text
 from cluster.access.privileges import BUILT_IN, PRIVILEGES
@@ -290,6 +291,5 @@ def _acls(config: UserConfig) -> Iterator[str]:
             yield _line("acl", str(int(propagate)), path, ",".join(sorted(subjects)), same)
 
 
-def kind_of(subject: str) -> str:
-    """group, token or user: as lists of access are told."""
+def kind_of(subject: str) -> Literal["user", "group", "token"]:
     return "group" if subject.startswith("@") else "token" if "!" in subject else "user"

@@ -1,70 +1,143 @@
-"""Requests about users, groups, roles, rights, realms, tokens, second factors and sessions: typed as in `requests.py`.
+"""Requests about users, API tokens, groups, roles and ACLs.
 
-`user` is who asks: a user, or a token `user@realm!name`. The daemon checks for itself what that user may
-(`cluster/node/access/needs.py`), whatever the site has checked before. Fields are named as in the REST API, dashes
-being underscores; results are those of the reference §8.6. All raise Forbidden, and changes Conflict, NotFound,
-InvalidInput, NoQuorum, OutcomeUnknown as it applies.
+`user` is the caller: a user, or a token `user@realm!name`. Fields are named as in the REST API. `confirmation_password`
+is the caller's own password, and `in_browser` is set if the request comes from a browser session.
 """
 
 from __future__ import annotations
 
+from typing import Annotated, Literal, NotRequired, TypedDict
+
+from msgspec import Meta
+
 from cluster.control.request import Request
 from cluster.secret import Secret
 
-# --- who asks, and what they may ----------------------------------------------------------------------------------
+Flag = Literal[0, 1]
+Privileges = dict[str, Flag]  # 1 if the privilege propagates
+FactorLocks = TypedDict("FactorLocks", {"totp-locked": Flag, "tfa-locked-until": int}, total=False)
+NewSecret = TypedDict("NewSecret", {"full-tokenid": str, "value": str}, total=False)
 
 
-class CheckToken(Request, tag="access.check-token"):
-    """`user@realm!name=value`, as it stands in the header → {username: "user@realm!name"}. Raises Unauthenticated."""
+def flag(value: object) -> Flag:
+    return 1 if value else 0
+
+
+class Identity(TypedDict):
+    username: str
+
+
+class AclRow(TypedDict):
+    path: str
+    type: Literal["user", "group", "token"]
+    ugid: str
+    roleid: str
+    propagate: Flag
+
+
+class PathPrivileges(TypedDict):
+    paths: list[str]  # thousands of guests in one pool are one row
+    privs: Privileges
+
+
+class ReasonRow(TypedDict):
+    path: str
+    privs: Privileges
+    grants: list[AclRow]
+
+
+class TokenInfo(TypedDict):
+    expire: int
+    privsep: Flag
+    comment: NotRequired[str]
+
+
+class TokenRow(TokenInfo):
+    tokenid: str
+
+
+class TokenChanged(TokenInfo, NewSecret):
+    """Includes the token's ID and secret only if the secret was regenerated."""
+
+
+TokenMade = TypedDict("TokenMade", {"full-tokenid": str, "info": TokenInfo, "value": str})
+
+
+class UserFacts(TypedDict):
+    enable: Flag
+    expire: Annotated[int, Meta(description="Expiration time as a Unix timestamp; 0 means no expiration.")]
+    firstname: NotRequired[str]
+    lastname: NotRequired[str]
+    email: NotRequired[str]
+    comment: NotRequired[str]
+    keys: NotRequired[str]
+
+
+UserDetails = TypedDict("UserDetails", {"realm-type": str, "groups": str, "tokens": list[TokenRow]}, total=False)
+
+
+class UserRow(UserFacts, UserDetails, FactorLocks):
+    userid: str
+
+
+class UserShown(UserFacts):
+    groups: list[str]
+    tokens: dict[str, TokenInfo]
+
+
+class GroupRow(TypedDict):
+    groupid: str
+    comment: NotRequired[str]
+    users: str
+
+
+class GroupShown(TypedDict):
+    comment: NotRequired[str]
+    members: list[str]
+
+
+class RoleRow(TypedDict):
+    roleid: str
+    privs: str
+    special: Flag
+
+
+class CheckToken(Request[Identity], tag="access.check-token"):
+    """`token` is `user@realm!name=value`, as in the Authorization header."""
 
     token: Secret
 
 
-class HeldRights(Request, tag="access.held"):
-    """→ {privilege: 1 where it holds below as well, else 0} of `user` on `path`; empty for who may nothing."""
-
+class HeldRights(Request[Privileges], tag="access.held"):
     user: str
     path: str
 
 
-class Permissions(Request, tag="access.permissions"):
-    """→ [{paths, privs: {privilege: propagate}}] of `userid` (default: who asks), on `path` or wherever it may differ.
-    Thousands of guests in one pool are one row."""
+class Permissions(Request[list[PathPrivileges]], tag="access.permissions"):
+    """The privileges of `userid` (default: the caller) on `path`, or on every path where they can differ."""
 
     user: str
     userid: str | None = None
     path: str | None = None
 
 
-class PermissionReasons(Request, tag="access.reasons"):
-    """→ [{path, privs: {privilege: propagate}, grants: [{path, type, ugid, roleid, propagate}]}] of `userid` (default:
-    who asks), wherever it may something: why it may. A token with rights of its own has the grants of itself."""
-
+class PermissionReasons(Request[list[ReasonRow]], tag="access.reasons"):
     user: str
     userid: str | None = None
 
 
-# --- users --------------------------------------------------------------------------------------------------------
-
-
-class UserList(Request, tag="access.users"):
-    """→ [{userid, enable, expire, firstname, …, realm-type, and with `full` groups, tokens}]: those one may see."""
-
+class UserList(Request[list[UserRow]], tag="access.users"):
     user: str
     enabled: bool | None = None
     full: bool = False
 
 
-class UserShow(Request, tag="access.user"):
-    """→ {enable, expire, …, groups: [str], tokens: {name: {…}}}"""
-
+class UserShow(Request[UserShown], tag="access.user"):
     user: str
     userid: str
 
 
-class UserAdd(Request, tag="access.user-add"):
-    """→ null. `password` only in the realm pve."""
-
+class UserAdd(Request[None], tag="access.user-add"):
     user: str
     userid: str
     password: Secret | None = None
@@ -78,9 +151,7 @@ class UserAdd(Request, tag="access.user-add"):
     groups: list[str] = []
 
 
-class UserChange(Request, tag="access.user-change"):
-    """→ null. What is None stays as it is."""
-
+class UserChange(Request[None], tag="access.user-change"):
     user: str
     userid: str
     enable: bool | None = None
@@ -94,17 +165,12 @@ class UserChange(Request, tag="access.user-change"):
     append: bool = False
 
 
-class UserRemove(Request, tag="access.user-remove"):
-    """→ null. With password, tokens, second factors, memberships and rights; its sessions end."""
-
+class UserRemove(Request[None], tag="access.user-remove"):
     user: str
     userid: str
 
 
-class PasswordChange(Request, tag="access.password"):
-    """→ null. `confirmation_password` is that of who asks, needed unless root@pam asks by a program. Ends sessions of
-    `userid`. `in_browser`, here and elsewhere: it is a browser's session that asks."""
-
+class PasswordChange(Request[None], tag="access.password"):
     user: str
     userid: str
     password: Secret
@@ -113,28 +179,18 @@ class PasswordChange(Request, tag="access.password"):
     in_browser: bool = False
 
 
-# --- tokens -------------------------------------------------------------------------------------------------------
-
-
-class TokenList(Request, tag="access.tokens"):
-    """→ [{tokenid, expire, privsep, comment?}]"""
-
+class TokenList(Request[list[TokenRow]], tag="access.tokens"):
     user: str
     userid: str
 
 
-class TokenShow(Request, tag="access.token"):
-    """→ {expire, privsep, comment?}"""
-
+class TokenShow(Request[TokenInfo], tag="access.token"):
     user: str
     userid: str
     tokenid: str
 
 
-class TokenAdd(Request, tag="access.token-add"):
-    """→ {full-tokenid, info: {…}, value}: the value is shown this once and never again. A browser's session confirms it
-    with the asker's own password."""
-
+class TokenAdd(Request[TokenMade], tag="access.token-add"):
     user: str
     userid: str
     tokenid: str
@@ -146,10 +202,7 @@ class TokenAdd(Request, tag="access.token-add"):
     in_browser: bool = False
 
 
-class TokenChange(Request, tag="access.token-change"):
-    """→ {expire, privsep, comment?}, and with `regenerate` full-tokenid, value. `delete` knows only `comment`.
-    Confirmed as TokenAdd is."""
-
+class TokenChange(Request[TokenChanged], tag="access.token-change"):
     user: str
     userid: str
     tokenid: str
@@ -163,98 +216,71 @@ class TokenChange(Request, tag="access.token-change"):
     in_browser: bool = False
 
 
-class TokenRemove(Request, tag="access.token-remove"):
-    """→ null"""
-
+class TokenRemove(Request[None], tag="access.token-remove"):
     user: str
     userid: str
     tokenid: str
 
 
-# --- groups, roles, rights ----------------------------------------------------------------------------------------
-
-
-class GroupList(Request, tag="access.groups"):
-    """→ [{groupid, comment?, users: "a,b"}]: those who asks may see."""
-
+class GroupList(Request[list[GroupRow]], tag="access.groups"):
     user: str
 
 
-class GroupShow(Request, tag="access.group"):
-    """→ {comment?, members: [str]}"""
-
+class GroupShow(Request[GroupShown], tag="access.group"):
     user: str
     groupid: str
 
 
-class GroupAdd(Request, tag="access.group-add"):
-    """→ null"""
-
+class GroupAdd(Request[None], tag="access.group-add"):
     user: str
     groupid: str
     comment: str = ""
 
 
-class GroupChange(Request, tag="access.group-change"):
-    """→ null"""
-
+class GroupChange(Request[None], tag="access.group-change"):
     user: str
     groupid: str
     comment: str | None = None
 
 
-class GroupRemove(Request, tag="access.group-remove"):
-    """→ null. With its rights."""
-
+class GroupRemove(Request[None], tag="access.group-remove"):
     user: str
     groupid: str
 
 
-class RoleList(Request, tag="access.roles"):
-    """→ [{roleid, privs: "a,b", special: 0 or 1}]"""
-
+class RoleList(Request[list[RoleRow]], tag="access.roles"):
     user: str
 
 
-class RoleShow(Request, tag="access.role"):
-    """→ {privilege: 1}"""
-
+class RoleShow(Request[Privileges], tag="access.role"):
     user: str
     roleid: str
 
 
-class RoleAdd(Request, tag="access.role-add"):
-    """→ null"""
-
+class RoleAdd(Request[None], tag="access.role-add"):
     user: str
     roleid: str
     privs: list[str] = []
 
 
-class RoleChange(Request, tag="access.role-change"):
-    """→ null"""
-
+class RoleChange(Request[None], tag="access.role-change"):
     user: str
     roleid: str
     privs: list[str]
     append: bool = False
 
 
-class RoleRemove(Request, tag="access.role-remove"):
-    """→ null. Raises Conflict while it is in use."""
-
+class RoleRemove(Request[None], tag="access.role-remove"):
     user: str
     roleid: str
 
 
-class AclList(Request, tag="access.acl"):
-    """→ [{path, type, ugid, roleid, propagate}]: those who asks may see."""
-
+class AclList(Request[list[AclRow]], tag="access.acl"):
     user: str
 
 
-class AclChange(Request, tag="access.acl-change"):
-    """→ null. Gives `roles` on `path` to users, groups (without @) or tokens, or with `delete` takes them away."""
+class AclChange(Request[None], tag="access.acl-change"):
+    """Grants `roles` on `path`, or revokes them if `delete` is set. Groups are named without the @."""
 
     user: str
     path: str

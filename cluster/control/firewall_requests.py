@@ -1,31 +1,96 @@
-"""Requests about firewalls. A `place` is /, /nodes/NAME or /vms/ID. The last three are of the node asked."""
+"""Requests about firewalls. A `place` is /, /nodes/NAME or /vms/ID."""
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Literal, NotRequired, TypedDict
 
 from cluster.control.request import Request
 
 Part = Literal["options", "rules", "aliases", "sets", "entries", "groups"]
+ConfigRow = dict[str, str | dict[str, str]]  # a row that cannot be applied has `errors`, by field
 
 
-class ReadFirewall(Request, tag="firewall"):
-    """→ {options, holds, rules, aliases, sets, groups, notes, digest}, as `cluster/firewall/file.py` has them. `holds`
-    are the options with their defaults; a row that is not applied has `errors` by field."""
+class ConfigSection(TypedDict):
+    comment: str
+    rows: list[ConfigRow]
 
+
+class FirewallConfig(TypedDict):
+    options: dict[str, str]
+    holds: dict[str, str]  # the effective options, with defaults
+    rules: list[ConfigRow]
+    aliases: list[ConfigRow]
+    sets: dict[str, ConfigSection]
+    groups: dict[str, ConfigSection]
+    comments: list[str]
+    notes: list[str]
+    digest: str
+
+
+class SharedNames(TypedDict):
+    """The names that any rule can refer to, each with its comment."""
+
+    macros: dict[str, str]
+    aliases: dict[str, str]
+    groups: dict[str, str]
+    sets: dict[str, str]
+    digest: str
+
+
+class PendingChange(TypedDict):
+    place: str
+    until: int
+
+
+class FilterResult(TypedDict):
+    at: str
+    way: str
+    verdict: str
+    why: str
+    rule: str
+
+
+class Reachability(TypedDict):
+    verdict: str
+    steps: list[FilterResult]
+    source: str
+    dest: str
+    dport: int
+    node: str  # this and `vmid` are the sender's
+    vmid: int
+
+
+class FirewallState(TypedDict):
+    state: Literal["on", "off", "pretended", "failed"]
+    problem: str
+    local_network: str
+
+
+class LoggedPacket(TypedDict):
+    time: int
+    vmid: int  # 0 for the node itself
+    level: int
+    way: str
+    verdict: str
+    source: str
+    dest: str
+    proto: str
+    sport: NotRequired[int]
+    dport: NotRequired[int]
+
+
+class ReadFirewall(Request[FirewallConfig], tag="firewall"):
     place: str
     user: str = "root@pam"
 
 
-class FirewallNames(Request, tag="firewall.names"):
-    """→ {macros, groups, sets, aliases: {name: comment}, digest}: what every rule may name."""
-
+class FirewallNames(Request[SharedNames], tag="firewall.names"):
     user: str = "root@pam"
 
 
-class ChangeFirewall(Request, tag="firewall.change"):
-    """→ null. `item` is a position, a name or an address, in the group or set `section`. With `trial_s` the change
-    goes again unless it is kept. One that would shut `address` out is refused."""
+class ChangeFirewall(Request[None], tag="firewall.change"):
+    """`item` is a position, a name or an address, in the group or set `section`. With `trial_s`, the change is reverted
+    unless it is confirmed. A change that would lock out `address` is refused."""
 
     place: str
     part: Part
@@ -39,23 +104,17 @@ class ChangeFirewall(Request, tag="firewall.change"):
     user: str = "root@pam"
 
 
-class FirewallTrials(Request, tag="firewall.trials"):
-    """→ [{place, until}], of those that `user` may read."""
-
+class FirewallTrials(Request[list[PendingChange]], tag="firewall.trials"):
     user: str = "root@pam"
 
 
-class EndFirewallTrial(Request, tag="firewall.end-trial"):
-    """→ null. Raises NotFound, and Conflict for keeping what is not in force on this node."""
-
+class EndFirewallTrial(Request[None], tag="firewall.end-trial"):
     place: str
     keep: bool
     user: str = "root@pam"
 
 
-class ExplainReach(Request, tag="firewall.reach"):
-    """→ {verdict, steps: [{at, way, verdict, why, rule}], source, dest, dport; node and vmid of the sender}."""
-
+class ExplainReach(Request[Reachability], tag="firewall.reach"):
     sender: str
     receiver: str
     proto: str = "tcp"
@@ -63,8 +122,8 @@ class ExplainReach(Request, tag="firewall.reach"):
     user: str = "root@pam"
 
 
-class TryReach(Request, tag="firewall.try"):
-    """→ open, refused, silent or unreachable: a TCP connection from this node, or from one of its containers."""
+class TryReach(Request[str], tag="firewall.try"):
+    """Tests a TCP connection from this node or one of its containers: open, refused, silent or unreachable."""
 
     dest: str
     dport: int
@@ -72,14 +131,12 @@ class TryReach(Request, tag="firewall.try"):
     user: str = "root@pam"
 
 
-class FirewallStatus(Request, tag="firewall.status"):
-    """→ {state: on|off|pretended|failed, problem, local_network}."""
-
+class FirewallStatus(Request[FirewallState], tag="firewall.status"):
     user: str = "root@pam"
 
 
-class FirewallLog(Request, tag="firewall.log"):
-    """→ this node's lines of `cluster/node/firewall/packet_log.py`, oldest first; with `vmid` that guest's."""
+class FirewallLog(Request[list[LoggedPacket]], tag="firewall.log"):
+    """The packets logged on this node, oldest first; with `vmid`, only that guest's."""
 
     vmid: int = 0
     user: str = "root@pam"

@@ -2,38 +2,99 @@
 
 from __future__ import annotations
 
+from typing import Literal, TypedDict
+
 from cluster.control.request import Request
 from cluster.secret import Secret
 
-
-class HostTime(Request, tag="host.time"):
-    """→ {time, localtime, timezone}: seconds since 1970, the same plus the zone's offset, and the zone's name."""
-
-
-class HostDns(Request, tag="host.dns"):
-    """→ {search?, dns1?, dns2?, dns3?}: what resolv.conf says."""
+_UnitStates = TypedDict("_UnitStates", {"active-state": str, "unit-state": str})
+_PublicKey = TypedDict("_PublicKey", {"public-key-type": str, "public-key-bits": int})
 
 
-class HostNames(Request, tag="host.names"):
-    """→ {data, digest}: /etc/hosts and its SHA-1."""
+class Clock(TypedDict):
+    time: int
+    localtime: int
+    timezone: str
 
 
-class HostServices(Request, tag="host.services"):
-    """→ [{name, service, desc, state, active-state, unit-state}]: the services a cluster leans on."""
+class Names(TypedDict):
+    data: str
+    digest: str
 
 
-class HostUpdates(Request, tag="host.updates"):
-    """→ [{Package, Title, Version, OldVersion, Origin, …}]: those that wait for a newer version. Raises Unavailable."""
+class Service(_UnitStates):
+    name: str
+    service: str
+    desc: str
+    state: Literal["running", "dead"]
 
 
-class HostVersions(Request, tag="host.versions"):
-    """→ [{Package, Version, OldVersion, CurrentState, …}]: those a cluster leans on. Raises Unavailable."""
+class PackageRow(TypedDict):
+    """A package. `Version` is the version that apt would install; `OldVersion` is the installed version."""
+
+    Package: str
+    Title: str
+    Description: str
+    Arch: str
+    Section: str
+    Priority: str
+    Origin: str
+    Version: str
+    OldVersion: str
 
 
-class HostJournal(Request, tag="host.journal"):
-    """→ {lines: [str], total, first, last}: the host's journal, oldest first; `since` and `until` are seconds since
-    1970. With `last` so many of the end; else from `start` on, at most `limit`. `first` and `last` of the answer are
-    cursors, to be given as `before` or `after` the next time. Raises Unavailable where none is kept."""
+class KernelPackage(TypedDict, total=False):
+    RunningKernel: str
+
+
+class InstalledPackage(PackageRow, KernelPackage):
+    CurrentState: Literal["Installed"]
+
+
+class JournalPage(TypedDict):
+    lines: list[str]
+    total: int
+    first: str  # the cursors of the first and the last line
+    last: str
+
+
+class Certificate(_PublicKey):
+    filename: str
+    subject: str
+    issuer: str
+    fingerprint: str
+    notbefore: int
+    notafter: int
+    san: list[str]
+    pem: str
+
+
+class HostTime(Request[Clock], tag="host.time"):
+    """The time and the time zone."""
+
+
+class HostDns(Request[dict[str, str]], tag="host.dns"):
+    """`search` and `dns1` to `dns3`, from resolv.conf."""
+
+
+class HostNames(Request[Names], tag="host.names"):
+    """/etc/hosts and its SHA-1."""
+
+
+class HostServices(Request[list[Service]], tag="host.services"):
+    """The services that the cluster depends on."""
+
+
+class HostUpdates(Request[list[PackageRow]], tag="host.updates"):
+    """The packages that can be upgraded."""
+
+
+class HostVersions(Request[list[InstalledPackage]], tag="host.versions"):
+    """The packages that the cluster depends on."""
+
+
+class HostJournal(Request[JournalPage], tag="host.journal"):
+    """Oldest first: the `last` lines, or up to `limit` lines from `start`. `after` and `before` are cursors."""
 
     start: int = 0
     limit: int = 50
@@ -46,14 +107,12 @@ class HostJournal(Request, tag="host.journal"):
     user: str = "root@pam"
 
 
-class NodeCertificates(Request, tag="node.certificates"):
-    """→ [{filename, subject, issuer, fingerprint, notbefore, notafter, san, public-key-type, public-key-bits, pem}]."""
+class NodeCertificates(Request[list[Certificate]], tag="node.certificates"):
+    """The cluster's CA certificate and this node's certificates."""
 
 
-class CustomCertificateSet(Request, tag="node.certificate-set"):
-    """→ a row as `NodeCertificates` has them. Serve this on the node's web port: PEM text, the node's own certificate
-    first. Without `key` that of the one before stays. Raises InvalidInput; Conflict without `force` where there is
-    one already."""
+class CustomCertificateSet(Request[Certificate], tag="node.certificate-set"):
+    """`certificates` is PEM, with the node's certificate first. Without `key`, the previous key is kept."""
 
     node: str
     certificates: str
@@ -62,12 +121,10 @@ class CustomCertificateSet(Request, tag="node.certificate-set"):
     user: str = "root@pam"
 
 
-class CustomCertificateRemove(Request, tag="node.certificate-remove"):
-    """→ null. Serve the cluster's own certificate again."""
-
+class CustomCertificateRemove(Request[None], tag="node.certificate-remove"):
     node: str
     user: str = "root@pam"
 
 
-class QdeviceStatus(Request, tag="cluster.qdevice"):
-    """→ {key: text}: what corosync-qdevice says of itself; {} where none runs."""
+class QdeviceStatus(Request[dict[str, str]], tag="cluster.qdevice"):
+    """The status of corosync-qdevice; empty if it is not running."""

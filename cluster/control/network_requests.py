@@ -2,17 +2,30 @@
 
 from __future__ import annotations
 
+from typing import NotRequired, TypedDict
+
+from cluster.control.access_requests import Flag
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 
 
-class BridgeList(Request, tag="bridges"):
-    """→ [{bridge, ports: [name], own: 0|1, until?}]: `own` ones are kept by this node, one with `until` is on trial."""
+class BridgeRow(TypedDict):
+    """A network bridge. `own` marks a bridge managed by Quire. If `until` is present, the bridge is pending
+    confirmation until that time. `nat` marks a bridge that is private to its node."""
 
+    bridge: str
+    ports: list[str]
+    own: Flag
+    nat: NotRequired[Flag]
+    until: NotRequired[int]
+
+
+class BridgeList(Request[list[BridgeRow]], tag="bridges"):
     user: str
 
 
-class BridgeMake(Request, tag="bridge.make"):
-    """→ {upid}: it is there, and goes again unless confirmed in time. Raises InvalidInput, Conflict, Unavailable."""
+class BridgeMake(Request[TaskStarted], tag="bridge.make"):
+    """Creates the bridge at once. The task reverts it unless it is confirmed within `confirm_s`."""
 
     user: str
     bridge: str
@@ -20,15 +33,11 @@ class BridgeMake(Request, tag="bridge.make"):
     confirm_s: int
 
 
-class BridgeConfirm(Request, tag="bridge.confirm"):
-    """→ null. Raises NotFound."""
-
+class BridgeConfirm(Request[None], tag="bridge.confirm"):
     user: str
     bridge: str
 
 
-class BridgeRemove(Request, tag="bridge.remove"):
-    """→ null. Raises NotFound, and Conflict while machines are on it."""
-
+class BridgeRemove(Request[None], tag="bridge.remove"):
     user: str
     bridge: str

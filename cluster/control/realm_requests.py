@@ -1,24 +1,35 @@
-"""Requests about realms; `access_requests.py`, whose manner holds here too, names them as well."""
+"""Requests about authentication realms. The conventions of `access_requests.py` apply."""
 
 from __future__ import annotations
 
+from typing import NotRequired, TypedDict
+
+from cluster.control.access_requests import Flag
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
+from cluster.control.session_requests import TicketRow
 from cluster.secret import Secret
 
 
-class RealmList(Request, tag="access.domains"):
-    """→ [{realm, type, comment?, default?, tfa?}]: for everybody, signed in or not."""
+class RealmRow(TypedDict):
+    realm: str
+    type: str
+    comment: NotRequired[str]
+    default: NotRequired[Flag]
+    tfa: NotRequired[str]
 
 
-class RealmShow(Request, tag="access.domain"):
-    """→ {type, every key …, digest}"""
+class RealmList(Request[list[RealmRow]], tag="access.domains"):
+    """Needs no sign-in."""
 
+
+class RealmShow(Request[dict[str, str | int]], tag="access.domain"):
     user: str
     realm: str
 
 
-class RealmAdd(Request, tag="access.domain-add"):
-    """→ null. `settings` are the keys of the realm's kind; `password` is the realm's own, for its bind."""
+class RealmAdd(Request[None], tag="access.domain-add"):
+    """`password` is the realm's bind password."""
 
     user: str
     realm: str
@@ -27,9 +38,7 @@ class RealmAdd(Request, tag="access.domain-add"):
     password: Secret | None = None
 
 
-class RealmChange(Request, tag="access.domain-change"):
-    """→ null. Raises Conflict when the file's digest is another than `digest`."""
-
+class RealmChange(Request[None], tag="access.domain-change"):
     user: str
     realm: str
     settings: dict[str, str] = {}
@@ -38,16 +47,15 @@ class RealmChange(Request, tag="access.domain-change"):
     password: Secret | None = None
 
 
-class RealmRemove(Request, tag="access.domain-remove"):
-    """→ null. Its users stay, and can sign in no more."""
+class RealmRemove(Request[None], tag="access.domain-remove"):
+    """The realm's users remain, but can no longer sign in."""
 
     user: str
     realm: str
 
 
-class RealmSync(Request, tag="access.domain-sync"):
-    """→ {upid}: users and groups of the realm's directory are taken over, or with `trial` only named. `options` are
-    scope, remove-vanished, enable-new, full and purge as the API has them; what is not there is as the realm says."""
+class RealmSync(Request[TaskStarted], tag="access.domain-sync"):
+    """Imports users and groups from the realm's directory server. `trial` only logs the changes."""
 
     user: str
     realm: str
@@ -55,17 +63,15 @@ class RealmSync(Request, tag="access.domain-sync"):
     trial: bool = False
 
 
-class OpenIdAddress(Request, tag="access.openid-address"):
-    """→ the provider's address to send the browser to, with the `state` that has to come back. Raises NotFound,
-    InvalidInput, Unavailable."""
+class OpenIdAddress(Request[str], tag="access.openid-address"):
+    """Returns the provider's authorization URL."""
 
     realm: str
     redirect_url: str
 
 
-class OpenIdLogin(Request, tag="access.openid-login"):
-    """`state` and `code` as the provider's answer brought them to `redirect_url` → as Login. A realm that makes users
-    makes who comes for the first time. Raises Unauthenticated, Unavailable."""
+class OpenIdLogin(Request[TicketRow], tag="access.openid-login"):
+    """`state` and `code` are those that the provider sent to `redirect_url`."""
 
     state: str
     code: str

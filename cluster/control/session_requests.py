@@ -1,32 +1,89 @@
-"""Requests about sessions and second factors; `access_requests.py`, whose manner holds here too, names them as well."""
+"""Requests about sign-in, sessions and second factors. The conventions of `access_requests.py` apply."""
 
 from __future__ import annotations
 
+from typing import Literal, TypedDict
+
+from cluster.control.access_requests import FactorLocks, Flag, Identity
 from cluster.control.request import Request
 from cluster.secret import Secret
 
-# --- sessions -----------------------------------------------------------------------------------------------------
+
+class TicketRow(Identity, total=False):
+    """The sign-in result. No ticket is returned if the request only verifies privileges."""
+
+    ticket: str
+    CSRFPreventionToken: str
+    cap: dict[str, dict[str, Flag]]
+    NeedTFA: Literal[1]
+    clustername: str
 
 
-class SessionList(Request, tag="access.sessions"):
-    """→ [{id, user, started, address, node, issued, current: 0 or 1}] of `userid` (default: who asks), newest first.
-    `ticket` is the asker's, to tell which is the current one."""
+class ValidTicket(Identity):
+    issued_s: int
+
+
+class SessionRow(TypedDict):
+    id: str
+    user: str
+    started: int
+    address: str
+    node: str
+    issued: int
+    current: Flag
+
+
+class FactorRow(TypedDict):
+    id: str
+    type: str
+    description: str
+    created: int
+    enable: bool
+
+
+class FactorsRow(FactorLocks):
+    userid: str
+    entries: list[FactorRow]
+
+
+class FactorMade(TypedDict, total=False):
+    id: str
+    recovery: list[str]
+    challenge: str
+
+
+class Mark(TypedDict):
+    mark: str
+
+
+class TlsFiles(TypedDict):
+    certificate: str
+    key: str
+    secret_key: str
+
+
+class RootSessionFile(TypedDict):
+    file: str  # only root can read it: JSON with a ticket and a CSRF token. The reader deletes it.
+    address: str
+    port: int
+    fingerprint: str
+
+
+class SessionList(Request[list[SessionRow]], tag="access.sessions"):
+    """Newest first. `ticket` is the caller's, and identifies the current session."""
 
     user: str
     userid: str | None = None
     ticket: Secret = Secret()
 
 
-class SessionEnd(Request, tag="access.session-end"):
-    """→ null. Its ticket is refused on every node as soon as the change is there."""
-
+class SessionEnd(Request[None], tag="access.session-end"):
     user: str
     id: str
 
 
-class SessionEndAll(Request, tag="access.session-end-all"):
-    """→ null. Every ticket of `userid` (default: who asks) is refused from now on; API tokens are not touched. A
-    browser's session confirms it with the asker's own password."""
+class SessionEndAll(Request[None], tag="access.session-end-all"):
+    """Revokes every ticket of `userid` (default: the caller). API tokens are not affected."""
 
     user: str
     userid: str | None = None
@@ -35,34 +92,22 @@ class SessionEndAll(Request, tag="access.session-end-all"):
     in_browser: bool = False
 
 
-class SignOut(Request, tag="access.sign-out"):
-    """→ null. This ticket is refused from now on."""
-
+class SignOut(Request[None], tag="access.sign-out"):
     ticket: Secret
 
 
-# --- second factors -----------------------------------------------------------------------------------------------
-
-
-class FactorsList(Request, tag="access.tfa"):
-    """→ [{userid, entries: [{id, type, description, created, enable}], totp-locked?, tfa-locked-until?}]"""
-
+class FactorsList(Request[list[FactorsRow]], tag="access.tfa"):
     user: str
 
 
-class FactorsOf(Request, tag="access.tfa-of"):
-    """→ [{id, type, description, created, enable}]"""
-
+class FactorsOf(Request[list[FactorRow]], tag="access.tfa-of"):
     user: str
     userid: str
 
 
-class FactorAdd(Request, tag="access.tfa-add"):
-    """→ {id, recovery?: [code], challenge?}. `password` is the asker's, needed unless root@pam asks by a program.
-
-    totp: `totp` is the otpauth address, `value` a code it shows. recovery: the codes are shown this once. webauthn:
-    first without `challenge`, which answers with one for the browser and its `proof`; then with the proof as the
-    challenge, `value` being the browser's answer. `origin` is the page's site, https://host:port."""
+class FactorAdd(Request[FactorMade], tag="access.tfa-add"):
+    """For TOTP, `totp` is the otpauth URI and `value` a current code. WebAuthn takes two requests: the first returns a
+    challenge with a `proof`; the second passes that proof as `challenge`, and the browser's response as `value`."""
 
     user: str
     userid: str
@@ -77,9 +122,7 @@ class FactorAdd(Request, tag="access.tfa-add"):
     in_browser: bool = False
 
 
-class FactorChange(Request, tag="access.tfa-change"):
-    """→ null."""
-
+class FactorChange(Request[None], tag="access.tfa-change"):
     user: str
     userid: str
     id: str
@@ -90,9 +133,7 @@ class FactorChange(Request, tag="access.tfa-change"):
     in_browser: bool = False
 
 
-class FactorRemove(Request, tag="access.tfa-remove"):
-    """→ null."""
-
+class FactorRemove(Request[None], tag="access.tfa-remove"):
     user: str
     userid: str
     id: str
@@ -101,25 +142,21 @@ class FactorRemove(Request, tag="access.tfa-remove"):
     in_browser: bool = False
 
 
-class FactorsUnlock(Request, tag="access.tfa-unlock"):
-    """→ 1 if the user's second factors were locked, else 0."""
+class FactorsUnlock(Request[Flag], tag="access.tfa-unlock"):
+    """Returns 1 if the user's second factors were locked."""
 
     user: str
     userid: str
 
 
-class ClusterMark(Request, tag="cluster.mark"):
-    """→ {mark: 16 hexadecimal digits} of the authority whose cluster signs tickets here: another one after a join."""
+class ClusterMark(Request[Mark], tag="cluster.mark"):
+    """Identifies the cluster whose keys sign this node's tickets. It changes when the node joins a cluster."""
 
 
-class Login(Request, tag="access.login"):
-    """Check a password (or, as PVE allows, a valid ticket given as password) and issue a ticket.
-    → {username, ticket, CSRFPreventionToken, cap, clustername?}, or with a second factor to be given {username, ticket,
-    CSRFPreventionToken, NeedTFA: 1}: half a ticket, to come back as `ticket` with `kind:code` as the password. `origin`
-    is the site that is signed in to, https://host:port: security keys work at the one they were registered at.
-    With `verify` nothing is issued and no session begins: → {username, cap}; who has a second factor proves it by a
-    ticket. Raises Unauthenticated, one sentence for every cause; SecondFactorMissing where one is due and cannot be
-    given."""
+class Login(Request[TicketRow], tag="access.login"):
+    """Issues a ticket for a password or a valid ticket. A response with `NeedTFA` has a partial ticket: send it back as
+    `ticket`, with `kind:code` as the password. `origin` (https://host:port) selects the security keys. `verify` only
+    checks the credentials; a user with a second factor must then pass a ticket."""
 
     username: str
     password: Secret
@@ -129,33 +166,24 @@ class Login(Request, tag="access.login"):
     origin: str = ""
 
 
-class CheckTicket(Request, tag="access.check-ticket"):
-    """→ {username, issued_s}. Raises Unauthenticated."""
-
+class CheckTicket(Request[ValidTicket], tag="access.check-ticket"):
     ticket: Secret
 
 
-class CheckCsrf(Request, tag="access.check-csrf"):
-    """→ null. Raises Unauthenticated."""
-
+class CheckCsrf(Request[None], tag="access.check-csrf"):
     token: Secret
     username: str
 
 
-class RenewAfterJoin(Request, tag="access.renew-after-join"):
-    """For the browser session that started this node's join: the ticket of the node's former, stand-alone life
-    → a ticket of the cluster's, for the same user, once the join succeeded and for ten minutes after.
-    Same result as Login."""
+class RenewAfterJoin(Request[TicketRow], tag="access.renew-after-join"):
+    """Exchanges a ticket from before this node joined for one of the cluster, up to ten minutes after the join."""
 
     ticket: Secret
 
 
-class WebFiles(Request, tag="web.files"):
-    """What the web process needs from the daemon. → {certificate: path, key: path, secret_key: str}"""
+class WebFiles(Request[TlsFiles], tag="web.files"):
+    """The files that the web process needs to serve TLS."""
 
 
-class RootSession(Request, tag="access.root-session"):
-    """→ {file, address, port, fingerprint}: where this node's site is, and a file that only root can read, with a
-    ticket of root@pam and its anti-forgery token: {ticket, CSRFPreventionToken}. Who reads it removes it."""
-
+class RootSession(Request[RootSessionFile], tag="access.root-session"):
     user: str = "root@pam"

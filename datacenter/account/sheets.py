@@ -179,7 +179,7 @@ TOKENS = Sheet(
 async def _sessions(request: Any) -> list[dict[str, Any]]:
     """The ticket is sent along to tell which session is this one."""
     user = request.quire_user
-    found: list[dict[str, Any]] = await gateway.call(SessionList(user.username, user.username, user.ticket))
+    found = await gateway.call(SessionList(user.username, user.username, user.ticket))
     return [
         {**one, "label": f"{one['address']} → {one['node']}", "which": _("Current session") if one["current"] else ""}
         for one in found

@@ -3,23 +3,21 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Literal
 
 import msgspec
-from msgspec import UNSET, UnsetType
 
-from cluster.control.session_requests import Login
+from cluster.control.session_requests import Login, TicketRow
 from cluster.errors import InvalidInput, SecondFactorMissing, Unauthenticated
 from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.access import rights
 from datacenter.access.delay import after_failed_sign_in
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
+from datacenter.api.endpoint import Endpoint, NoParameters, Parameters
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import PUBLIC
-from datacenter.api.types import Flag, NameList, ObjectPath, Realm, TicketOrPassword, UserName
+from datacenter.api.types import NameList, ObjectPath, Realm, TicketOrPassword, UserName
 
 
 class TicketParameters(Parameters, kw_only=True):
@@ -33,18 +31,7 @@ class TicketParameters(Parameters, kw_only=True):
     new_format: bool | None = msgspec.field(default=None, name="new-format")
 
 
-class TicketRow(Row, kw_only=True):
-    """The sign-in result. No ticket is returned if the request only verifies privileges."""
-
-    username: str
-    ticket: str | UnsetType = UNSET
-    csrf_token: str | UnsetType = msgspec.field(default=UNSET, name="CSRFPreventionToken")
-    cap: dict[str, dict[str, Flag]] | UnsetType = UNSET
-    need_tfa: Literal[1] | UnsetType = msgspec.field(default=UNSET, name="NeedTFA")
-    clustername: str | UnsetType = UNSET
-
-
-async def ticket(call: Call, asked: TicketParameters) -> dict[str, Any]:
+async def ticket(call: Call, asked: TicketParameters) -> TicketRow:
     username = f"{asked.username}@{asked.realm}" if asked.realm else asked.username
     started_s = asyncio.get_running_loop().time()
     verify = asked.path is not None or asked.privs is not None
@@ -63,12 +50,12 @@ async def ticket(call: Call, asked: TicketParameters) -> dict[str, Any]:
         if isinstance(error, SecondFactorMissing):
             raise
         raise Unauthenticated("authentication failure") from None
-    return dict(issued)
+    return issued
 
 
 async def _demand(username: str, asked: TicketParameters) -> None:
-    """All of `privs` on `path`: with the password, another service's question whether somebody may. Nothing more is
-    told to who may not than to who has no password."""
+    """Lets another service verify that a user has all of `privs` on `path`. Missing privileges fail like a wrong
+    password."""
     if not asked.path or not listed(asked.privs or ""):
         raise InvalidInput(HEADLINE, fields={"privs" if asked.path else "path": "is required to verify rights"})
     held = await rights.held(username, asked.path)
@@ -77,7 +64,7 @@ async def _demand(username: str, asked: TicketParameters) -> None:
 
 
 async def nothing(_call: Call, _asked: NoParameters) -> None:
-    """So that a client may look whether there is a sign-in."""
+    """Lets a client probe the sign-in API."""
 
 
 ENDPOINTS = (

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Annotated
 
-from msgspec import UNSET, Meta, UnsetType
+from msgspec import Meta
 
-from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove
+from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove, BridgeRow
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, Row
+from datacenter.api.endpoint import Endpoint
 from datacenter.api.guests import TASK_TIMEOUT_S, OfNode
 from datacenter.api.permission import NODE_AUDIT, perm
-from datacenter.api.types import Flag, Upid
+from datacenter.api.types import Upid
 
 PATH = "/nodes/{node}/bridges"
 MODIFY = perm("/nodes/{node}", "Sys.Modify")
@@ -31,24 +31,13 @@ class NewBridge(OfBridge, kw_only=True):
     timeout: Annotated[int, Meta(ge=1, le=600)] = 60
 
 
-class BridgeRow(Row, kw_only=True):
-    """A network bridge. `own` marks a bridge managed by Quire. If `until` is present, the bridge is pending
-    confirmation until that time. `nat` marks a bridge that is private to its node."""
-
-    bridge: str
-    ports: list[str]
-    own: Flag
-    nat: Flag | UnsetType = UNSET
-    until: int | UnsetType = UNSET
-
-
-async def listing(call: Call, _asked: OfNode) -> Any:
+async def listing(call: Call, _asked: OfNode) -> list[BridgeRow]:
     return await gateway.call(BridgeList(call.user))
 
 
 async def make(call: Call, asked: NewBridge) -> str:
     request = BridgeMake(call.user, asked.bridge, asked.port, asked.timeout)
-    return str((await gateway.call(request, timeout_s=TASK_TIMEOUT_S))["upid"])
+    return (await gateway.call(request, timeout_s=TASK_TIMEOUT_S))["upid"]
 
 
 async def confirm(call: Call, asked: OfBridge) -> None:

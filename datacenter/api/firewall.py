@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.control.firewall_requests import ChangeFirewall, FirewallNames, Part, ReadFirewall
+from cluster.control.firewall_requests import ChangeFirewall, FirewallConfig, FirewallNames, Part, ReadFirewall
 from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api import firewall_parameters as takes
@@ -38,7 +38,7 @@ class Scope:
     options: Fields
     privileges: tuple[str, str] = ("Sys.Audit", "Sys.Modify")
 
-    async def file(self, call: Call, asked: Any) -> Any:
+    async def file(self, call: Call, asked: Any) -> FirewallConfig:
         return await gateway.call(ReadFirewall(self.place.format(**texts(asked)), call.user))
 
 
@@ -56,17 +56,18 @@ GUESTS = tuple(
 )
 
 
-def rows_of(file: Any, part: Part, section: str = "") -> list[dict[str, Any]]:
+def rows_of(file: FirewallConfig, part: Part, section: str = "") -> list[dict[str, Any]]:
     """As the API lists them. Raises NotFound."""
     if part in ("sets", "groups"):
-        rows = [_named(_NAMED_BY[part][1], name, each["comment"]) for name, each in sorted(file[part].items())]
+        sections = file["sets"] if part == "sets" else file["groups"]
+        rows = [_named(_NAMED_BY[part][1], name, each["comment"]) for name, each in sorted(sections.items())]
     elif section:
         sections, title = (file["sets"], "IPSet") if part == "entries" else (file["groups"], "security group")
         if section.lower() not in sections:
             raise NotFound(f"no such {title} '{section}'")
         rows = sections[section.lower()]["rows"]
     else:
-        rows = file[part]
+        rows = file["rules"] if part == "rules" else file["aliases"]
     return [
         row | {key: int(row[key]) for key in ("enable", "nomatch") if key in row} | {"digest": file["digest"]}
         | ({"pos": position} if part == "rules" else {}) | _version(row.get("source") or row.get("dest") or "")
@@ -87,9 +88,11 @@ def _reading(scope: Scope, part: Part, *, one: bool) -> Handler:
     async def read(call: Call, asked: Any) -> Any:
         file, given, (section, key) = await scope.file(call, asked), texts(asked), _NAMED_BY[part]
         if part == "options":
-            said = {name: file["holds"].get(name, text) for name, text in file["options"].items()}
-            numbers = {name: int(text) for name, text in said.items() if text.isdecimal() and name != "log_ratelimit"}
-            return said | numbers | {"digest": file["digest"]}
+            options = {name: file["holds"].get(name, text) for name, text in file["options"].items()}
+            numbers = {
+                name: int(text) for name, text in options.items() if text.isdecimal() and name != "log_ratelimit"
+            }
+            return options | numbers | {"digest": file["digest"]}
         rows = rows_of(file, part, given.get(section, ""))
         if not one:
             return rows
@@ -121,18 +124,19 @@ def _changing(scope: Scope, part: Part, method: str) -> Handler:
 
 
 async def groups(call: Call, _asked: Any) -> list[dict[str, Any]]:
-    told = await gateway.call(FirewallNames(call.user))
-    return [_named("group", *each) | {"digest": told["digest"]} for each in sorted(told["groups"].items())]
+    names = await gateway.call(FirewallNames(call.user))
+    return [_named("group", *each) | {"digest": names["digest"]} for each in sorted(names["groups"].items())]
 
 
 async def macros(call: Call, _asked: Any) -> list[dict[str, str]]:
-    told = await gateway.call(FirewallNames(call.user))
-    return [{"macro": name, "descr": text} for name, text in told["macros"].items()]
+    names = await gateway.call(FirewallNames(call.user))
+    return [{"macro": name, "descr": text} for name, text in names["macros"].items()]
 
 
 def _references(scope: Scope) -> Handler:
     async def references(call: Call, asked: Any) -> list[dict[str, Any]]:
-        names = {"dc": await gateway.call(FirewallNames(call.user))}
+        shared = await gateway.call(FirewallNames(call.user))
+        names: dict[str, dict[str, dict[str, str]]] = {"dc": {"aliases": shared["aliases"], "sets": shared["sets"]}}
         if scope is not CLUSTER:
             file, parts = await scope.file(call, asked), list[Part](("aliases", "sets"))
             names["guest"] = {

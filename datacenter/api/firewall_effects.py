@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import msgspec
 
-from cluster.control import firewall_requests as ask
+from cluster.control import firewall_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, OpenRow, Parameters
@@ -37,45 +37,42 @@ class ReachParameters(Parameters, kw_only=True):
 
 async def log(call: Call, asked: Any) -> Listed:
     """With `newest`, those first."""
-    lines = await gateway.call(ask.FirewallLog(getattr(asked, "vmid", 0), call.user))
-    rows = list(
-        enumerate((each for each in lines if (asked.since or 0) <= each["time"] <= (asked.until or 1 << 40)), 1)
-    )
-    chosen = rows[:: -1 if asked.newest else 1][asked.start or 0 :][
-        : 50 if asked.limit is None else asked.limit or None
-    ]
+    lines = await gateway.call(requests.FirewallLog(getattr(asked, "vmid", 0), call.user))
+    since_s, until_s, limit = asked.since or 0, asked.until or 1 << 40, 50 if asked.limit is None else asked.limit
+    rows = list(enumerate((each for each in lines if since_s <= each["time"] <= until_s), 1))
+    chosen = rows[:: -1 if asked.newest else 1][asked.start or 0 :][: limit or None]
     return Listed([{"n": number, "t": _text(line), **line} for number, line in chosen], len(rows))
 
 
-def _text(line: dict[str, Any]) -> str:
+def _text(line: requests.LoggedPacket) -> str:
     when = time.strftime("%d/%b/%Y:%H:%M:%S +0000", time.gmtime(line["time"]))
-    details = " ".join(f"{word}={line[key]}".upper() for word, key in _DETAILS.items() if key in line)
+    details = " ".join(f"{word}={line.get(key)}".upper() for word, key in _DETAILS.items() if key in line)
     return f"{line['vmid']} {line['level']} {line['way']} {when} {line['verdict']}: {details}"
 
 
-async def status(call: Call, _asked: Any) -> Any:
-    return await gateway.call(ask.FirewallStatus(call.user), timeout_s=TASK_TIMEOUT_S)
+async def status(call: Call, _asked: Any) -> requests.FirewallState:
+    return await gateway.call(requests.FirewallStatus(call.user), timeout_s=TASK_TIMEOUT_S)
 
 
-async def trials(call: Call, _asked: Any) -> Any:
-    return await gateway.call(ask.FirewallTrials(call.user))
+async def trials(call: Call, _asked: Any) -> list[requests.PendingChange]:
+    return await gateway.call(requests.FirewallTrials(call.user))
 
 
 async def keep(call: Call, asked: Any) -> None:
-    await gateway.call(ask.EndFirewallTrial(asked.place or "/", True, call.user))
+    await gateway.call(requests.EndFirewallTrial(asked.place or "/", True, call.user))
 
 
 async def take_back(call: Call, asked: Any) -> None:
-    await gateway.call(ask.EndFirewallTrial(asked.place or "/", False, call.user))
+    await gateway.call(requests.EndFirewallTrial(asked.place or "/", False, call.user))
 
 
-async def reach(call: Call, asked: ReachParameters) -> Any:
-    return await gateway.call(ask.ExplainReach(asked.sender, asked.to, asked.proto, asked.dport, call.user))
+async def reach(call: Call, asked: ReachParameters) -> requests.Reachability:
+    return await gateway.call(requests.ExplainReach(asked.sender, asked.to, asked.proto, asked.dport, call.user))
 
 
-async def attempt(call: Call, asked: Any) -> Any:
+async def attempt(call: Call, asked: Any) -> str:
     return await gateway.call(
-        ask.TryReach(asked.dest, asked.dport, asked.vmid or 0, call.user), timeout_s=TASK_TIMEOUT_S
+        requests.TryReach(asked.dest, asked.dport, asked.vmid or 0, call.user), timeout_s=TASK_TIMEOUT_S
     )
 
 

@@ -5,20 +5,10 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any, Literal
 
-from msgspec import UNSET, UnsetType, field
+from msgspec import UNSET, UnsetType
 
-from cluster.control.host_requests import (
-    CustomCertificateRemove,
-    CustomCertificateSet,
-    HostDns,
-    HostJournal,
-    HostNames,
-    HostServices,
-    HostTime,
-    HostUpdates,
-    HostVersions,
-    NodeCertificates,
-)
+from cluster.control import host_requests as requests
+from cluster.control.host_requests import Certificate, Clock, InstalledPackage, Names, PackageRow, Service
 from cluster.control.status_requests import Interfaces
 from cluster.control.store_requests import StoreRead
 from cluster.errors import InvalidInput, NotFound
@@ -84,64 +74,11 @@ class RestartParameters(NodeParameters, kw_only=True):
     restart: bool = False
 
 
-class Clock(Row):
-    time: int
-    localtime: int
-    timezone: str
-
-
 class Dns(Row):
     search: str | UnsetType = UNSET
     dns1: str | UnsetType = UNSET
     dns2: str | UnsetType = UNSET
     dns3: str | UnsetType = UNSET
-
-
-class Names(Row):
-    data: str
-    digest: str
-
-
-class Service(Row):
-    name: str
-    service: str
-    desc: str
-    state: Literal["running", "dead"]
-    active_state: str = field(name="active-state")
-    unit_state: str = field(name="unit-state")
-
-
-class PackageRow(Row):
-    """A package update. `Version` is the version that the host's package manager would install; `OldVersion` is the
-    installed version."""
-
-    package: str = field(name="Package")
-    title: str = field(name="Title")
-    description: str = field(name="Description")
-    arch: str = field(name="Arch")
-    section: str = field(name="Section")
-    priority: str = field(name="Priority")
-    origin: str = field(name="Origin")
-    version: str = field(name="Version")
-    old_version: str = field(name="OldVersion")
-
-
-class InstalledPackage(PackageRow, kw_only=True):
-    current_state: Literal["Installed"] = field(name="CurrentState")
-    running_kernel: str | UnsetType = field(default=UNSET, name="RunningKernel")
-
-
-class Certificate(Row):
-    filename: str
-    subject: str
-    issuer: str
-    fingerprint: str
-    notbefore: int
-    notafter: int
-    san: list[str]
-    public_key_type: str = field(name="public-key-type")
-    public_key_bits: int = field(name="public-key-bits")
-    pem: str
 
 
 class Subscription(Row):
@@ -154,32 +91,32 @@ class NodeConfig(OpenRow):
     description: str | UnsetType = UNSET
 
 
-async def clock(_call: Call, _asked: NodeParameters) -> Any:
-    return await gateway.call(HostTime())
+async def clock(_call: Call, _asked: NodeParameters) -> Clock:
+    return await gateway.call(requests.HostTime())
 
 
-async def dns(_call: Call, _asked: NodeParameters) -> Any:
-    return await gateway.call(HostDns())
+async def dns(_call: Call, _asked: NodeParameters) -> dict[str, str]:
+    return await gateway.call(requests.HostDns())
 
 
-async def names(_call: Call, _asked: NodeParameters) -> Any:
-    return await gateway.call(HostNames())
+async def names(_call: Call, _asked: NodeParameters) -> Names:
+    return await gateway.call(requests.HostNames())
 
 
-async def services(_call: Call, _asked: NodeParameters) -> Any:
-    return await gateway.call(HostServices())
+async def services(_call: Call, _asked: NodeParameters) -> list[Service]:
+    return await gateway.call(requests.HostServices())
 
 
-async def updates(_call: Call, _asked: NodeParameters) -> Any:
-    return await gateway.call(HostUpdates(), PACKAGES_TIMEOUT_S)
+async def updates(_call: Call, _asked: NodeParameters) -> list[PackageRow]:
+    return await gateway.call(requests.HostUpdates(), PACKAGES_TIMEOUT_S)
 
 
-async def versions(_call: Call, _asked: NodeParameters) -> Any:
-    return await gateway.call(HostVersions(), PACKAGES_TIMEOUT_S)
+async def versions(_call: Call, _asked: NodeParameters) -> list[InstalledPackage]:
+    return await gateway.call(requests.HostVersions(), PACKAGES_TIMEOUT_S)
 
 
-async def service_state(_call: Call, asked: ServiceParameters) -> Any:
-    rows = await gateway.call(HostServices())
+async def service_state(_call: Call, asked: ServiceParameters) -> Service:
+    rows = await gateway.call(requests.HostServices())
     found = next((row for row in rows if asked.service in (row["name"], row["service"])), None)
     if found is None:
         raise InvalidInput(HEADLINE, fields={"service": "is not a service of this list"})
@@ -195,7 +132,7 @@ async def interface(_call: Call, asked: InterfaceParameters) -> Any:
 
 
 async def syslog(call: Call, asked: SyslogParameters) -> Listed:
-    wanted = HostJournal(
+    wanted = requests.HostJournal(
         start=asked.start, limit=asked.limit, service=asked.service, user=call.user,
         since=_seconds("since", asked.since), until=_seconds("until", asked.until),
     )  # fmt: skip
@@ -209,12 +146,12 @@ def _seconds(name: str, moment: str | None) -> int | None:
     try:
         return None if moment is None else int(datetime.fromisoformat(moment).timestamp())
     except (ValueError, OverflowError):
-        raise InvalidInput(HEADLINE, fields={name: "is no date of the calendar"}) from None
+        raise InvalidInput(HEADLINE, fields={name: "is not a valid date"}) from None
 
 
 async def journal(call: Call, asked: JournalParameters) -> list[str]:
     """The first and the last line are the cursors of what stands between, as clients expect."""
-    wanted = HostJournal(
+    wanted = requests.HostJournal(
         limit=0, last=asked.lastentries, since=asked.since, until=asked.until, after=asked.startcursor,
         before=asked.endcursor, user=call.user,
     )  # fmt: skip
@@ -222,17 +159,19 @@ async def journal(call: Call, asked: JournalParameters) -> list[str]:
     return [read["first"], *read["lines"], read["last"]]
 
 
-async def certificates(_call: Call, _asked: NodeParameters) -> Any:
-    return await gateway.call(NodeCertificates())
+async def certificates(_call: Call, _asked: NodeParameters) -> list[Certificate]:
+    return await gateway.call(requests.NodeCertificates())
 
 
-async def set_certificate(call: Call, asked: CustomCertificateParameters) -> Any:
+async def set_certificate(call: Call, asked: CustomCertificateParameters) -> Certificate:
     key = None if asked.key is None else Secret(asked.key)
-    return await gateway.call(CustomCertificateSet(asked.node, asked.certificates, key, asked.force, call.user))
+    return await gateway.call(
+        requests.CustomCertificateSet(asked.node, asked.certificates, key, asked.force, call.user)
+    )
 
 
 async def remove_certificate(call: Call, asked: RestartParameters) -> None:
-    await gateway.call(CustomCertificateRemove(asked.node, call.user))
+    await gateway.call(requests.CustomCertificateRemove(asked.node, call.user))
 
 
 async def subscription(_call: Call, _asked: NodeParameters) -> Subscription:

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import msgspec
 
 from cluster.control.realm_requests import OpenIdAddress, OpenIdLogin
+from cluster.control.session_requests import TicketRow
 from datacenter import gateway
-from datacenter.api.access import TicketRow
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters
 from datacenter.api.permission import PUBLIC
@@ -28,11 +26,11 @@ class LoginParameters(Parameters, kw_only=True):
     redirect_url: Text = msgspec.field(name="redirect-url")
 
 
-async def address(_call: Call, asked: AddressParameters) -> Any:
+async def address(_call: Call, asked: AddressParameters) -> str:
     return await gateway.call(OpenIdAddress(asked.realm, asked.redirect_url), timeout_s=TIMEOUT_S)
 
 
-async def login(call: Call, asked: LoginParameters) -> Any:
+async def login(call: Call, asked: LoginParameters) -> TicketRow:
     wanted = OpenIdLogin(asked.state, asked.code, asked.redirect_url, call.address)
     return await gateway.call(wanted, timeout_s=TIMEOUT_S)
 

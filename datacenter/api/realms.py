@@ -5,15 +5,16 @@ from __future__ import annotations
 from typing import Annotated, Any, Literal
 
 import msgspec
-from msgspec import UNSET, Meta, UnsetType
+from msgspec import Meta
 
 from cluster.control import realm_requests
+from cluster.control.realm_requests import RealmRow
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, NoParameters, OpenRow, Parameters, Row
+from datacenter.api.endpoint import Endpoint, NoParameters, OpenRow, Parameters
 from datacenter.api.pass_through import asks, listed
 from datacenter.api.permission import PUBLIC, both, perm
-from datacenter.api.types import Digest, Flag, Realm, RemoveVanished, Text, TicketOrPassword, WordList
+from datacenter.api.types import Digest, Realm, RemoveVanished, Text, TicketOrPassword, WordList
 
 _TEXTS = (
     "acr-values", "audiences", "base_dn", "bind_dn", "capath", "cert", "certkey", "client-id", "client-key", "comment",
@@ -54,20 +55,12 @@ ChangedRealm = _with_settings(
 )
 
 
-class RealmRow(Row, kw_only=True):
-    realm: str
-    type: str
-    comment: str | UnsetType = UNSET
-    default: Flag | UnsetType = UNSET
-    tfa: str | UnsetType = UNSET
-
-
 class RealmShown(OpenRow, kw_only=True):
     type: str
     digest: str
 
 
-async def realms(_call: Call, _asked: NoParameters) -> Any:
+async def realms(_call: Call, _asked: NoParameters) -> list[RealmRow]:
     return await gateway.call(realm_requests.RealmList())
 
 
@@ -105,8 +98,7 @@ class SyncParameters(OneRealm, kw_only=True, rename="kebab"):
 async def sync(call: Call, asked: SyncParameters) -> str:
     given = {name.replace("_", "-"): getattr(asked, name) for name in SYNC_OPTIONS}
     options = {name: _written(value) for name, value in given.items() if value is not None}
-    upid: str = (await gateway.call(realm_requests.RealmSync(call.user, asked.realm, options, asked.dry_run)))["upid"]
-    return upid
+    return (await gateway.call(realm_requests.RealmSync(call.user, asked.realm, options, asked.dry_run)))["upid"]
 
 
 _MAY = perm("/access/realm", "Realm.Allocate")

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Literal
-
-from msgspec import UNSET, UnsetType
-
-from cluster.control import access_requests as ask
+from cluster.control import access_requests as requests
+from cluster.control.access_requests import AclRow, GroupRow, GroupShown, ReasonRow, RoleRow
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
+from datacenter.api.endpoint import Endpoint, NoParameters, Parameters
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import SIGNED_IN, Within, perm
 from datacenter.api.types import AuthId, AuthIdList, Flag, GroupName, NameList, ObjectPath, RoleName, Text
@@ -27,17 +24,6 @@ class ChangedGroup(OneGroup, kw_only=True):
     comment: Text | None = None
 
 
-class GroupRow(Row, kw_only=True):
-    groupid: str
-    comment: str | UnsetType = UNSET
-    users: str
-
-
-class GroupShown(Row, kw_only=True):
-    comment: str | UnsetType = UNSET
-    members: list[str]
-
-
 class OneRole(Parameters, kw_only=True):
     roleid: RoleName
 
@@ -51,20 +37,6 @@ class ChangedRole(OneRole, kw_only=True):
     append: bool = False
 
 
-class RoleRow(Row, kw_only=True):
-    roleid: str
-    privs: str
-    special: Flag
-
-
-class AclRow(Row, kw_only=True):
-    path: str
-    type: Literal["user", "group", "token"]
-    ugid: str
-    roleid: str
-    propagate: Flag
-
-
 class ChangedAcl(Parameters, kw_only=True):
     path: ObjectPath
     roles: NameList
@@ -73,20 +45,6 @@ class ChangedAcl(Parameters, kw_only=True):
     tokens: AuthIdList = ""
     propagate: bool = True
     delete: bool = False
-
-
-class Grant(Row, kw_only=True):
-    path: str
-    type: Literal["user", "group", "token"]
-    ugid: str
-    roleid: str
-    propagate: Flag
-
-
-class ReasonRow(Row, kw_only=True):
-    path: str
-    privs: dict[str, Flag]
-    grants: list[Grant]
 
 
 class WhoseReasons(Parameters, kw_only=True):
@@ -98,8 +56,8 @@ class WhoseRights(Parameters, kw_only=True):
     path: ObjectPath | None = None
 
 
-async def permissions(call: Call, asked: WhoseRights) -> dict[str, dict[str, int]]:
-    rows = await gateway.call(ask.Permissions(call.user, asked.userid, asked.path))
+async def permissions(call: Call, asked: WhoseRights) -> dict[str, dict[str, Flag]]:
+    rows = await gateway.call(requests.Permissions(call.user, asked.userid, asked.path))
     return {path: row["privs"] for row in rows for path in row["paths"]}
 
 
@@ -108,35 +66,38 @@ _ROLES = perm("/access", "Sys.Modify")
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/groups", "List the groups visible to the caller.", asks(ask.GroupList), SIGNED_IN, NoParameters,
-        list[GroupRow],
+        "GET", "/access/groups", "List the groups visible to the caller.", asks(requests.GroupList), SIGNED_IN,
+        NoParameters, list[GroupRow],
     ),
-    Endpoint("POST", "/access/groups", "Create a group.", asks(ask.GroupAdd), _GROUPS, NewGroup),
+    Endpoint("POST", "/access/groups", "Create a group.", asks(requests.GroupAdd), _GROUPS, NewGroup),
     Endpoint(
-        "GET", "/access/groups/{groupid}", "Get a group and its members.", asks(ask.GroupShow),
+        "GET", "/access/groups/{groupid}", "Get a group and its members.", asks(requests.GroupShow),
         perm("/access/groups/{groupid}", "Sys.Audit", "Group.Allocate", any=True), OneGroup, GroupShown,
     ),
-    Endpoint("PUT", "/access/groups/{groupid}", "Update a group.", asks(ask.GroupChange), _GROUPS, ChangedGroup),
+    Endpoint("PUT", "/access/groups/{groupid}", "Update a group.", asks(requests.GroupChange), _GROUPS, ChangedGroup),
     Endpoint(
-        "DELETE", "/access/groups/{groupid}", "Delete a group and its permissions.", asks(ask.GroupRemove), _GROUPS,
-        OneGroup,
+        "DELETE", "/access/groups/{groupid}", "Delete a group and its permissions.", asks(requests.GroupRemove),
+        _GROUPS, OneGroup,
     ),
-    Endpoint("GET", "/access/roles", "List the roles.", asks(ask.RoleList), SIGNED_IN, NoParameters, list[RoleRow]),
-    Endpoint("POST", "/access/roles", "Create a role.", asks(ask.RoleAdd), _ROLES, NewRole),
     Endpoint(
-        "GET", "/access/roles/{roleid}", "Get the privileges of a role.", asks(ask.RoleShow), SIGNED_IN, OneRole,
+        "GET", "/access/roles", "List the roles.", asks(requests.RoleList), SIGNED_IN, NoParameters, list[RoleRow],
+    ),
+    Endpoint("POST", "/access/roles", "Create a role.", asks(requests.RoleAdd), _ROLES, NewRole),
+    Endpoint(
+        "GET", "/access/roles/{roleid}", "Get the privileges of a role.", asks(requests.RoleShow), SIGNED_IN, OneRole,
         dict[str, Flag],
     ),
-    Endpoint("PUT", "/access/roles/{roleid}", "Update a role.", asks(ask.RoleChange), _ROLES, ChangedRole),
+    Endpoint("PUT", "/access/roles/{roleid}", "Update a role.", asks(requests.RoleChange), _ROLES, ChangedRole),
     Endpoint(
-        "DELETE", "/access/roles/{roleid}", "Delete a role that is not in use.", asks(ask.RoleRemove), _ROLES, OneRole
+        "DELETE", "/access/roles/{roleid}", "Delete a role that is not in use.", asks(requests.RoleRemove), _ROLES,
+        OneRole,
     ),
     Endpoint(
-        "GET", "/access/acl", "List the ACL entries visible to the caller.", asks(ask.AclList), SIGNED_IN,
+        "GET", "/access/acl", "List the ACL entries visible to the caller.", asks(requests.AclList), SIGNED_IN,
         NoParameters, list[AclRow],
     ),
     Endpoint(
-        "PUT", "/access/acl", "Grant or revoke roles on a path.", asks(ask.AclChange),
+        "PUT", "/access/acl", "Grant or revoke roles on a path.", asks(requests.AclChange),
         Within(
             "Permissions.Modify on the path. Alternatively, Datastore.Allocate below /storage, VM.Allocate below"
         " /vms or Pool.Allocate below /pool, limited to roles whose privileges the caller holds."
@@ -150,7 +111,7 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
         "GET", "/access/reasons",
         "List the effective permissions of a user or API token by path, with the ACL entries that grant them."
-        " Specific to Quire.", asks(ask.PermissionReasons),
+        " Specific to Quire.", asks(requests.PermissionReasons),
         Within("Users can query themselves and their own API tokens. Querying others requires Sys.Audit on /access."),
         WhoseReasons, list[ReasonRow],
     ),

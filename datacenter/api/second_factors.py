@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Literal
 
-import msgspec
 from msgspec import UNSET, UnsetType
 
-from cluster.control import realm_requests, session_requests
+from cluster.control import realm_requests
+from cluster.control import session_requests as requests
+from cluster.control.session_requests import FactorMade, FactorRow, FactorsRow
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Row
@@ -46,21 +47,6 @@ class RemovedFactor(OneFactor, kw_only=True):
     password: TicketOrPassword | None = None
 
 
-class FactorRow(Row, kw_only=True):
-    id: str
-    type: str
-    description: str
-    created: int
-    enable: bool
-
-
-class FactorsRow(Row, kw_only=True):
-    userid: str
-    entries: list[FactorRow]
-    totp_locked: Flag | UnsetType = msgspec.field(default=UNSET, name="totp-locked")
-    tfa_locked_until: int | UnsetType = msgspec.field(default=UNSET, name="tfa-locked-until")
-
-
 class KindsParameters(OneUser, kw_only=True):
     multiple: bool = False
 
@@ -74,44 +60,38 @@ class KindsRow(Row, kw_only=True):
     types: list[str]
 
 
-class FactorMade(Row, kw_only=True):
-    id: str | UnsetType = UNSET
-    recovery: list[str] | UnsetType = UNSET
-    challenge: str | UnsetType = UNSET
-
-
-async def one(call: Call, asked: OneFactor) -> Any:
-    entries = await asks(session_requests.FactorsOf)(call, OneUser(userid=asked.userid))
+async def one(call: Call, asked: OneFactor) -> FactorRow | None:
+    entries = await gateway.call(requests.FactorsOf(call.user, asked.userid))
     return next((entry for entry in entries if entry["id"] == asked.id), None)
 
 
-async def kinds(call: Call, asked: KindsParameters) -> dict[str, Any]:
-    entries = await gateway.call(session_requests.FactorsOf(call.user, asked.userid))
+async def kinds(call: Call, asked: KindsParameters) -> KindsRow:
+    entries = await gateway.call(requests.FactorsOf(call.user, asked.userid))
     types = list(dict.fromkeys(entry["type"] for entry in entries))
     realms = {row["realm"]: row.get("tfa") for row in await gateway.call(realm_requests.RealmList())}
-    asked_by_realm = realms.get(asked.userid.rpartition("@")[2])
+    required = realms.get(asked.userid.rpartition("@")[2])
     first = next((old for kind, old in OLD_NAMES.items() if kind in types), None)
     user = types if asked.multiple else first
-    return {
-        "types": types, **({"realm": asked_by_realm} if asked_by_realm else {}), **({"user": user} if user else {}),
-    }  # fmt: skip
+    return KindsRow(types=types, realm=required or UNSET, user=user or UNSET)
 
 
 _ALL, _ONE = "/access/tfa/{userid}", "/access/tfa/{userid}/{id}"
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/tfa", "List the second factors of all users visible to the caller.", asks(session_requests.FactorsList),
+        "GET", "/access/tfa", "List the second factors of all users visible to the caller.", asks(requests.FactorsList),
         SIGNED_IN, NoParameters, list[FactorsRow],
     ),
-    Endpoint("GET", _ALL, "List the second factors of a user.", asks(session_requests.FactorsOf), MAY_SEE, OneUser, list[FactorRow]),
     Endpoint(
-        "POST", _ALL, "Add a second factor. `password` is the caller's password.", asks(session_requests.FactorAdd), MAY_CHANGE,
+        "GET", _ALL, "List the second factors of a user.", asks(requests.FactorsOf), MAY_SEE, OneUser, list[FactorRow],
+    ),
+    Endpoint(
+        "POST", _ALL, "Add a second factor. `password` is the caller's password.", asks(requests.FactorAdd), MAY_CHANGE,
         NewFactor, FactorMade, secret=True,
     ),
     Endpoint("GET", _ONE, "Get a second factor.", one, MAY_SEE, OneFactor, FactorRow | None),
-    Endpoint("PUT", _ONE, "Update a second factor.", asks(session_requests.FactorChange), MAY_CHANGE, ChangedFactor),
-    Endpoint("DELETE", _ONE, "Delete a second factor.", asks(session_requests.FactorRemove), MAY_CHANGE, RemovedFactor),
+    Endpoint("PUT", _ONE, "Update a second factor.", asks(requests.FactorChange), MAY_CHANGE, ChangedFactor),
+    Endpoint("DELETE", _ONE, "Delete a second factor.", asks(requests.FactorRemove), MAY_CHANGE, RemovedFactor),
     Endpoint(
         "GET", "/access/users/{userid}/tfa",
         "Get the types of a user's second factors and the type that the realm requires.", kinds, MAY_SEE,
@@ -119,6 +99,6 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     ),
     Endpoint(
         "PUT", "/access/users/{userid}/unlock-tfa", "Unlock a user's second factors.",
-        asks(session_requests.FactorsUnlock), MAY_CHANGE, OneUser, Flag,
+        asks(requests.FactorsUnlock), MAY_CHANGE, OneUser, Flag,
     ),
 )  # fmt: skip

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from cluster.control import session_requests
-from datacenter.api.endpoint import Endpoint, Parameters, Row
+from cluster.control.session_requests import SessionEnd, SessionEndAll, SessionList, SessionRow
+from datacenter.api.endpoint import Endpoint, Parameters
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import Within
-from datacenter.api.types import FactorId, Flag, TicketOrPassword, UserId
+from datacenter.api.types import FactorId, TicketOrPassword, UserId
 from datacenter.api.users import confirmation
 
 MAY = Within(
@@ -27,21 +27,11 @@ class OneSession(Parameters, kw_only=True):
     id: FactorId
 
 
-class SessionRow(Row, kw_only=True):
-    id: str
-    user: str
-    started: int
-    address: str
-    node: str
-    issued: int
-    current: Flag
-
-
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/sessions", "List the sessions of a user, newest first.", asks(session_requests.SessionList), MAY, Whose,
+        "GET", "/access/sessions", "List the sessions of a user, newest first.", asks(SessionList), MAY, Whose,
         list[SessionRow],
     ),
-    Endpoint("DELETE", "/access/sessions", "End all sessions of a user.", asks(session_requests.SessionEndAll), MAY, EndedAll),
-    Endpoint("DELETE", "/access/sessions/{id}", "End a session.", asks(session_requests.SessionEnd), MAY, OneSession),
+    Endpoint("DELETE", "/access/sessions", "End all sessions of a user.", asks(SessionEndAll), MAY, EndedAll),
+    Endpoint("DELETE", "/access/sessions/{id}", "End a session.", asks(SessionEnd), MAY, OneSession),
 )  # fmt: skip

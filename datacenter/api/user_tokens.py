@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import msgspec
-from msgspec import UNSET, UnsetType
-
-from cluster.control import access_requests as ask
-from datacenter.api.endpoint import Endpoint, Row
+from cluster.control import access_requests as requests
+from cluster.control.access_requests import TokenChanged, TokenInfo, TokenMade, TokenRow
+from datacenter.api.endpoint import Endpoint
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import Within
 from datacenter.api.types import Text, TicketOrPassword, Time, TokenName, Words
-from datacenter.api.users import OWN_OR_OVER, OneUser, TokenInfo, TokenRow, confirmation
+from datacenter.api.users import OWN_OR_OVER, OneUser, confirmation
 
 MAY_REMOVE = Within(OWN_OR_OVER.text + " API tokens with privilege separation are not allowed.")
 MAY_CHANGE = Within(MAY_REMOVE.text + " In a browser session, the caller must re-enter their password.")
@@ -36,29 +34,22 @@ class ChangedToken(OneToken, kw_only=True):
     confirmation_password: TicketOrPassword | None = confirmation()
 
 
-class TokenMade(Row, kw_only=True):
-    full_tokenid: str = msgspec.field(name="full-tokenid")
-    info: TokenInfo
-    value: str
-
-
-class TokenChanged(TokenInfo, kw_only=True):
-    full_tokenid: str | UnsetType = msgspec.field(default=UNSET, name="full-tokenid")
-    value: str | UnsetType = UNSET
-
-
 _ALL, _ONE = "/access/users/{userid}/token", "/access/users/{userid}/token/{tokenid}"
 
 ENDPOINTS: tuple[Endpoint, ...] = (
-    Endpoint("GET", _ALL, "List the API tokens of a user.", asks(ask.TokenList), OWN_OR_OVER, OneUser, list[TokenRow]),
-    Endpoint("GET", _ONE, "Get an API token.", asks(ask.TokenShow), OWN_OR_OVER, OneToken, TokenInfo),
     Endpoint(
-        "POST", _ONE, "Create an API token. Its secret is returned only once.", asks(ask.TokenAdd), MAY_CHANGE,
+        "GET", _ALL, "List the API tokens of a user.", asks(requests.TokenList), OWN_OR_OVER, OneUser, list[TokenRow],
+    ),
+    Endpoint("GET", _ONE, "Get an API token.", asks(requests.TokenShow), OWN_OR_OVER, OneToken, TokenInfo),
+    Endpoint(
+        "POST", _ONE, "Create an API token. Its secret is returned only once.", asks(requests.TokenAdd), MAY_CHANGE,
         NewToken, TokenMade, secret=True,
     ),
     Endpoint(
-        "PUT", _ONE, "Update an API token or regenerate its secret.", asks(ask.TokenChange), MAY_CHANGE, ChangedToken,
-        TokenChanged, secret=True,
+        "PUT", _ONE, "Update an API token or regenerate its secret.", asks(requests.TokenChange), MAY_CHANGE,
+        ChangedToken, TokenChanged, secret=True,
     ),
-    Endpoint("DELETE", _ONE, "Delete an API token and its permissions.", asks(ask.TokenRemove), MAY_REMOVE, OneToken),
+    Endpoint(
+        "DELETE", _ONE, "Delete an API token and its permissions.", asks(requests.TokenRemove), MAY_REMOVE, OneToken,
+    ),
 )  # fmt: skip

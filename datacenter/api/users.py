@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Any
 
 import msgspec
-from msgspec import UNSET, Meta, UnsetType
 
-from cluster.control import access_requests as ask
-from datacenter.api.endpoint import Endpoint, Parameters, Row
+from cluster.control import access_requests as requests
+from cluster.control.access_requests import UserRow, UserShown
+from datacenter.api.endpoint import Endpoint, Parameters
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import SIGNED_IN, Within
-from datacenter.api.types import Flag, NameList, NewPassword, Text, TicketOrPassword, Time, UserId
+from datacenter.api.types import NameList, NewPassword, Text, TicketOrPassword, Time, UserId
 
 OWN_OR_OVER = Within("The caller is the user, or has User.Modify on /access/groups or on one of the user's groups.")
 OVER = Within("User.Modify on /access/groups or on one of the user's groups. Only root@pam can modify root@pam.")
@@ -60,66 +60,33 @@ class NewOwnPassword(OneUser, kw_only=True):
     confirmation_password: TicketOrPassword | None = confirmation()
 
 
-class TokenInfo(Row, kw_only=True):
-    expire: int
-    privsep: Flag
-    comment: str | UnsetType = UNSET
-
-
-class TokenRow(TokenInfo, kw_only=True):
-    tokenid: str
-
-
-class UserFacts(Row, kw_only=True):
-    enable: Flag
-    expire: Annotated[int, Meta(description="Expiration time as a Unix timestamp; 0 means no expiration.")]
-    firstname: str | UnsetType = UNSET
-    lastname: str | UnsetType = UNSET
-    email: str | UnsetType = UNSET
-    comment: str | UnsetType = UNSET
-    keys: str | UnsetType = UNSET
-
-
-class UserRow(UserFacts, kw_only=True):
-    userid: str
-    realm_type: str | UnsetType = msgspec.field(default=UNSET, name="realm-type")
-    totp_locked: Flag | UnsetType = msgspec.field(default=UNSET, name="totp-locked")
-    tfa_locked_until: int | UnsetType = msgspec.field(default=UNSET, name="tfa-locked-until")
-    groups: str | UnsetType = UNSET
-    tokens: list[TokenRow] | UnsetType = UNSET
-
-
-class UserShown(UserFacts, kw_only=True):
-    groups: list[str]
-    tokens: dict[str, TokenInfo]
-
-
 _ONE = "/access/users/{userid}"
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
-        "GET", "/access/users", "List the users visible to the caller.", asks(ask.UserList), SIGNED_IN, Listing,
+        "GET", "/access/users", "List the users visible to the caller.", asks(requests.UserList), SIGNED_IN, Listing,
         list[UserRow],
     ),
     Endpoint(
-        "POST", "/access/users", "Create a user.", asks(ask.UserAdd),
+        "POST", "/access/users", "Create a user.", asks(requests.UserAdd),
         Within("Realm.AllocateUser on /access/realm/<realm>, and User.Modify on the groups or on /access/groups."),
         NewUser,
     ),
     Endpoint(
-        "GET", _ONE, "Get a user, including groups and API tokens.", asks(ask.UserShow),
+        "GET", _ONE, "Get a user, including groups and API tokens.", asks(requests.UserShow),
         Within("The caller is the user, or has User.Modify or Sys.Audit on /access/groups or on one of the user's"
         " groups."), OneUser, UserShown,
     ),
-    Endpoint("PUT", _ONE, "Update a user.", asks(ask.UserChange), OVER, ChangedUser),
+    Endpoint("PUT", _ONE, "Update a user.", asks(requests.UserChange), OVER, ChangedUser),
     Endpoint(
-        "DELETE", _ONE, "Delete a user, including API tokens, second factors and permissions.", asks(ask.UserRemove),
+        "DELETE", _ONE, "Delete a user, including API tokens, second factors and permissions.",
+        asks(requests.UserRemove),
         Within("Realm.AllocateUser on /access/realm/<realm>, and User.Modify on /access/groups or on one of the user's"
         " groups."), OneUser,
     ),
     Endpoint(
         "PUT", "/access/password", "Set a user's password. `confirmation-password` is the caller's password.",
-        asks(ask.PasswordChange),
+        asks(requests.PasswordChange),
         Within("The caller is the user, or has both Realm.AllocateUser on the user's realm and User.Modify on"
         " /access/groups or on one of the user's groups. API tokens are not allowed."), NewOwnPassword,
     ),

@@ -6,7 +6,8 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from cluster.control.firewall_requests import ReadFirewall
+from cluster.control.firewall_requests import FirewallConfig, ReadFirewall
+from cluster.message import joined
 from datacenter import gateway
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Field, Values
@@ -34,7 +35,7 @@ def place_of(row: Values) -> str:
     )
 
 
-async def read(request: Any, place: str = "") -> Any:
+async def read(request: Any, place: str = "") -> FirewallConfig:
     return await gateway.call(ReadFirewall(place or place_of(guest_of(request)), request.quire_user.username))
 
 
@@ -61,4 +62,4 @@ def change(
 
 
 def problem(row: Values) -> str:
-    return "; ".join(row.get("errors", {}).values())
+    return joined(row.get("errors", {}).values(), "; ")

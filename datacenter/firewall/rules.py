@@ -105,7 +105,7 @@ async def _choices(request: Any) -> dict[str, Choices]:
         "groups": tuple((each["group"],) * 2 for each in groups),
         "nodes": tuple((each["node"],) * 2 for each in nodes),
         "names": (
-            *((each["name"], each["cidr"]) for each in file["aliases"]),
+            *((each["name"], each["cidr"]) for each in rows_of(file, "aliases")),
             *((f"+{name}", name) for name in file["sets"]),
         ),
     }

@@ -7,7 +7,9 @@ from typing import Any
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.firewall_requests import FirewallConfig
 from cluster.errors import QuireError
+from cluster.message import joined
 from datacenter.api import internal_call
 from datacenter.cells import status_cell
 from datacenter.firewall.places import CLUSTER, GUEST, NODE, WHY, change, guest_of, may, place_of, read
@@ -39,14 +41,13 @@ _OF_GUEST = (
 )  # fmt: skip
 
 
-def _holding(file: Any) -> dict[str, Any]:
-    return {key: int(text) if text.isdecimal() else text for key, text in file["holds"].items()} | {
-        "digest": file["digest"]
-    }
+def _effective(file: FirewallConfig) -> dict[str, Any]:
+    options = {key: int(text) if text.isdecimal() else text for key, text in file["holds"].items()}
+    return options | {"digest": file["digest"]}
 
 
 async def _options(request: Any) -> list[dict[str, Any]]:
-    row = _holding(await read(request))
+    row = _effective(await read(request))
     return [row | guest_of(request) | {way: dict(ACTIONS)[row[f"policy_{way}"]] for way in ("in", "out")}]
 
 
@@ -60,12 +61,12 @@ async def _notes(request: Any, _own: Own) -> list[str]:
 
 async def _nodes(request: Any) -> list[dict[str, Any]]:
     rows = []
-    for told in await internal_call.ask_nodes(request, f"{NODE}/status"):
-        file = await read(request, place_of(told))
+    for status in await internal_call.ask_nodes(request, f"{NODE}/status"):
+        file = await read(request, place_of(status))
         rows.append(
-            told
-            | _holding(file)
-            | {"state": status_cell(*STATES[told["state"]]), "why": " ".join([told["problem"], *file["notes"]]).strip()}
+            status
+            | _effective(file)
+            | {"state": status_cell(*STATES[status["state"]]), "why": joined([status["problem"], *file["notes"]])}
         )
     return rows
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import unquote
 
-from cluster.control.session_requests import Login, RenewAfterJoin
+from cluster.control.session_requests import Login, RenewAfterJoin, TicketRow
 from cluster.errors import QuireError
 from cluster.secret import Secret
 from datacenter import gateway
@@ -79,5 +79,5 @@ async def after_join(cookies: Mapping[str, str]) -> Fresh | None:
     return None
 
 
-def _fresh(result: dict[str, Any]) -> Fresh:
+def _fresh(result: TicketRow) -> Fresh:
     return Fresh(result["username"], Secret(result["ticket"]), Secret(result["CSRFPreventionToken"]))

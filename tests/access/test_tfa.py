@@ -10,6 +10,7 @@ import pytest
 
 from cluster.access import tfa, totp
 from cluster.errors import InvalidInput, NotFound
+from cluster.node.access.factor_handlers import factor_rows
 from tests.cast import ALICE, BOB, CHARLIE
 
 SHORT = "GEZDGNBVGY3TQOJQ"  # 80 bits, as Proxmox VE made them: `1234567890`
@@ -24,7 +25,7 @@ def test_second_factors_are_kept_with_what_is_not_known() -> None:
 
 
 def test_second_factors_are_described_without_secrets() -> None:
-    described = tfa.parse(TFA).described(ALICE)
+    described = factor_rows(tfa.parse(TFA), ALICE)
     assert [entry["id"] for entry in described] == ["t1", "recovery"]
     assert "JBSWY3DPEHPK3PXP" not in str(described) and "h1" not in str(described)
     assert tfa.parse(TFA).kinds(ALICE) == ["recovery", "totp"]
@@ -144,4 +145,4 @@ def test_a_slip_in_one_user_s_part_holds_back_that_user_only() -> None:
 def test_a_part_of_another_shape_holds_back_its_user_only(part: str) -> None:
     factors = tfa.parse(f'{{"users": {{"alice@pve": {part}, "bob@pve": null}}}}'.encode())
     assert factors.kinds(ALICE) == ["unread"] and factors.kinds(BOB) == []
-    assert [entry["type"] for entry in factors.described(ALICE)] == ["unread"]
+    assert [entry["type"] for entry in factor_rows(factors, ALICE)] == ["unread"]

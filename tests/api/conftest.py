@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import AsyncIterator
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args, is_typeddict
 from urllib.parse import quote, unquote, urlencode
 
 import msgspec
@@ -62,7 +62,13 @@ def check_answer(method: str, path: str, form: str, response: HttpResponse) -> N
         return
     envelope = msgspec.json.decode(response.content)
     if form == "json" or envelope["success"]:
-        msgspec.convert(envelope["data"], found[0].returns)
+        check_type(envelope["data"], found[0].returns)
+
+
+def check_type(value: Any, returns: Any) -> None:
+    converted = msgspec.convert(value, returns)
+    if any(map(is_typeddict, (returns, *get_args(returns)))):  # msgspec silently drops a TypedDict's unknown keys
+        assert converted == value
 
 
 def data(response: HttpResponse) -> Any:

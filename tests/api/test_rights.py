@@ -10,7 +10,6 @@ from typing import Any
 from unicodedata import normalize
 from urllib.parse import quote
 
-import msgspec
 import pytest
 
 from cluster.access.totp import Authenticator
@@ -18,7 +17,7 @@ from cluster.replica.operations import Write
 from datacenter import gateway
 from datacenter.access import tickets
 from datacenter.api.table import ENDPOINTS
-from tests.api.conftest import Api, body, data
+from tests.api.conftest import Api, body, check_type, data
 from tests.cast import ALICE, BOB
 from tests.node.access.test_requests import PASSWORD
 from tests.node.alone import Alone, alone
@@ -55,7 +54,7 @@ def conforms(path: str, answer: Any) -> None:
     segments = [segment for segment in path.split("/") if segment]
     for endpoint in ENDPOINTS:
         if endpoint.method == "GET" and endpoint.match(segments) is not None and endpoint.returns is not None:
-            msgspec.convert(answer, endpoint.returns)
+            check_type(answer, endpoint.returns)
             return
 
 

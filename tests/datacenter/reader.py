@@ -12,7 +12,7 @@ from django.test import AsyncClient
 
 from cluster.node.access.tickets import issue_csrf_token
 from cluster.node.certificates.first_start import AUTHORITY
-from cluster.node.handlers.access import MARK_DIGITS
+from cluster.node.certificates.handlers import MARK_DIGITS
 from datacenter.access.cookie import PREFIX
 from tests.node.alone import Alone
 

@@ -11,7 +11,7 @@ from cluster.access.permissions import Permissions
 from cluster.access.user_cfg import UserConfig, parse
 from cluster.control.access_requests import Permissions as Asked
 from cluster.errors import Forbidden
-from cluster.node.access import needs
+from cluster.node.access.acl_handlers import may_read_permissions
 from cluster.node.access.rights import Rights
 from tests.peers import peer_data
 
@@ -54,6 +54,6 @@ def test_who_may_ask_for_whose_permissions(case: dict[str, Any]) -> None:
     request = Asked(case["caller"], case["userid"])
     if case["refused"]:
         with pytest.raises(Forbidden):
-            needs.check(rights, request)
+            may_read_permissions(rights, request)
     else:
-        needs.check(rights, request)
+        may_read_permissions(rights, request)

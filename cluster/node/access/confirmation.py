@@ -1,8 +1,7 @@
-"""Asks whoever is signed in for their password once more, before a change that would outlast the session.
+"""Requires the caller's password again before a change that outlasts the session, such as a new API token.
 
-Somebody at another's open page, or a script that got into it, must not make themselves a way in that stays: another
-password, a second factor, an API token. Programs keep Proxmox VE's rules, by which only some of this takes a
-confirmation, and root@pam's nothing. What is confirmed is the handlers' to say.
+This stops a hijacked browser session from gaining permanent access. API clients follow Proxmox VE's rules instead: only
+some changes need a confirmation, and none by root@pam.
 """
 
 from __future__ import annotations
@@ -13,43 +12,43 @@ from typing import Protocol
 from cluster.access.names import ROOT, realm_of
 from cluster.errors import InvalidInput, Unauthenticated
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.node.access.sign_in import SignIn
 from cluster.secret import Secret
 
-WRONG = "That is not your password."
+FIELD = "confirmation-password"
 
 
-class Asked(Protocol):
-    """A request that may have to be confirmed: who asks, from where, and whether a browser's session does."""
-
+class Confirmable(Protocol):
     user: str
     address: str
     in_browser: bool
 
 
 class Confirmation:
+    """The methods raise InvalidInput, Busy or Unavailable."""
+
     def __init__(self, sign_in: SignIn, realms: Callable[[], Mapping[str, Section]]) -> None:
         self._sign_in, self._realms = sign_in, realms
 
-    async def of_account(self, asked: Asked, given: Secret | None, field: str) -> None:
-        """For what Proxmox VE's API confirms as well. Raises InvalidInput naming the parameter; Busy, Unavailable."""
-        await self._look(asked, given, field, asked.in_browser or asked.user != ROOT)
+    async def of_account(self, request: Confirmable, password: Secret | None, field: str = FIELD) -> None:
+        """For changes that Proxmox VE's API also confirms."""
+        await self._check(request, password, field, is_required=request.in_browser or request.user != ROOT)
 
-    async def in_browser(self, asked: Asked, given: Secret | None, field: str) -> None:
-        """For what only a browser's session confirms. Raises as `of_account`."""
-        await self._look(asked, given, field, asked.in_browser)
+    async def in_browser(self, request: Confirmable, password: Secret | None) -> None:
+        """For changes that only a browser session has to confirm."""
+        await self._check(request, password, FIELD, is_required=request.in_browser)
 
-    async def _look(self, asked: Asked, given: Secret | None, field: str, is_due: bool) -> None:
-        if not given and is_due and not self._has_no_password(asked.user):
-            raise InvalidInput("Enter your own password, to be sure that it is you.", fields={field: "is required"})
-        if not given:
-            return
-        try:
-            await self._sign_in.confirm(asked.user, given.reveal(), asked.address)
-        except Unauthenticated:
-            raise InvalidInput(WRONG, fields={field: "is not your password"}) from None
+    async def _check(self, request: Confirmable, password: Secret | None, field: str, *, is_required: bool) -> None:
+        if password:
+            try:
+                await self._sign_in.confirm(request.user, password.reveal(), request.address)
+            except Unauthenticated:
+                reason = Message("is not your password")
+                raise InvalidInput(Message("Your password is incorrect."), fields={field: reason}) from None
+        elif is_required and not self._has_no_password(request.user):
+            raise InvalidInput(Message("Enter your password to confirm."), fields={field: Message("is required")})
 
     def _has_no_password(self, user: str) -> bool:
-        """Of users of an OpenID provider there is none to ask for."""
         realm = self._realms().get(realm_of(user))
         return realm is not None and realm.kind == "openid"

@@ -1,7 +1,7 @@
-"""Sessions of people on a running node: told when they begin and go on, ended one by one or all at once, on every node.
+"""Records sessions in `priv/sessions.cfg`, and ends them cluster-wide.
 
-What begins or goes on is written together with what else did so in the same second, and not at all where the node
-cannot write; what is ended is written before it is answered. What the file says is `cluster/access/sessions.py`.
+New and renewed sessions are written in batches, and not at all on a read-only node. The end of a session is committed
+before the request returns.
 """
 
 from __future__ import annotations
@@ -12,10 +12,11 @@ import secrets
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import Any
 
 from cluster.access.names import ROOT, split_token
 from cluster.access.sessions import Sessions
+from cluster.control.access_requests import flag
+from cluster.control.session_requests import SessionRow
 from cluster.errors import NotFound, QuireError, Unauthenticated
 from cluster.message import Message
 from cluster.node.access.directory import Directory, Draft
@@ -25,7 +26,8 @@ TOGETHER_S = 1.0
 WAITING_MAX = 256
 AHEAD_S_MAX = 60
 MARGIN_S = 2
-ENDED = "This session has been ended. Sign in again."
+ENDED = Message("This session has ended. Sign in again.")
+UNKNOWN = Message("There is no such session, or it has ended.")
 
 log = logging.getLogger(__name__)
 
@@ -33,8 +35,6 @@ Edit = Callable[[Sessions], None]
 
 
 class SessionBook:
-    """`node` is this node's name."""
-
     def __init__(self, directory: Directory, node: str, now_s: Callable[[], float]) -> None:
         self._directory, self._node, self._now_s = directory, node, now_s
         self._waiting: list[Edit] = []
@@ -42,13 +42,12 @@ class SessionBook:
         self._writing: asyncio.Task[None] | None = None
 
     def check(self, ticket: Ticket) -> None:
-        """Raises Unauthenticated when the ticket's session was ended."""
         if self._directory.sessions().is_ended(ticket.user, ticket.issued_s):
             raise Unauthenticated(ENDED)
 
     def issue_at_s(self, user: str) -> int:
-        """When a ticket given now is to say it was issued: not in a second that was ended, nor in that of another
-        ticket of this user, for tickets are told apart by it."""
+        """The issue time for a new ticket. It identifies the ticket, so it must differ from that of the user's revoked
+        and recent tickets."""
         sessions, now_s = self._directory.sessions(), int(self._now_s())
         at_s = now_s
         while sessions.is_ended(user, at_s) or ((user, at_s) in self._given and at_s < now_s + AHEAD_S_MAX):
@@ -63,30 +62,26 @@ class SessionBook:
     def renewed(self, user: str, former_s: int, issued_s: int) -> None:
         self._later(lambda sessions: sessions.renew(user, former_s, issued_s))
 
-    def listing(self, user: str | None, own: Ticket | None = None) -> list[dict[str, Any]]:
-        """Newest first; `current` tells the asking one."""
+    def listing(self, user: str, own: Ticket | None) -> list[SessionRow]:
         sessions = self._directory.sessions()
         current = sessions.find(own.user, own.issued_s) if own is not None else None
-        found = [
-            {"id": each, **one, "current": int(each == current)}
+        rows: list[SessionRow] = [
+            {"id": each, **one, "current": flag(each == current)}
             for each, one in sessions.of.items()
-            if user is None or one["user"] == user
+            if one["user"] == user
         ]
-        return sorted(found, key=lambda one: -int(one["started"]))
+        return sorted(rows, key=lambda row: -row["started"])
 
     def user_of(self, session_id: str) -> str:
-        """Raises NotFound."""
         found = self._directory.sessions().of.get(session_id)
         if found is None:
-            raise NotFound(Message("There is no such session, or it has ended."))
-        return str(found["user"])
+            raise NotFound(UNKNOWN)
+        return found["user"]
 
     async def end(self, session_id: str, by: str) -> None:
-        """Raises NotFound and what a change raises."""
-
         def edit(draft: Draft) -> None:
             if not draft.sessions.end(session_id):
-                raise NotFound(Message("There is no such session, or it has ended."))
+                raise NotFound(UNKNOWN)
 
         await self._directory.change(edit, user=by)
 
@@ -99,15 +94,11 @@ class SessionBook:
         await self._directory.change(lambda draft: self.end_in(draft, user), user=by)
 
     def end_in(self, draft: Draft, user: str) -> None:
-        """As part of a change that has more to it: a new password, a user removed.
-
-        Tickets may say that they were issued a little later than they were, by this node or another: those end too."""
+        """Ends a user's sessions as part of a larger change, including tickets whose issue time is slightly ahead."""
         name = split_token(user)[0]
         given = [at_s for each, at_s in self._given if each == name]
         listed = [one["issued"] for one in draft.sessions.of.values() if one["user"] == name]
         draft.sessions.end_all(name, max([int(self._now_s()) + MARGIN_S, *given, *listed]))
-
-    # --- writing together ---------------------------------------------------------------------------------------------
 
     def _later(self, edit: Edit) -> None:
         if len(self._waiting) < WAITING_MAX:
@@ -122,7 +113,7 @@ class SessionBook:
             try:
                 await self._directory.change(partial(self._apply, edits), user=ROOT, door="node")
             except QuireError as error:
-                log.info("Sessions are not listed for now: %s", error.message)
+                log.info("New sessions cannot be recorded: %s", error.message)
 
     def _apply(self, edits: list[Edit], draft: Draft) -> None:
         draft.sessions.prune(int(self._now_s()) - TICKET_LIFETIME_S - CLOCK_SKEW_S)

@@ -22,10 +22,6 @@ _NOBODYS = secret_hashes.of_token(str(uuid.uuid4()))
 log = logging.getLogger(__name__)
 
 
-def new_value() -> str:
-    return str(uuid.uuid4())
-
-
 class Tokens:
     """Checks tokens against the files of `directory`."""
 

@@ -18,6 +18,8 @@ from typing import Any
 import msgspec
 
 from cluster import codec
+from cluster.control.access_requests import flag
+from cluster.control.network_requests import BridgeRow
 from cluster.deadline import within
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.membership.workflow.journal import replace_durably
@@ -69,17 +71,14 @@ class Bridges(NodeService):
                     await asyncio.sleep(RETRY_S)  # the failed attempt has itself changed the network
                 await netlink.next_change(events, CHECK_EVERY_S, SETTLE_S)
 
-    async def rows(self) -> list[dict[str, Any]]:
-        links, trial = await iproute.links() if self._has_host else {}, self._noted.on_trial
-        return [
-            {
-                "bridge": name, "ports": guest_ports(links, name), "own": int(name in self._noted.kept),
-                "nat": int(is_nat(name)),
-                **({"until": int(self._until_s)} if trial is not None and trial.name == name else {}),
-            }
-            for name, link in sorted(links.items())
-            if kind_of(link) == "bridge" and not is_ours(link)
-        ]  # fmt: skip
+    async def rows(self) -> list[BridgeRow]:
+        links, trial, rows = await iproute.links() if self._has_host else {}, self._noted.on_trial, []
+        for name, link in sorted(links.items()):
+            if kind_of(link) == "bridge" and not is_ours(link):
+                own, nat = flag(name in self._noted.kept), flag(is_nat(name))
+                row = BridgeRow(bridge=name, ports=guest_ports(links, name), own=own, nat=nat)
+                rows.append(row | {"until": int(self._until_s)} if trial is not None and trial.name == name else row)
+        return rows
 
     async def begin(self, name: str, port: str, confirm_s: int, user: str) -> str:
         """→ the task that waits for the confirmation; the bridge is there by then."""

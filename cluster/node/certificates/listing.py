@@ -1,41 +1,36 @@
-"""The certificates of a node as the API lists them: the cluster's root and what this node serves."""
+"""A node's certificates as the API lists them."""
 
 from __future__ import annotations
 
-from typing import Any
+import contextlib
 
 from cryptography import x509
-from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
+from cluster.control.host_requests import Certificate
+from cluster.node.certificates.certificate_authority import fingerprint
 from cluster.replica.tree import Tree
 
 
-def certificate_row(filename: str, pem: bytes) -> dict[str, Any]:
-    """Raises ValueError."""
-    return _row(filename, x509.load_pem_x509_certificate(pem), pem)
-
-
-def list_certificates(tree: Tree, name: str) -> list[dict[str, Any]]:
-    """Those of the tree that can be read; a damaged one is left out."""
+def list_certificates(tree: Tree, node: str) -> list[Certificate]:
+    """Skips damaged files."""
     rows = []
-    for path in ("pve-root-ca.pem", f"nodes/{name}/pve-ssl.pem", f"nodes/{name}/pveproxy-ssl.pem"):
-        pem = tree.read(path)
-        if pem is not None:
-            try:
-                rows.append(certificate_row(path.rpartition("/")[2], pem))
-            except ValueError:
-                continue
+    for path in ("pve-root-ca.pem", f"nodes/{node}/pve-ssl.pem", f"nodes/{node}/pveproxy-ssl.pem"):
+        if (pem := tree.read(path)) is not None:
+            with contextlib.suppress(ValueError):
+                rows.append(certificate_row(path, pem))
     return rows
 
 
-def _row(filename: str, certificate: x509.Certificate, pem: bytes) -> dict[str, Any]:
+def certificate_row(path: str, pem: bytes) -> Certificate:
+    """Raises ValueError."""
+    certificate = x509.load_pem_x509_certificate(pem)
     kind, bits = _key(certificate)
     return {
-        "filename": filename,
+        "filename": path.rpartition("/")[2],
         "subject": certificate.subject.rfc4514_string(),
         "issuer": certificate.issuer.rfc4514_string(),
-        "fingerprint": certificate.fingerprint(hashes.SHA256()).hex(":").upper(),
+        "fingerprint": fingerprint(pem),
         "notbefore": int(certificate.not_valid_before_utc.timestamp()),
         "notafter": int(certificate.not_valid_after_utc.timestamp()),
         "san": _names(certificate),

@@ -6,12 +6,12 @@ import asyncio
 import errno
 import time
 from collections import Counter
-from dataclasses import asdict, dataclass
-from typing import Any
+from dataclasses import dataclass
 
+from cluster.control.firewall_requests import ConfigRow, ConfigSection, FirewallConfig
 from cluster.errors import Changed, Conflict, InvalidInput, StoreRefusal
 from cluster.firewall.edits import Edit, apply
-from cluster.firewall.file import FirewallFile, render
+from cluster.firewall.file import FirewallFile, Row, Section, render
 from cluster.firewall.filters import is_on
 from cluster.firewall.findings import Finding, findings
 from cluster.firewall.options import options_of, unused
@@ -38,12 +38,10 @@ class FirewallChanges:
     def __init__(self, files: FirewallFiles) -> None:
         self._files, self._turn = files, asyncio.Lock()
 
-    def shown(self, place: str) -> dict[str, Any]:
+    def shown(self, place: str) -> FirewallConfig:
         file, level = self._files.read(place), level_of(place)
         options = options_of(file, level)
-        for each in list(findings(file, self._files.filters().context(level, file))):
-            row: dict[str, Any] = each.row
-            row["errors"] = each.errors
+        errors = {id(each.row): each.errors for each in findings(file, self._files.filters().context(level, file))}
         notes = [*file.notes, *unused(file, level)]
         if level == "guest" and options["enable"] == "1":
             if not is_on(self._files.read(CLUSTER), time.time()):
@@ -53,7 +51,24 @@ class FirewallChanges:
                 Message("{key} is not filtered. Connect the NIC to a bridge and enable its Firewall option.", key=key)
                 for key in cards
             ]
-        return asdict(file) | {"holds": options, "notes": notes, "digest": digest_of(self._files.text(place))}
+
+        def annotated(rows: list[Row]) -> list[ConfigRow]:
+            return [{**row, "errors": errors[id(row)]} if id(row) in errors else {**row} for row in rows]
+
+        def sections(found: dict[str, Section]) -> dict[str, ConfigSection]:
+            return {name: {"comment": each.comment, "rows": annotated(each.rows)} for name, each in found.items()}
+
+        return {
+            "options": file.options,
+            "holds": options,
+            "rules": annotated(file.rules),
+            "aliases": annotated(file.aliases),
+            "sets": sections(file.sets),
+            "groups": sections(file.groups),
+            "comments": file.comments,
+            "notes": notes,
+            "digest": digest_of(self._files.text(place)),
+        }
 
     async def change(self, place: str, edit: Edit, asker: Asker) -> None:
         async with self._turn:

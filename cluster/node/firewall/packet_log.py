@@ -1,4 +1,4 @@
-"""The newest packets that rules have logged on this node, heard over netlink: linux/netfilter/nfnetlink_log.h."""
+"""The latest packets that firewall rules logged on this node, received over netlink (nfnetlink_log.h)."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ import struct
 import time
 from collections import deque
 from collections.abc import Iterator
-from typing import Any
 
+from cluster.control.firewall_requests import LoggedPacket
 from cluster.firewall.nftables import LOG_GROUP
 from cluster.firewall.protocols import PROTOCOLS, WITH_PORTS
 
@@ -25,30 +25,26 @@ log = logging.getLogger(__name__)
 
 
 class PacketLog:
-    """A line is {time, vmid (0: the node), level, way, verdict, source, dest, proto, sport?, dport?}."""
-
     def __init__(self) -> None:
-        self.lines: deque[dict[str, Any]] = deque(maxlen=LINES_MAX)
+        self.lines: deque[LoggedPacket] = deque(maxlen=LINES_MAX)
 
     async def watch(self) -> None:
-        """For ever. Of a flood the kernel drops what is not read in time."""
+        """In a flood, the kernel drops the packets that are not read in time."""
         try:
-            with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK, NETLINK_NETFILTER) as line:
-                line.send(_binding())
+            with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK, NETLINK_NETFILTER) as netlink:
+                netlink.send(_binding())
                 while True:
-                    with contextlib.suppress(OSError):  # ENOBUFS says just that
-                        self._hear(await asyncio.get_running_loop().sock_recv(line, 1 << 16))
+                    with contextlib.suppress(OSError):  # ENOBUFS: some were dropped
+                        self._receive(await asyncio.get_running_loop().sock_recv(netlink, 1 << 16))
                     await asyncio.sleep(REST_S)
         except OSError as error:
             log.warning("The firewall's log cannot be read: %s", error.strerror)
 
-    def _hear(self, data: bytes) -> None:
+    def _receive(self, data: bytes) -> None:
         for type_, body in _records(data, _MESSAGE):
-            said = dict(_records(body[4:], _ATTRIBUTE)) if type_ == PACKET else {}
+            attributes = dict(_records(body[4:], _ATTRIBUTE)) if type_ == PACKET else {}
             with contextlib.suppress(KeyError, ValueError, IndexError):  # not ours, or not IP
-                guest, level, way, verdict = said[PREFIX].rstrip(b"\0").decode().split()
-                about = {"time": int(time.time()), "vmid": int(guest), "level": int(level), "way": way}
-                self.lines.append(about | {"verdict": verdict} | _packet(said[PAYLOAD]))
+                self.lines.append(_packet(attributes[PREFIX], attributes[PAYLOAD]))
 
 
 def _binding() -> bytes:
@@ -66,11 +62,22 @@ def _records(data: bytes, head: struct.Struct) -> Iterator[tuple[int, bytes]]:
         at += max((length + 3) & ~3, head.size)
 
 
-def _packet(data: bytes) -> dict[str, Any]:
+def _packet(prefix: bytes, data: bytes) -> LoggedPacket:
+    guest, level, way, verdict = prefix.rstrip(b"\0").decode().split()
     proto, source, dest, rest = {
         4: (data[9], data[12:16], data[16:20], data[(data[0] & 15) * 4 :]),
         6: (data[6], data[8:24], data[24:40], data[40:]),
     }[data[0] >> 4]
-    ports = {"sport": int.from_bytes(rest[:2]), "dport": int.from_bytes(rest[2:4])} if proto in WITH_PORTS else {}
-    ends = {"source": str(ipaddress.ip_address(source)), "dest": str(ipaddress.ip_address(dest))}
-    return {**ends, "proto": _NAMES.get(proto, str(proto)), **ports}
+    packet = LoggedPacket(
+        time=int(time.time()),
+        vmid=int(guest),
+        level=int(level),
+        way=way,
+        verdict=verdict,
+        source=str(ipaddress.ip_address(source)),
+        dest=str(ipaddress.ip_address(dest)),
+        proto=_NAMES.get(proto, str(proto)),
+    )
+    if proto in WITH_PORTS:
+        packet["sport"], packet["dport"] = int.from_bytes(rest[:2]), int.from_bytes(rest[2:4])
+    return packet

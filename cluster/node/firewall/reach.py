@@ -6,8 +6,8 @@ import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any
 
+from cluster.control.firewall_requests import FilterResult, Reachability
 from cluster.errors import wrong_field
 from cluster.firewall.cards import Card
 from cluster.firewall.file import rule_text
@@ -63,23 +63,23 @@ class Reach:
             raise wrong_field(field, Message("add its address, like {name} 192.0.2.7", name=name))
         return End(address or found.address, found.node, found.guest_id, found.card)
 
-    def explain(self, source: End, dest: End, proto: str, port: str) -> dict[str, Any]:
+    def explain(self, source: End, dest: End, proto: str, port: str) -> Reachability:
         packet, steps = _packet(source, dest, proto, port), []
         for end, other, way in ((source, dest, "out"), (dest, source, "in")):
             if end.place:
                 steps.append(self._asked(end, other, way, packet))
         verdict = next((each["verdict"] for each in steps if each["verdict"] != "ACCEPT"), "ACCEPT")
-        sender = {"node": source.node, "vmid": source.guest_id}
         return {
             "verdict": verdict,
             "steps": steps,
             "source": packet.source,
             "dest": packet.dest,
             "dport": packet.dport,
-            **sender,
+            "node": source.node,
+            "vmid": source.guest_id,
         }
 
-    def _asked(self, end: End, other: End, way: str, packet: Packet) -> dict[str, str]:
+    def _asked(self, end: End, other: End, way: str, packet: Packet) -> FilterResult:
         files, step = self._files, UNFILTERED
         if is_on(files.read(CLUSTER), time.time()):
             filters = files.filters(end.node)

@@ -1,7 +1,6 @@
-"""What this host's package manager knows: which packages wait for a newer version, and the versions a cluster leans on.
+"""Installed packages and available updates, from dpkg-query(1) and apt-cache(8).
 
-dpkg says what is installed, apt-cache(8) what would be: neither changes anything or asks the network. What there is to
-know is as new as the host's last `apt-get update`. Nothing is installed here; that is the host's own to do.
+Neither changes anything or uses the network, so the result is as recent as the host's last `apt-get update`.
 """
 
 from __future__ import annotations
@@ -14,12 +13,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
-from typing import Any
 
+from cluster.control.host_requests import InstalledPackage, KernelPackage, PackageRow
 from cluster.errors import Unavailable
 
-# Whichever of them the distribution has.
-LEANED_UPON = (
+DEPENDENCIES = (
     "chrony", "corosync", "corosync-qdevice", "libfuse3-3", "libknet1", "libknet1t64", "openssh-server", "openssl",
     "python3", "redis-server", "systemd",
 )  # fmt: skip
@@ -45,14 +43,13 @@ class Package:
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """What apt would install: empty where no source has it."""
+    """The version that apt would install; empty if no repository has the package."""
 
     version: str
     origin: str
 
 
-def updates() -> list[dict[str, Any]]:
-    """Rows for GET /nodes/{node}/apt/update. Raises Unavailable."""
+def updates() -> list[PackageRow]:
     installed, candidates = _read(_stamp())
     return [
         _row(one, candidates[name])
@@ -61,29 +58,37 @@ def updates() -> list[dict[str, Any]]:
     ]
 
 
-def versions() -> list[dict[str, Any]]:
-    """Rows for GET /nodes/{node}/apt/versions: with the kernel that runs. Raises Unavailable."""
+def versions() -> list[InstalledPackage]:
+    """Includes the running kernel."""
     installed, candidates = _read(_stamp())
     release = os.uname().release
-    kernel = f"linux-image-{release}"
-    rows = [_row(installed[name], candidates.get(name)) for name in (*LEANED_UPON, kernel) if name in installed]
+    wanted = dict.fromkeys(DEPENDENCIES, KernelPackage()) | {
+        f"linux-image-{release}": KernelPackage(RunningKernel=release)
+    }
     return [
-        {**row, "CurrentState": "Installed", **({"RunningKernel": release} if row["Package"] == kernel else {})}
-        for row in rows
+        {**_row(installed[name], candidates.get(name)), "CurrentState": "Installed", **kernel}
+        for name, kernel in wanted.items()
+        if name in installed
     ]
 
 
-def _row(one: Package, candidate: Candidate | None) -> dict[str, Any]:
+def _row(one: Package, candidate: Candidate | None) -> PackageRow:
     found = candidate or Candidate("", "")
     return {
-        "Package": one.name, "Title": one.summary, "Description": one.summary, "Arch": one.architecture,
-        "Section": one.section, "Priority": one.priority, "Origin": found.origin,
-        "Version": found.version or one.version, "OldVersion": one.version,
-    }  # fmt: skip
+        "Package": one.name,
+        "Title": one.summary,
+        "Description": one.summary,
+        "Arch": one.architecture,
+        "Section": one.section,
+        "Priority": one.priority,
+        "Origin": found.origin,
+        "Version": found.version or one.version,
+        "OldVersion": one.version,
+    }
 
 
 def _stamp() -> tuple[int, ...]:
-    """Another one whenever packages or the lists of them have changed."""
+    """Changes whenever the installed packages or the package lists change."""
     return tuple(path.stat().st_mtime_ns if path.exists() else 0 for path in CHANGES)
 
 
@@ -91,11 +96,10 @@ def _stamp() -> tuple[int, ...]:
 def _read(_stamp: tuple[int, ...]) -> tuple[Mapping[str, Package], Mapping[str, Candidate]]:
     if not shutil.which("apt-cache") or not shutil.which("dpkg-query"):
         raise Unavailable("This host has no apt, so its packages cannot be listed.")
-    told = _run(["dpkg-query", "--show", "--showformat", "\\t".join(f"${{{name}}}" for name in _FIELDS) + "\\n"])
-    every = [Package(*fields) for line in told if len(fields := line.split("\t")) == len(_FIELDS)]
-    native = next(
-        (f":{one.architecture}" for one in every if one.name.partition(":")[0] == "dpkg"), ""
-    )  # which apt-cache leaves out
+    lines = _run(["dpkg-query", "--show", "--showformat", "\\t".join(f"${{{name}}}" for name in _FIELDS) + "\\n"])
+    every = [Package(*fields) for line in lines if len(fields := line.split("\t")) == len(_FIELDS)]
+    # apt-cache omits the native architecture from package names.
+    native = next((f":{one.architecture}" for one in every if one.name.partition(":")[0] == "dpkg"), "")
     named = [replace(one, name=one.name.removesuffix(native)) for one in every if one.state == "installed"]
     installed = {one.name: one for one in named}
     origins = _origins(_run(["apt-cache", "policy"]))
@@ -103,7 +107,7 @@ def _read(_stamp: tuple[int, ...]) -> tuple[Mapping[str, Package], Mapping[str, 
 
 
 def _origins(lines: Iterable[str]) -> dict[str, str]:
-    """Who makes each source of packages."""
+    """The origin of each repository."""
     found: dict[str, str] = {}
     place = ""
     for line in lines:
@@ -126,20 +130,19 @@ def _candidates(lines: Iterable[str], origins: Mapping[str, str]) -> dict[str, C
         elif place := _PLACE.fullmatch(line):
             if listed == version and not found[name].origin:
                 found[name] = Candidate(version, origins.get(place[1], ""))
-        elif len(words := line.removeprefix(" ***").split()) == 2:
-            listed = words[0]
+        elif len(command := line.removeprefix(" ***").split()) == 2:
+            listed = command[0]
     return found
 
 
-def _run(words: list[str]) -> list[str]:
-    """Raises Unavailable."""
+def _run(command: list[str]) -> list[str]:
     try:
-        ran = subprocess.run(
-            words, capture_output=True, timeout=DEADLINE_S, stdin=subprocess.DEVNULL, check=False,
+        result = subprocess.run(
+            command, capture_output=True, timeout=DEADLINE_S, stdin=subprocess.DEVNULL, check=False,
             env={**os.environ, "LC_ALL": "C.UTF-8"},
         )  # fmt: skip
     except (OSError, subprocess.TimeoutExpired) as error:
-        raise Unavailable(f"{words[0]} does not answer: {type(error).__name__}.") from None
-    if ran.returncode:
-        raise Unavailable(f"{words[0]} cannot tell: {ran.stderr.decode(errors='replace')[:200].strip()}")
-    return ran.stdout.decode(errors="replace").splitlines()
+        raise Unavailable(f"{command[0]} failed: {type(error).__name__}.") from None
+    if result.returncode:
+        raise Unavailable(f"{command[0]} failed: {result.stderr.decode(errors='replace')[:200].strip()}")
+    return result.stdout.decode(errors="replace").splitlines()

@@ -1,6 +1,6 @@
-"""The services a cluster leans on, and whether they run: read from unit files, control groups and the process table.
+"""The state of the services that the cluster depends on, read from unit files, cgroups and the process table.
 
-systemd is not asked: it may not run here (in a container, in the lab), and nothing has to be started to look.
+systemd is not queried, because it may not be running, as in a container.
 """
 
 from __future__ import annotations
@@ -8,9 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 import psutil
+
+from cluster.control.host_requests import Service
 
 UNITS = (
     Path("/etc/systemd/system"),
@@ -21,7 +22,7 @@ UNITS = (
 GROUPS = Path("/sys/fs/cgroup")
 DISABLED, ENABLED, STATIC, MASKED, MISSING = "disabled", "enabled", "static", "masked", "not-found"
 
-# the name by which clients know it, the unit, the program whose process it is
+# the name in the API, the unit, the process name
 KNOWN = (
     ("chrony", "chrony", "chronyd"),
     ("corosync", "corosync", "corosync"),
@@ -38,16 +39,13 @@ KNOWN = (
 
 @dataclass(frozen=True, slots=True)
 class Unit:
-    """A unit file: what it says it is, and whether it starts with the system."""
-
     description: str
     state: str
 
 
-def list_services(units: Iterable[Path] = UNITS, groups: Path = GROUPS) -> list[dict[str, Any]]:
-    """Rows for GET /nodes/{node}/services, by name."""
+def list_services(units: Iterable[Path] = UNITS, groups: Path = GROUPS) -> list[Service]:
     running = {process.info["name"] for process in psutil.process_iter(["name"])}
-    rows = []
+    rows: list[Service] = []
     for service, unit_name, program in KNOWN:
         unit = find_unit(f"{unit_name}.service", tuple(units))
         active = program in running or _has_processes(groups / "system.slice" / f"{unit_name}.service")
@@ -74,7 +72,7 @@ def find_unit(name: str, folders: tuple[Path, ...]) -> Unit:
         except OSError:
             continue
         described = (line.partition("=")[2].strip() for line in text.splitlines() if line.startswith("Description="))
-        if any(wanting.name == name for folder in folders for wanting in folder.glob(f"*.wants/{name}")):
+        if any(any(each.glob(f"*.wants/{name}")) for each in folders):
             state = ENABLED
         else:
             state = DISABLED if "[Install]" in text else STATIC

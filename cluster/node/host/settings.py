@@ -1,7 +1,4 @@
-"""What this host's own files say of its time, its name servers and its names; in the API's shape.
-
-Read anew each time: they are small, and people edit them.
-"""
+"""This host's time, DNS settings and /etc/hosts. The files are read on each request."""
 
 from __future__ import annotations
 
@@ -9,8 +6,8 @@ import hashlib
 import os
 import time
 from pathlib import Path
-from typing import Any
 
+from cluster.control.host_requests import Clock, Names
 from cluster.errors import Unavailable
 
 ETC = Path("/etc")
@@ -18,7 +15,7 @@ NAME_SERVERS_MAX = 3
 FILE_BYTES_MAX = 1 << 20
 
 
-def clock(etc: Path = ETC) -> dict[str, Any]:
+def clock(etc: Path = ETC) -> Clock:
     now_s = int(time.time())
     time.tzset()  # the zone may have been changed since the process began
     return {"time": now_s, "localtime": now_s + time.localtime(now_s).tm_gmtoff, "timezone": _zone(etc)}
@@ -37,7 +34,7 @@ def dns(etc: Path = ETC) -> dict[str, str]:
     return found
 
 
-def names(etc: Path = ETC) -> dict[str, str]:
+def names(etc: Path = ETC) -> Names:
     text = _read(etc / "hosts")
     return {"data": text, "digest": hashlib.sha1(text.encode("utf-8", "surrogateescape")).hexdigest()}
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
+from cluster.control.network_requests import BridgeRow
 from cluster.model import MachineState, Sample
 from cluster.node.simulation.figures import GIB, Host
 from cluster.node.simulation.storages import usage
@@ -16,7 +17,7 @@ from cluster.storage.measuring import Measured, Usage
 
 CORES, MEMORY = 16, 64 * GIB
 IDLE_CORES, IDLE_MEMORY = 0.3, 3 * GIB
-BRIDGES = ({"bridge": "vmbr0", "ports": ["eno1"], "own": 0, "nat": 0},)
+BRIDGES = (BridgeRow(bridge="vmbr0", ports=["eno1"], own=0, nat=0),)
 
 
 class SimulatedServer(Host):

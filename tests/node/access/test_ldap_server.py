@@ -310,7 +310,7 @@ async def test_the_directory_s_people_and_groups_are_taken_over(server: Server, 
         shown = await node.ask(ask.UserShow(ROOT, "alice@office"))
         assert (shown["firstname"], shown["comment"], shown["groups"]) == ("alice", "staff", ["staff-office"])
         assert "remove gone@office" in (await sync(node, **{"remove-vanished": "acl;entry"}))[1]
-        assert (await sync(node, **{"remove-vanished": "acl;entry"}))[1][1:] == ["Nothing is to change."]
+        assert (await sync(node, **{"remove-vanished": "acl;entry"}))[1][1:] == ["No changes."]
 
 
 @pytest.mark.parametrize("wrong", [{"base_dn": "dc=ofice,dc=test"}, {"filter": "(uid=nobody)"}, {"bind_dn": "cn=x"}])

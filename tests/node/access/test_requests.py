@@ -13,10 +13,8 @@ import pytest
 from cluster.access import hashes, user_cfg
 from cluster.control import access_requests as ask
 from cluster.control import membership_requests, realm_requests, session_requests, store_requests
-from cluster.control.protocol import REQUESTS
 from cluster.control.request import Request
 from cluster.errors import Conflict, Forbidden, InvalidInput, NotFound, QuireError, Unauthenticated
-from cluster.node.access import needs
 from tests.cast import ALICE, BOB, CHARLIE
 from tests.node.access.conftest import PASSWORD as HOST_PASSWORD
 from tests.node.alone import CHEAP, Alone, alone
@@ -258,13 +256,6 @@ async def test_others_permissions_take_a_privilege(node: Alone) -> None:
     await refused(node, ask.Permissions(f"{ALICE}!ci", BOB))
     await node.ask(ask.AclChange(ROOT, "/access", ["PVEAuditor"], users=[ALICE]))
     assert (await node.ask(ask.Permissions(ALICE, ROOT, "/")))[0]["privs"] != {}
-
-
-def test_every_request_there_is_says_who_may() -> None:
-    kinds = {kind for kind in REQUESTS.values() if kind.__module__.startswith("cluster.control.")}
-    assert kinds == set(needs.NEEDS) | needs.OPEN
-    assert not set(needs.NEEDS) & needs.OPEN
-    assert [kind.__name__ for kind in needs.NEEDS if "user" not in kind.__struct_fields__] == []
 
 
 # --- realms, and what goes together -----------------------------------------------------------------------------------

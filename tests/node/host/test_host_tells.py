@@ -125,7 +125,7 @@ def test_journald_s_entries_are_lines_with_cursors(tmp_path: Path, monkeypatch: 
 
 
 def test_a_host_without_a_journal_says_so(syslog: Path) -> None:
-    with pytest.raises(Unavailable, match="keeps no journal"):
+    with pytest.raises(Unavailable, match="has no journal"):
         journal.read(HostJournal())
 
 
@@ -136,7 +136,7 @@ def test_only_known_services_can_be_asked_for(name: str, syslog: Path) -> None:
 
 
 def test_a_time_that_ends_before_it_begins_is_refused(syslog: Path) -> None:
-    with pytest.raises(InvalidInput, match="ends before it begins"):
+    with pytest.raises(InvalidInput, match="ends before it starts"):
         journal.read(HostJournal(since=2, until=1))
 
 

@@ -1,0 +1,126 @@
+"""Handlers and permission checks for authentication realms."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+
+from cluster.access import domains, realm_sync
+from cluster.control import realm_requests as requests
+from cluster.control.access_requests import flag
+from cluster.control.responses import TaskStarted
+from cluster.errors import Conflict, InvalidInput
+from cluster.formats.sections import Section
+from cluster.message import Message
+from cluster.node.access import ldap, require
+from cluster.node.access.directory import Directory, Draft
+from cluster.node.access.people import Reader
+from cluster.node.access.realms import credentials
+from cluster.node.access.rights import Rights
+from cluster.node.access.sessions import SessionBook
+from cluster.node.access.user_checks import GROUPS
+from cluster.node.access.user_handlers import delete_user
+from cluster.node.dispatch import handles
+from cluster.node.tasks.task_runner import TaskContext, TaskRunner
+
+SECRET_KEYS = ("client-key",)
+
+_may_allocate = require.privilege("Realm.Allocate", "/access/realm")
+
+
+def _may_sync(rights: Rights, request: requests.RealmSync) -> None:
+    rights.demand(request.user, f"/access/realm/{request.realm}", "Realm.AllocateUser")
+    rights.demand(request.user, GROUPS, "User.Modify")
+
+
+@dataclass(frozen=True)
+class RealmHandlers:
+    directory: Directory
+    sessions: SessionBook
+    tasks: TaskRunner
+
+    @handles(requests.RealmList, require.no_user)
+    async def list_realms(self, request: requests.RealmList) -> list[requests.RealmRow]:
+        return [_public_row(realm) for realm in self.directory.realms().values()]
+
+    @handles(requests.RealmShow, _may_allocate)
+    async def get(self, request: requests.RealmShow) -> dict[str, str | int]:
+        realm = domains.find(self.directory.realms(), request.realm)
+        settings: dict[str, str | int] = {
+            key: int(realm.is_on(key)) if key in domains.FLAGS else value
+            for key, value in realm.properties.items()
+            if key not in SECRET_KEYS
+        }
+        return {"type": realm.kind, **settings, "digest": self.directory.digest(domains.PATH)}
+
+    @handles(requests.RealmAdd, _may_allocate)
+    async def add(self, request: requests.RealmAdd) -> None:
+        def edit(draft: Draft) -> None:
+            domains.add(draft.realms, request.type, request.realm, request.settings)
+            if request.password is not None:
+                draft.put(ldap.secret_path(request.realm), request.password.reveal().encode())
+
+        await self.directory.change(edit, user=request.user)
+
+    @handles(requests.RealmChange, _may_allocate)
+    async def change(self, request: requests.RealmChange) -> None:
+        if request.digest is not None and request.digest != self.directory.digest(domains.PATH):
+            raise Conflict(Message("The realms were changed by someone else. Reload them and try again."))
+
+        def edit(draft: Draft) -> None:
+            domains.change(draft.realms, request.realm, request.settings, tuple(request.delete))
+            if request.password is not None:
+                draft.put(ldap.secret_path(request.realm), request.password.reveal().encode() or None)
+
+        await self.directory.change(edit, user=request.user)
+
+    @handles(requests.RealmRemove, _may_allocate)
+    async def remove(self, request: requests.RealmRemove) -> None:
+        def edit(draft: Draft) -> None:
+            domains.remove(draft.realms, request.realm)
+            draft.put(ldap.secret_path(request.realm), None)
+
+        await self.directory.change(edit, user=request.user)
+
+    @handles(requests.RealmSync, _may_sync)
+    async def sync(self, request: requests.RealmSync) -> TaskStarted:
+        directory = self.directory
+        realm = directory.realms().get(request.realm)
+        if realm is None or realm.kind not in ("ldap", "ad"):
+            reason = "must be an LDAP or Active Directory realm"
+            raise InvalidInput("This realm cannot be synchronized.", fields={"realm": reason})
+        options = realm_sync.wanted(request.options, realm.properties.get("sync-defaults-options", ""))
+        reader = Reader(realm.name, realm.kind, dict(realm.properties))
+
+        async def work(task: TaskContext) -> None:
+            found = await asyncio.to_thread(reader.read, *credentials(directory, realm))
+            task.log(f"Found {len(found.users)} users and {len(found.groups)} groups in the directory.")
+            for name in reader.left_out:
+                task.warn(f"Skipping {name}: not a valid user or group name.")
+
+            def edit(draft: Draft) -> list[str]:
+                gone = realm_sync.vanished(draft.users, realm.name, found, options)
+                for name in gone:
+                    delete_user(draft, self.sessions, name)
+                return [f"remove {name}" for name in gone] + realm_sync.apply(draft.users, realm.name, found, options)
+
+            changes = edit(directory.draft()) if request.trial else await directory.change(edit, user=request.user)
+            for line in changes or ["No changes."]:
+                task.log(line)
+            if request.trial:
+                task.log("Dry run: nothing was written.")
+
+        kind = "auth-realm-sync-test" if request.trial else "auth-realm-sync"
+        return {"upid": self.tasks.start(kind, realm.name, request.user, work)}
+
+
+def _public_row(realm: Section) -> requests.RealmRow:
+    """Includes only the type of `tfa`, because that setting can also contain an API key."""
+    row = requests.RealmRow(realm=realm.name, type=realm.kind)
+    if "comment" in realm.properties:
+        row["comment"] = realm.properties["comment"]
+    if "default" in realm.properties:
+        row["default"] = flag(realm.is_on("default"))
+    if (required := domains.demand(realm)) is not None:
+        row["tfa"] = required.kind
+    return row
