@@ -68,6 +68,7 @@ from cluster.node.storage.peer_images import PeerImages
 from cluster.node.storage.uploads import Uploads
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
+from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.catch_up import PeerHistories
 from cluster.node.store.health import StoreHealth
 from cluster.node.store.local_store import LocalStore
@@ -270,14 +271,36 @@ class Parts:
             guests=self.guests,
             open_line=self.peer_lines.open,
         )
-        self.backups, self.replication = Backups(context), Replication(context)
+        options, state, tasks, rights = self.options, self.publisher.current, self.tasks, self.access.rights
+        storages, guests, open_line = self.storages, self.guests, self.peer_lines.open
+        self.backups = Backups(options, ApiDoor(store), state, tasks, rights, storages, self.volumes, guests)
+        self.replication = Replication(options, store, state, storages, guests, open_line)
         self.availability = Availability(
-            context, self.ha_files, self.replication.take_over, self.view.current, self.refresh.soon
+            options,
+            store,
+            state,
+            tasks,
+            self.cluster_log,
+            guests,
+            self.ha_files,
+            self.replication.take_over,
+            view=self.view.current,
+            show=self.refresh.soon,
         )
         store.committed.connect(self.availability.committed)
         store.phase_changed.connect(self.availability.driver.wake)
         self.power = HostPower(context, self.availability, self.task_board.rows)
-        self.jobs = Jobs(context, self.backups, self.power.shutdown.has_begun)
+        self.jobs = Jobs(
+            options,
+            store,
+            tasks,
+            rights,
+            storages,
+            guests.files,
+            open_line,
+            self.backups,
+            self.power.shutdown.has_begun,
+        )
         # Each may refuse the start.
         self.guest_starting.connect(self.power.shutdown.check_start)
         self.guest_starting.connect(lambda guest_id: self.replication.take_over(guest_id, self.cluster_log.write))

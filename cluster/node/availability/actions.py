@@ -18,10 +18,11 @@ from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Run
 from cluster.node.availability.survey import kind_of
 from cluster.node.containers.power import ContainerPower
-from cluster.node.context import NodeContext
+from cluster.node.guests.assembly import Guests
 from cluster.node.guests.holders import Task
 from cluster.node.guests.power import PowerControl, down_s
 from cluster.node.migration.planning import Wish
+from cluster.node.tasks.task_runner import TaskRunner
 
 WORK_S, HYPERVISOR_S, LOOK_S = 3600.0, 60.0, 1.0
 TakeOver = Callable[[int, Callable[[str], None]], Awaitable[None]]
@@ -30,8 +31,8 @@ TakeOver = Callable[[int, Callable[[str], None]], Awaitable[None]]
 class Actions:
     """`take_over` puts this node's copy of a guest's disks in their place."""
 
-    def __init__(self, node: NodeContext, take_over: TakeOver) -> None:
-        self._guests, self._runner, self._take_over = node.guests, node.tasks, take_over
+    def __init__(self, guests: Guests, tasks: TaskRunner, take_over: TakeOver) -> None:
+        self._guests, self._runner, self._take_over = guests, tasks, take_over
 
     async def do(self, work: Work) -> None:
         """Raises QuireError."""

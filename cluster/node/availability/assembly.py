@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from cluster.alerts.condition import Condition
 from cluster.availability.files import Files
-from cluster.model import AvailabilityState
+from cluster.model import AvailabilityState, ClusterState
 from cluster.node.availability.actions import Actions, TakeOver
 from cluster.node.availability.changes import Changes
 from cluster.node.availability.driver import Driver
@@ -17,9 +17,13 @@ from cluster.node.availability.membership import Membership
 from cluster.node.availability.protected_guests import ProtectedGuests
 from cluster.node.availability.report import Report
 from cluster.node.availability.shutdown import ShutdownPolicy
-from cluster.node.context import NodeContext
+from cluster.node.events.cluster_log import ClusterLog
+from cluster.node.guests.assembly import Guests
 from cluster.node.lifecycle import NodeService
+from cluster.node.options import Options
 from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.local_store import LocalStore
+from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.effects import Committed
 from cluster.replica.views import View
 
@@ -32,27 +36,29 @@ class Availability(NodeService):
 
     def __init__(
         self,
-        node: NodeContext,
+        options: Options,
+        store: LocalStore,
+        state: Callable[[], ClusterState | None],
+        tasks: TaskRunner,
+        cluster_log: ClusterLog,
+        guests: Guests,
         files: Files,
         take_over: TakeOver,
         view: Callable[[], View | None],
         show: Callable[[], None],
     ) -> None:
-        name, self._node, self._show = node.options.name, node, show
-        self.files = files
-        membership = Membership(name, node.local_store, view)
-        self.driver = Driver(node, self.files, membership, Actions(node, take_over), self._stepped)
-        self.report = Report(name, self.files, node.guests.files, self.driver, membership)
-        self.changes = Changes(
-            self.files, ApiDoor(node.local_store), node.guests.files, self.nodes, self.report.situation
-        )
-        self.protected = ProtectedGuests(node, self.files, self.changes, membership.online)
-        self.shutdown_policy = ShutdownPolicy(name, self.files, self.driver, membership.online)
+        self._name, self._store, self._show, self.files = options.name, store, show, files
+        membership, actions = Membership(options.name, store, view), Actions(guests, tasks, take_over)
+        self.driver = Driver(options, store, state, cluster_log, guests, files, membership, actions, self._stepped)
+        self.report = Report(options.name, files, guests.files, self.driver, membership)
+        self.changes = Changes(files, ApiDoor(store), guests.files, self.nodes, self.report.situation)
+        self.protected = ProtectedGuests(store, tasks, guests.files, files, self.changes, membership.online)
+        self.shutdown_policy = ShutdownPolicy(options.name, files, self.driver, membership.online)
         self.shown: AvailabilityState | None = None
         self._conditions: tuple[Condition, ...] = ()
 
     def nodes(self) -> list[str]:
-        return [each.name for each in self._node.local_store.nodes()] or [self._node.options.name]
+        return [each.name for each in self._store.nodes()] or [self._name]
 
     def committed(self, changes: tuple[Committed, ...], whole: bool) -> None:
         paths = (path.path for each in changes if each.applied for path in each.applied.paths)

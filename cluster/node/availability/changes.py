@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import errno
 from collections.abc import Callable, Mapping
 
 from cluster.availability import master, resources, rules
@@ -10,10 +9,11 @@ from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS, Files
 from cluster.availability.placing import Blocking
 from cluster.availability.situation import Situation
-from cluster.errors import Busy, Changed, Conflict, NotFound, StoreRefusal, wrong_field
+from cluster.errors import Busy, Changed, Conflict, NotFound, wrong_field
 from cluster.message import Message
 from cluster.node.availability import fence_devices
 from cluster.node.guests.files import TRIES, GuestFiles, Store
+from cluster.node.proposals import propose
 from cluster.replica.operations import AnyOperation, digest_of
 
 COMMANDS_MAX = 1000
@@ -158,11 +158,4 @@ class Changes:
             raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
 
     async def _change(self, edit: Callable[[], list[AnyOperation]], user: str) -> None:
-        """Again when somebody was quicker."""
-        for _ in range(4 * TRIES):
-            try:
-                return await self._store.propose(edit(), user)
-            except StoreRefusal as error:
-                if error.errno != errno.ESTALE:
-                    raise
-        raise Changed("High availability is changed by others again and again. Try again.")
+        await propose(self._store, edit, user, tries=4 * TRIES)

@@ -18,6 +18,7 @@ from cluster.availability.resources import guest_of
 from cluster.deadline import time_limit, within
 from cluster.errors import Conflict, NotFound, QuireError
 from cluster.formats.sections import Section
+from cluster.model import ClusterState
 from cluster.node.availability import fence_devices
 from cluster.node.availability.actions import Actions
 from cluster.node.availability.fence_devices import FenceAgents
@@ -25,7 +26,10 @@ from cluster.node.availability.membership import Membership
 from cluster.node.availability.own_guests import OwnGuests
 from cluster.node.availability.survey import described, is_tied, survey
 from cluster.node.availability.watchdog import HostWatchdog, PretendedWatchdog, Watchdog, clock_s
-from cluster.node.context import NodeContext
+from cluster.node.events.cluster_log import ClusterLog
+from cluster.node.guests.assembly import Guests
+from cluster.node.options import Options
+from cluster.node.store.local_store import LocalStore
 
 TICK_S, HURRY_S, BREATH_S = 1.0, 0.25, 0.01
 RENEW_S, WRITE_S, ADMIT_S = 3.0, 10.0, 20.0
@@ -37,23 +41,27 @@ class Driver:
     """`stepped` is called after each step."""
 
     def __init__(
-        self, node: NodeContext, files: Files, membership: Membership, actions: Actions, stepped: Callable[[], None]
+        self,
+        options: Options,
+        store: LocalStore,
+        state: Callable[[], ClusterState | None],
+        cluster_log: ClusterLog,
+        guests: Guests,
+        files: Files,
+        membership: Membership,
+        actions: Actions,
+        stepped: Callable[[], None],
     ) -> None:
-        self._node, self._files, self._membership, self._actions, self._stepped = (
-            node,
-            files,
-            membership,
-            actions,
-            stepped,
-        )
-        self._name, self._store, self._woken = node.options.name, node.local_store, asyncio.Event()
-        self.member, self.own = Member(self._name, files), OwnGuests(files, node.guests, self.wake)
+        self._name, self._store, self._state, self._cluster_log = options.name, store, state, cluster_log
+        self._guests, self._files, self._membership, self._actions = guests, files, membership, actions
+        self._stepped, self._woken = stepped, asyncio.Event()
+        self.member, self.own = Member(self._name, files), OwnGuests(files, guests, self.wake)
         self.fence_agents = FenceAgents()
         self.last_errors: dict[str, str] = {}  # of each resource's latest start, stop or migration
         self.watchdog: Watchdog = PretendedWatchdog(actions.kill)
-        if node.options.machines_by == "libvirt":
-            path = node.options.machines_dir.with_name("watchdog.sock")
-            self.watchdog = HostWatchdog(path, node.options.watchdog, self.own.mark)
+        if options.machines_by == "libvirt":
+            path = options.machines_dir.with_name("watchdog.sock")
+            self.watchdog = HostWatchdog(path, options.watchdog, self.own.mark)
         self._admitting, self._turn = Counter[str](), asyncio.Event()
 
     def wake(self) -> None:
@@ -105,7 +113,7 @@ class Driver:
                         break
 
     def sight(self) -> Sight:
-        files, membership, own, state = self._files, self._membership, self.own, self._node.state()
+        files, membership, own, state = self._files, self._membership, self.own, self._state()
         online, arriving = membership.online(), own.arriving()
         here = {sid for sid in files.resources if files.owner(sid) == self._name}
         concerned = {*here, *arriving, *self.member.agent.lease.pledge.guards}
@@ -132,7 +140,7 @@ class Driver:
     async def _steps(self, group: asyncio.TaskGroup) -> None:
         while not self.is_idle:
             self._woken.clear()
-            self._membership.hear(state.nodes if (state := self._node.state()) else ())
+            self._membership.hear(state.nodes if (state := self._state()) else ())
             sight = self.sight()
             for effect in self.member.step(sight):
                 group.create_task(self._perform(effect))
@@ -174,14 +182,14 @@ class Driver:
             case Propose():
                 await self._store.driver.propose(effect.operations, user=ROOT, door="ha", timeout_s=WRITE_S)
                 for line in effect.said:
-                    self._node.cluster_log.write(line, tag="ha")
+                    self._cluster_log.write(line, tag="ha")
             case Work():
-                with self._node.guests.tasks.expect(guest_of(effect.sid)):
+                with self._guests.tasks.expect(guest_of(effect.sid)):
                     await self._actions.do(effect)
             case SwitchOff():
                 device = self.devices().get(effect.node)
                 if device is None:
                     raise NotFound(f"{effect.node} has no fence device any more.")
-                self._node.cluster_log.write(f"{effect.node} is being switched off.", tag="ha")
+                self._cluster_log.write(f"{effect.node} is being switched off.", tag="ha")
                 await self.fence_agents.switch_off(device)
         return None

@@ -19,8 +19,10 @@ from cluster.deadline import time_limit
 from cluster.errors import Conflict, TaskFailed
 from cluster.message import Message
 from cluster.node.availability.changes import Changes
-from cluster.node.context import NodeContext
+from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Task
+from cluster.node.store.local_store import LocalStore
+from cluster.node.tasks.task_runner import TaskRunner
 
 KINDS = (
     ask.StartGuest, ask.EndGuest, ask.SuspendGuest, ask.DestroyGuest, ask.MakeTemplate, MigrateGuest, RemoveNode,
@@ -30,15 +32,24 @@ WAIT_S, LOOK_S = 3600.0, 0.1
 
 
 class ProtectedGuests:
-    def __init__(self, node: NodeContext, files: Files, changes: Changes, online: Callable[[], frozenset[str]]) -> None:
-        self._node, self._files, self._changes, self._online = node, files, changes, online
+    def __init__(
+        self,
+        store: LocalStore,
+        tasks: TaskRunner,
+        guest_files: GuestFiles,
+        files: Files,
+        changes: Changes,
+        online: Callable[[], frozenset[str]],
+    ) -> None:
+        self._store, self._tasks, self._guest_files = store, tasks, guest_files
+        self._files, self._changes, self._online = files, changes, online
 
     def before(self, kind: type[Request], handler: Handler) -> Handler:
         async def either(request: Any) -> Any:
             if isinstance(request, RemoveNode | Rename):
                 self._check_node(request.node)
             elif (sid := self._files.sid(request.vmid)) in self._files.resources:
-                self._node.guests.files.here(request.vmid)
+                self._guest_files.here(request.vmid)
                 return await self._of_resource(request, sid or "", lambda: handler(request))
             return await handler(request)
 
@@ -62,7 +73,7 @@ class ProtectedGuests:
                 raise Conflict(
                     Message("{sid} is managed by HA and would be restarted. Disable HA for it first.", sid=sid)
                 )
-            case ask.EndGuest() if not self._node.local_store.replica.writable:
+            case ask.EndGuest() if not self._store.replica.writable:
                 pass  # while the lease runs out, somebody may shut it down in good order
             case ask.StartGuest() | ask.EndGuest(how="stop" | "shutdown") if files.is_managed(sid):
                 upid = await self._turn(request, sid, is_armed)
@@ -133,4 +144,4 @@ class ProtectedGuests:
             except TimeoutError:
                 raise TaskFailed("It has not happened yet. The page High availability says why.") from None
 
-        return self._node.tasks.start(type_, str(guest_of(sid)), user, work)  # it holds no guest: the agent's task does
+        return self._tasks.start(type_, str(guest_of(sid)), user, work)  # it holds no guest: the agent's task does

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+from collections.abc import Callable
 from pathlib import Path
 
 from cluster.backup import options
@@ -15,6 +16,8 @@ from cluster.guests import unfinished
 from cluster.guests.agent import may_freeze
 from cluster.guests.keys import Kind
 from cluster.message import Message
+from cluster.model import ClusterState
+from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.file_restore import FileRestore
@@ -24,11 +27,15 @@ from cluster.node.backup.restore import Restores
 from cluster.node.backup.restore_tests import RestoreTests
 from cluster.node.backup.restore_volumes import RestoreVolumes
 from cluster.node.backup.runs import Runs
-from cluster.node.context import NodeContext
+from cluster.node.guests.assembly import Guests
+from cluster.node.guests.files import Store
 from cluster.node.guests.holders import Task
 from cluster.node.guests.recovery import CUT_OFF
 from cluster.node.lifecycle import NodeService
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.options import Options
+from cluster.node.storage.volumes import NodeVolumes
+from cluster.node.storage.watch import StorageWatch
+from cluster.node.tasks.task_runner import TaskRunner
 from cluster.storage.names import place_of
 
 CONF_BYTES_MAX = 1 << 20
@@ -37,36 +44,49 @@ log = logging.getLogger(__name__)
 
 
 class Backups(NodeService):
-    def __init__(self, node: NodeContext) -> None:
-        self._node, self._files = node, node.guests.files
-        self._conf = (Path("/etc") if node.options.engine == "corosync" else node.options.state_dir) / "vzdump.conf"
-        self._cache = node.options.local_storage / BUFFERS / "files"
-        self.archives, self.records = Archives(node.storages, node.volumes), Records(ApiDoor(node.local_store))
-        self._locks, restore_volumes = BackupLocks(node.guests, self.archives), RestoreVolumes(node)
-        self._runs = Runs(node, self.archives, self._locks, self.records)
-        self.restores = Restores(node, self.archives, self._locks, restore_volumes)
-        self.restore_tests = RestoreTests(node, self.archives, restore_volumes, self.records)
-        self.file_restore = FileRestore(self.archives, self._cache)
-        node.guests.recovery.register(unfinished.BACKUP, self._settle)
+    def __init__(
+        self,
+        node_options: Options,
+        store: Store,
+        state: Callable[[], ClusterState | None],
+        tasks: TaskRunner,
+        rights: Rights,
+        storages: StorageWatch,
+        volumes: NodeVolumes,
+        guests: Guests,
+    ) -> None:
+        self._guests, self._files, self._tasks = guests, guests.files, tasks
+        self._rights, self._storages = rights, storages
+        self._conf = (Path("/etc") if node_options.engine == "corosync" else node_options.state_dir) / "vzdump.conf"
+        self._cache = node_options.local_storage / BUFFERS / "files"
+        self.archives, self.records = archives, records = Archives(storages, volumes), Records(store)
+        self._locks = BackupLocks(guests, archives)
+        self._runs = Runs(guests, store, storages, volumes, rights, state, archives, self._locks, records)
+        self.restores = Restores(guests, store, rights, archives, self._locks, RestoreVolumes(guests, storages))
+        self.restore_tests = RestoreTests(
+            node_options.state_dir / "drills", guests, storages, rights, archives, records
+        )
+        self.file_restore = FileRestore(archives, self._cache)
+        guests.recovery.register(unfinished.BACKUP, self._settle)
 
     def in_force(self, given: Given) -> dict[str, str]:
         """With this node's `vzdump.conf` and the storage's settings. Raises InvalidInput, NotFound."""
         values, conf = options.checked(given), self._read_conf()[0]
         storage = options.target_of(values, conf).get("storage")
-        return options.in_force(values, conf, self._node.storages.one(storage).properties if storage else {})
+        return options.in_force(values, conf, self._storages.one(storage).properties if storage else {})
 
     def start(self, given: Given, user: str, pool: frozenset[int] = frozenset()) -> str | None:
         """→ the task; None where no guest is this node's to do. `pool` has the guests of the pool that is named.
         Raises InvalidInput, Forbidden, NotFound."""
         values = self.in_force(given)
         if values["stop"] == "1" and self._runs.current:
-            self._node.tasks.stop(self._runs.current)
+            self._tasks.stop(self._runs.current)
         guest_ids = self._selected(options.checked(given), user, pool)
         if not guest_ids:
             return None
         wanted = options.options_of(values)
         for storage in filter(None, (wanted.storage, wanted.buffer_storage if "fleecing" in given else "")):
-            self._node.rights.demand(user, f"/storage/{storage}", "Datastore.AllocateSpace")
+            self._rights.demand(user, f"/storage/{storage}", "Datastore.AllocateSpace")
         with contextlib.suppress(Unavailable):  # the task tells that, and the guests' records
             self.archives.storage(wanted.storage or wanted.dumpdir)
 
@@ -75,7 +95,7 @@ class Backups(NodeService):
                 task.warn(note)
             await self._runs.run(task, guest_ids, wanted)
 
-        return self._node.tasks.start("vzdump", str(guest_ids[0]) if len(guest_ids) == 1 else "", user, work)
+        return self._tasks.start("vzdump", str(guest_ids[0]) if len(guest_ids) == 1 else "", user, work)
 
     def drill(self, request: DrillBackup) -> str:
         """→ the task. Raises NotFound, InvalidInput, Forbidden."""
@@ -86,13 +106,11 @@ class Backups(NodeService):
         if place_of(self.archives.locate(volume)[1]).guest != request.vmid:
             raise wrong_field("volume", f"must be a backup of guest {request.vmid}")
         if volume.startswith("/"):
-            self._node.rights.demand_root(request.user)
+            self._rights.demand_root(request.user)
         else:
-            demand_read(self._node.rights, request.user, volume)
+            demand_read(self._rights, request.user, volume)
         work = self.restore_tests.run
-        return self._node.tasks.start(
-            "vzdrill", str(request.vmid), request.user, lambda task: work(task, request, volume)
-        )
+        return self._tasks.start("vzdrill", str(request.vmid), request.user, lambda task: work(task, request, volume))
 
     async def watch(self) -> None:
         while True:
@@ -108,7 +126,7 @@ class Backups(NodeService):
 
     def _selected(self, values: Given, user: str, pool: frozenset[int]) -> list[int]:
         """One that is named and does not exist is tried, and fails where people see it."""
-        here, every, rights = self._files.node, self._files.ids(), self._node.rights
+        here, every, rights = self._files.node, self._files.ids(), self._rights
         if named := options.ids_of(values.get("vmid", "")):
             for guest_id in named:
                 rights.demand(user, f"/vms/{guest_id}", "VM.Backup")
@@ -131,7 +149,7 @@ class Backups(NodeService):
     async def _settle(self, task: Task, guest_id: int) -> str:
         """Work that was cut off. → what has become of it."""
         config = self._files.here(guest_id).config
-        work, backups = unfinished.said(config, unfinished.BACKUP), self._node.guests.hypervisor.backups
+        work, backups = unfinished.said(config, unfinished.BACKUP), self._guests.hypervisor.backups
         if work == LIVE:
             self.restores.resume(guest_id, task.user)
             return "The restore goes on in a task of its own."

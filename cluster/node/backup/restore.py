@@ -22,15 +22,15 @@ from cluster.guests.keys import Kind, is_drive
 from cluster.guests.ownership import own_volumes
 from cluster.guests.properties import parse_properties
 from cluster.message import Message
+from cluster.node.access.rights import Rights
 from cluster.node.backup import permissions
 from cluster.node.backup.archives import Archive, Archives
 from cluster.node.backup.locks import LIVE, LOCK, RESTORING, BackupLocks
 from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
-from cluster.node.context import NodeContext
-from cluster.node.guests.files import Found, firewall_path, written
+from cluster.node.guests.assembly import Guests
+from cluster.node.guests.files import Found, Store, firewall_path, written
 from cluster.node.guests.holders import Task
 from cluster.node.guests.power import undo_all
-from cluster.node.store.api_door import ApiDoor
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 
 PULL_LOOK_S, AGAIN_S = 0.5, 300.0
@@ -38,9 +38,15 @@ PULL_LOOK_S, AGAIN_S = 0.5, 300.0
 
 class Restores:
     def __init__(
-        self, node: NodeContext, archives: Archives, locks: BackupLocks, restore_volumes: RestoreVolumes
+        self,
+        guests: Guests,
+        store: Store,
+        rights: Rights,
+        archives: Archives,
+        locks: BackupLocks,
+        restore_volumes: RestoreVolumes,
     ) -> None:
-        self._node, self._guests, self._files = node, node.guests, node.guests.files
+        self._guests, self._files, self._store, self._rights = guests, guests.files, store, rights
         self._archives, self._locks, self._restore_volumes = archives, locks, restore_volumes
         self._resumed_s: dict[int, float] = {}
 
@@ -58,16 +64,16 @@ class Restores:
         """→ the task, and the guest's id."""
         kind, user = Kind(request.type), request.user
         is_there = request.vmid in self._files.ids()
-        permissions.demand_restore(self._node.rights, user, request.vmid, request.values, is_there=is_there)
+        permissions.demand_restore(self._rights, user, request.vmid, request.values, is_there=is_there)
         if request.start or request.live:
-            self._node.rights.demand(
+            self._rights.demand(
                 user, f"/vms/{request.vmid or ''}".rstrip("/"), "VM.PowerMgmt", "VM.Allocate", one_is_enough=True
             )
         backup = await self.open(request.volume, kind)
         old = await self._replaced(request.vmid, kind, request.force) if request.vmid and is_there else None
         before = old.config.main if old else {}
         plan = self._restore_volumes.plan(backup, request.storage, request.values, before, unique=request.unique)
-        permissions.filter_config(self._node.rights, user, plan, request.values, old.config if old else None)
+        permissions.filter_config(self._rights, user, plan, request.values, old.config if old else None)
         self._keep_uuid_apart(plan, request.vmid)
         if old is not None:
             guest_id = old.guest_id
@@ -194,9 +200,7 @@ class Restores:
         firewall: list[AnyOperation] = [Remove(rules, missing_ok=True)]
         if backup.firewall:
             firewall = [Mkdir(rules.rpartition("/")[0], parents=True), Write(rules, backup.firewall.encode())]
-        await ApiDoor(self._node.local_store).propose(
-            [*written(replace(found, config=made), found.node), *firewall], task.user
-        )
+        await self._store.propose([*written(replace(found, config=made), found.node), *firewall], task.user)
 
     # --- while it runs ----------------------------------------------------------------------------------------------
 
@@ -245,7 +249,7 @@ class Restores:
             key, backup.config.main[key], backup.sizes[key],
             lambda former: self._restore_volumes.storage_for(Kind.MACHINE, request.storage, former),
         )  # fmt: skip
-        self._node.rights.demand(request.user, f"/storage/{wish.storage}", "Datastore.AllocateSpace")
+        self._rights.demand(request.user, f"/storage/{wish.storage}", "Datastore.AllocateSpace")
         if request.replace:
             await self._check_stopped(guest_id)
 

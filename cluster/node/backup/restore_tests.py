@@ -29,14 +29,16 @@ from cluster.guests.keys import Kind
 from cluster.guests.machine import Machine, Node, describe
 from cluster.guests.source import Source
 from cluster.message import Message
+from cluster.node.access.rights import Rights
 from cluster.node.backup import permissions
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.records import Records
 from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
-from cluster.node.context import NodeContext
+from cluster.node.guests.assembly import Guests
 from cluster.node.guests.holders import Task
 from cluster.node.guests.host import this_node
 from cluster.node.guests.room import Room
+from cluster.node.storage.watch import StorageWatch
 
 TEST_ID = 99
 LOOK_S = 0.5
@@ -48,17 +50,16 @@ _ESCAPES = re.compile(r"\x1b(\[[0-9;?]*[ -~]|.)|[\x00-\x09\x0b-\x1f\x7f]")
 
 class RestoreTests:
     def __init__(
-        self, node: NodeContext, archives: Archives, restore_volumes: RestoreVolumes, records: Records
+        self, folder: Path, guests: Guests, storages: StorageWatch, rights: Rights, archives: Archives, records: Records
     ) -> None:
-        self._node, self._guests, self._archives = node, node.guests, archives
-        self._restore_volumes, self._records = restore_volumes, records
-        self._folder = node.options.state_dir / "drills"
-        self._pending, self._turn = self._folder / "under-way.json", asyncio.Lock()
+        self._folder, self._guests, self._storages, self._rights = folder, guests, storages, rights
+        self._archives, self._records, self._restore_volumes = archives, records, RestoreVolumes(guests, storages)
+        self._pending, self._turn = folder / "under-way.json", asyncio.Lock()
 
     def picture(self, guest_id: int) -> Screenshot:
         """Raises NotFound."""
         drill, (png, text) = self._records.of(guest_id).drill, self._pictures(guest_id)
-        if drill is None or drill.node != self._node.options.name:
+        if drill is None or drill.node != self._guests.files.node:
             raise NotFound(Message("This node has no restore test screenshot for guest {guest_id}.", guest_id=guest_id))
         return {"picture": png.read_bytes() if png.exists() else b"", "text": text.read_text() if text.exists() else ""}
 
@@ -76,7 +77,7 @@ class RestoreTests:
                 outcome, up_s, reason = FAILED, time.monotonic(), error.message
             finally:
                 await self._clean_up()
-        node, seconds = self._node.options.name, max(round(up_s - began_s), 1)
+        node, seconds = self._guests.files.node, max(round(up_s - began_s), 1)
         drill = Drill(int(time.time()), volume, node, outcome, seconds, reason, task.upid)
         await self._records.note(task, request.vmid, drill=drill, **({} if reason else {"proof": drill}))
         if reason:
@@ -96,7 +97,7 @@ class RestoreTests:
             backup = backup_of(storage, name, await archive.do("settings", name=name))
             plan = contents.isolated(self._restore_volumes.plan(backup, request.storage, {}, {}))
             self._check(task, request.vmid, backup, plan)
-            node = self._node.options.name
+            node = self._guests.files.node
             volumes = {one.key: f"{one.storage}:{TEST_ID}/drill-{node}-{one.key}.{one.format}" for one in plan.wishes}
             self._folder.mkdir(mode=0o700, exist_ok=True)
             self._pending.write_text(json.dumps([*volumes.values()]))
@@ -117,7 +118,7 @@ class RestoreTests:
     def _check(self, task: Task, guest_id: int, backup: Backup, plan: Restored) -> None:
         """A drill takes no more than half of what the guests have left."""
         try:
-            permissions.filter_config(self._node.rights, task.user, plan, {}, self._guests.files.find(guest_id).config)
+            permissions.filter_config(self._rights, task.user, plan, {}, self._guests.files.find(guest_id).config)
             if self._guests.hypervisor.opens_disks and plan.config.kind is Kind.MACHINE:
                 memory_mib = describe(plan.config, TEST_ID, Node(Source)).memory_mib
                 Room(lambda: int(psutil.virtual_memory().available)).check_memory(memory_mib)
@@ -125,7 +126,7 @@ class RestoreTests:
             raise Busy(Message("The restore test was skipped. {message}", message=error.message)) from None
         needed = backup.size * (UNPACKED if plan.config.kind is Kind.CONTAINER else 1)
         for storage in {each.storage for each in plan.wishes}:
-            if (room := self._node.storages.room(storage)) is not None and needed > room / 2:
+            if (room := self._storages.room(storage)) is not None and needed > room / 2:
                 raise Busy(
                     Message("The restore test was skipped. {storage} does not have enough free space.", storage=storage)
                 )

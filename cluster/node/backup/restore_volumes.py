@@ -15,8 +15,9 @@ from cluster.guests.drives import Wish
 from cluster.guests.keys import Kind
 from cluster.message import Message
 from cluster.node.backup.archives import Archive
-from cluster.node.context import NodeContext
+from cluster.node.guests.assembly import Guests
 from cluster.node.guests.holders import Task
+from cluster.node.storage.watch import StorageWatch
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,8 +39,8 @@ def backup_of(storage: str, name: str, told: Mapping[str, Any]) -> Backup:
 
 
 class RestoreVolumes:
-    def __init__(self, node: NodeContext) -> None:
-        self._node, self._guests = node, node.guests
+    def __init__(self, guests: Guests, storages: StorageWatch) -> None:
+        self._guests, self._storages = guests, storages
 
     def plan(self, backup: Backup, storage: str, given: Values, before: Values, *, unique: bool = False) -> Restored:
         def storage_for(former: str) -> str:
@@ -61,11 +62,11 @@ class RestoreVolumes:
 
     def storage_for(self, kind: Kind, wanted: str, former: str) -> str:
         """The one that is asked for; else where the disk was, or `local`. Raises InvalidInput, Unavailable."""
-        content, storages = "images" if kind is Kind.MACHINE else "rootdir", self._node.storages
+        content, storages = "images" if kind is Kind.MACHINE else "rootdir", self._storages
         fitting = {
             each.name
             for each in storages.all()
-            if content in each.content and each.is_used and not each.disabled and each.is_for(self._node.options.name)
+            if content in each.content and each.is_used and not each.disabled and each.is_for(self._guests.files.node)
         }
         name = wanted or (former if former in fitting else "local")
         if name not in fitting:

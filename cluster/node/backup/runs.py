@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import os
 import time
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -19,15 +19,19 @@ from cluster.errors import Conflict, QuireError, TaskFailed
 from cluster.guests import unfinished
 from cluster.guests.keys import Kind
 from cluster.message import Message
+from cluster.model import ClusterState
+from cluster.node.access.rights import Rights
 from cluster.node.backup import pruning
 from cluster.node.backup.archives import Archive, Archives
 from cluster.node.backup.guest_backup import GuestBackup
 from cluster.node.backup.locks import BUFFERS, SAVING, BackupLocks, empty
 from cluster.node.backup.permissions import check_protectable
 from cluster.node.backup.records import Records
-from cluster.node.context import NodeContext
-from cluster.node.guests.files import Found, firewall_path
+from cluster.node.guests.assembly import Guests
+from cluster.node.guests.files import Found, Store, firewall_path
 from cluster.node.guests.holders import Task
+from cluster.node.storage.volumes import NodeVolumes
+from cluster.node.storage.watch import StorageWatch
 from cluster.storage.definition import REPOSITORY
 from cluster.storage.names import BACKUP_TIME, folder_of, place_of
 from cluster.storage.subprocesses import Subprocesses
@@ -68,11 +72,23 @@ class _Part:
 
 
 class Runs:
-    def __init__(self, node: NodeContext, archives: Archives, locks: BackupLocks, records: Records) -> None:
-        self._node, self._files, self._archives = node, node.guests.files, archives
-        self._locks, self._records = locks, records
+    def __init__(
+        self,
+        guests: Guests,
+        store: Store,
+        storages: StorageWatch,
+        volumes: NodeVolumes,
+        rights: Rights,
+        state: Callable[[], ClusterState | None],
+        archives: Archives,
+        locks: BackupLocks,
+        records: Records,
+    ) -> None:
+        self._guests, self._files, self._store, self._storages = guests, guests.files, store, storages
+        self._volumes, self._rights, self._state = volumes, rights, state
+        self._archives, self._locks, self._records = archives, locks, records
         self._turn, self._hooks = asyncio.Lock(), Subprocesses()
-        self.current = ""  # the task whose turn it is
+        self.current = ""  # the UPID of the running backup task
 
     async def run(self, task: Task, guest_ids: Sequence[int], options: BackupOptions) -> None:
         """Raises TaskFailed when any has failed; the others are done by then."""
@@ -132,7 +148,7 @@ class Runs:
                 await self._back_up(task, self._files.here(guest_id), wanted, archive)
 
         try:
-            await self._node.guests.disks.in_turn(guest_id, work)(task)
+            await self._guests.disks.in_turn(guest_id, work)(task)
         except QuireError as error:
             task.log(f"ERROR: Backup of VM {guest_id} failed - {error.message}")
             await self.note_failure(task, guest_id, error.message)
@@ -173,7 +189,7 @@ class Runs:
                 value=time.strftime("%H:%M:%S", time.gmtime(seconds)),
             )
         )
-        state = self._node.state()
+        state = self._state()
         about = {"cluster": state and state.name or "standalone node", "node": found.node, "vmid": guest_id}
         await self._finish(task, options, archive, name, notes_of(options.notes_template, guestname=title, **about))
 
@@ -181,7 +197,7 @@ class Runs:
         self, task: _Part, guest_id: int, options: BackupOptions, archive: Archive, name: str, folder: str,
         before: list[dict[str, Any]],
     ) -> Any:  # fmt: skip
-        beside = options.tmpdir or self._node.storages.one(options.buffer_storage).path
+        beside = options.tmpdir or self._storages.one(options.buffer_storage).path
         buffer, record = f"{beside}/{BUFFERS}/{guest_id}", self._records.of(guest_id)
         is_suspect = (
             record.drill and record.drill.outcome == FAILED and record.good and record.drill.time >= record.good.time
@@ -199,9 +215,9 @@ class Runs:
             await empty(Path(buffer), again=True)
             for key in contents.skipped_disks(config):
                 task.log(f"{key} is left out.")
-            firewall = self._node.local_store.tree.read(firewall_path(guest_id)) or b""
+            firewall = self._store.tree.read(firewall_path(guest_id)) or b""
             backup = GuestBackup(
-                self._node.guests, self._node.volumes, self._locks, task, guest_id, config, options, archive, name,
+                self._guests, self._volumes, self._locks, task, guest_id, config, options, archive, name,
                 {"config": contents.saved_text(config), "firewall": firewall.decode(errors="replace")}, buffer,
                 [] if is_suspect else [each["name"] for each in reversed(before)], filled,
                 lambda share: task.step(f"{config.kind.title} {guest_id}", share),
@@ -227,7 +243,7 @@ class Runs:
 
     def _check_limits(self, task: Task, options: BackupOptions, archive: Archive, before: pruning.Rows) -> None:
         if options.protected:
-            check_protectable(self._node.rights, task.user, archive.storage, before)
+            check_protectable(self._rights, task.user, archive.storage, before)
         limit = sum(retention.read_retention(options.keep).values())
         if not options.remove and not options.protected and 0 < limit <= sum(not each["protected"] for each in before):
             raise Conflict(
@@ -241,7 +257,7 @@ class Runs:
             return
         environment = {"PATH": os.environ.get("PATH", os.defpath), "STOREID": options.storage, **task.environment}
         if phase != "job-init":
-            environment["DUMPDIR"] = options.dumpdir or folder_of(self._node.storages.one(options.storage), "backup")
+            environment["DUMPDIR"] = options.dumpdir or folder_of(self._storages.one(options.storage), "backup")
         ran = await self._hooks.run(options.script, phase, *task.hook_words, timeout_s=HOOK_S, environment=environment)
         for line in (*ran.output.decode(errors="replace").splitlines(), *ran.trouble.splitlines()):
             task.log(line)

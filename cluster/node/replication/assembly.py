@@ -16,9 +16,12 @@ from cluster.deadline import time_limit
 from cluster.errors import Conflict, QuireError
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
-from cluster.node.context import NodeContext
+from cluster.model import ClusterState
+from cluster.node.guests.assembly import Guests
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.calls import Answer
+from cluster.node.options import Options
+from cluster.node.peer_lines import OpenLine
 from cluster.node.replication import status
 from cluster.node.replication.edits import Edits
 from cluster.node.replication.messages import CopyCall
@@ -26,7 +29,9 @@ from cluster.node.replication.receiver import Receiver
 from cluster.node.replication.run import Source
 from cluster.node.replication.runs import Runs
 from cluster.node.replication.snapshots import Snapshots
+from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.local_store import LocalStore
 from cluster.replication import jobs
 from cluster.replication.jobs import Job
 
@@ -36,18 +41,25 @@ log = logging.getLogger(__name__)
 
 
 class Replication(NodeService):
-    def __init__(self, node: NodeContext) -> None:
-        self._node, guests, store = node, node.guests, ApiDoor(node.local_store)
-        folder, pretend = node.options.state_dir / "replication", node.options.engine == "simulated"
+    def __init__(
+        self,
+        options: Options,
+        store: LocalStore,
+        state: Callable[[], ClusterState | None],
+        storages: StorageWatch,
+        guests: Guests,
+        open_line: OpenLine,
+    ) -> None:
+        self._store, self._state, self._guests = store, state, guests
+        files, disks, api = guests.files, guests.disks, ApiDoor(store)
+        folder, pretend = options.state_dir / "replication", options.engine == "simulated"
         self._wake, self._conditions = asyncio.Event(), tuple[Condition, ...]()
-        self._receiver = Receiver(
-            guests.files, store, node.storages, guests.disks, node.open_line, self._run_of, pretend=pretend
-        )
-        self._snapshots = Snapshots(store, guests.hypervisor, guests.containers.host, guests.disks, folder)
+        self._receiver = Receiver(files, api, storages, disks, open_line, self._run_of, pretend=pretend)
+        self._snapshots = Snapshots(api, guests.hypervisor, guests.containers.host, disks, folder)
         offers = guests.migration.departure.offers
-        source = Source(guests.files, store, guests.disks, self._snapshots, node.open_line, offers, pretend=pretend)
+        source = Source(files, api, disks, self._snapshots, open_line, offers, pretend=pretend)
         self.runs = Runs(source, folder, guests.tasks.holders, self.look_soon)
-        self.edits = Edits(guests.files, store, lambda: self._nodes(online=False))
+        self.edits = Edits(files, api, lambda: self._nodes(online=False))
 
     async def take_over(self, guest_id: int, log: Callable[[str], None]) -> None:
         """Makes the copy on this node the disks of a guest whose file has come here without them. Does nothing where
@@ -61,7 +73,7 @@ class Replication(NodeService):
     def own_job(self, name: str) -> Job:
         """Raises NotFound, and Conflict for one that another node runs."""
         job = self.edits.find(name)
-        if (node := self._node.guests.files.find(job.guest_id).node) != self._node.options.name:
+        if (node := self._guests.files.find(job.guest_id).node) != self._guests.files.node:
             raise Conflict(f"Job {job.name} is run by {node}, where its guest is. Ask that node.")
         return job
 
@@ -73,7 +85,7 @@ class Replication(NodeService):
 
     async def watch(self) -> None:
         """For ever. A cluster that has never had a job costs one look into the tree."""
-        store, sweeping = self._node.local_store, None
+        store, sweeping = self._store, None
         self._snapshots.find_left()
         try:
             async with asyncio.TaskGroup() as group:
@@ -98,13 +110,13 @@ class Replication(NodeService):
             await self.runs.look(self._nodes(online=True))
         except QuireError as error:
             log.warning("Replication jobs wait: %s", error.message)
-        self._conditions = tuple(status.conditions(self._node.local_store.tree, self._node.options.name))
+        self._conditions = tuple(status.conditions(self._store.tree, self._guests.files.node))
 
     def _nodes(self, *, online: bool) -> set[str]:
-        state = self._node.state()
+        state = self._state()
         return {each.name for each in state.nodes if each.online or not online} if state else set()
 
     async def _run_of(self, guest_id: int) -> Run | None:
-        guests = self._node.guests
+        guests = self._guests
         host = guests.containers.host if guests.files.kind(guest_id) is Kind.CONTAINER else guests.hypervisor
         return None if (await host.abilities()).problem else (await host.running()).get(guest_id)

@@ -8,7 +8,7 @@ from cluster.errors import Changed, Conflict, InvalidInput
 from cluster.guests.migration import storage_of
 from cluster.message import Message
 from cluster.node.guests.files import Found, GuestFiles, Store
-from cluster.node.replication.changes import propose
+from cluster.node.proposals import propose
 from cluster.node.replication.replicas import shared
 from cluster.replica.operations import AnyOperation, Expect, Remove, digest_of
 from cluster.replication import jobs, moves, records, volumes

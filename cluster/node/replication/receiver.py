@@ -18,8 +18,8 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, written
 from cluster.node.migration.messages import Pull
 from cluster.node.peer_lines import OpenLine
+from cluster.node.proposals import propose
 from cluster.node.replication import messages
-from cluster.node.replication.changes import propose
 from cluster.node.replication.replicas import present_disks, shared
 from cluster.node.storage.volumes import LOOK_S
 from cluster.node.storage.watch import StorageWatch

@@ -23,8 +23,8 @@ from cluster.node.guests.files import GuestFiles, Store
 from cluster.node.migration.calls import call
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.peer_lines import OpenLine
+from cluster.node.proposals import propose
 from cluster.node.replication import messages
-from cluster.node.replication.changes import propose
 from cluster.node.replication.replicas import shared
 from cluster.node.replication.snapshots import Snapshots
 from cluster.replica.operations import AnyOperation, Expect

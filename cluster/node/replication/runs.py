@@ -17,7 +17,7 @@ from cluster.backup.calendar import read_event
 from cluster.errors import Changed, PeerError, QuireError, Unavailable
 from cluster.message import Message
 from cluster.node.guests.holders import Account, Task
-from cluster.node.replication.changes import propose
+from cluster.node.proposals import propose
 from cluster.node.replication.run import Run, Source
 from cluster.node.replication.status import next_run_s
 from cluster.replica.operations import AnyOperation

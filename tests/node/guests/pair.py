@@ -13,11 +13,11 @@ from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node import peer_lines
 from cluster.node.backup.assembly import Backups
-from cluster.node.context import NodeContext
 from cluster.node.guests.assembly import Guests
 from cluster.node.options import Options
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
+from cluster.node.store.api_door import ApiDoor
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Command, Write
 from cluster.replica.tree import Tree
@@ -63,9 +63,7 @@ class Node:
             is_protected=lambda _: False,
         )
         self.backups = Backups(
-            NodeContext(
-                options, store, lambda: None, self.tasks, Mock(), Mock(), storages, self.volumes, self.guests, None
-            )
+            options, ApiDoor(store), lambda: None, self.tasks, Mock(), storages, self.volumes, self.guests
         )
 
     async def outcome(self, upid):

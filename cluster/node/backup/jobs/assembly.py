@@ -19,18 +19,22 @@ from cluster.deadline import time_limit
 from cluster.errors import Conflict, NoQuorum, NotFound, QuireError
 from cluster.message import Message
 from cluster.model import TaskState
+from cluster.node.access.rights import Rights
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.jobs.changes import JobChanges
 from cluster.node.backup.jobs.config_backup import ConfigBackups
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.backup.jobs.overview import Overview
 from cluster.node.backup.jobs.scheduler import LOOK_S, Scheduler
-from cluster.node.context import NodeContext
+from cluster.node.guests.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.calls import Answer, call
-from cluster.node.peer_lines import JobWanted
+from cluster.node.options import Options
+from cluster.node.peer_lines import JobWanted, OpenLine
+from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.api_door import ApiDoor
-from cluster.node.tasks.task_runner import TaskContext, TaskLines
+from cluster.node.store.local_store import LocalStore
+from cluster.node.tasks.task_runner import TaskContext, TaskLines, TaskRunner
 
 STORE_TASK = "storedump"
 FOLLOWED_TASKS = ("vzdump", "vzdrill", STORE_TASK)
@@ -39,16 +43,27 @@ log = logging.getLogger(__name__)
 
 
 class Jobs(NodeService):
-    def __init__(self, node: NodeContext, backups: Backups, is_shutting_down: Callable[[], bool]) -> None:
-        self._node, self._work = node, BackupWork(node, backups)
+    def __init__(
+        self,
+        options: Options,
+        store: LocalStore,
+        tasks: TaskRunner,
+        rights: Rights,
+        storages: StorageWatch,
+        guest_files: GuestFiles,
+        open_line: OpenLine,
+        backups: Backups,
+        is_shutting_down: Callable[[], bool],
+    ) -> None:
+        self._options, self._store, self._open_line = options, store, open_line
         self._is_shutting_down = is_shutting_down
-        self.files = JobFiles(ApiDoor(node.local_store), node.guests.files)
-        self.changes = JobChanges(self.files, node.rights, node.storages)
+        self._work = BackupWork(options.name, tasks, storages, backups, ConfigBackups(options, store, storages))
+        self.files = JobFiles(ApiDoor(store), guest_files)
+        self.changes = JobChanges(self.files, rights, storages)
         self.overview = Overview(self.files, self._nodes, time.time)
-        path = node.options.state_dir / "jobs.json"
-        self._scheduler = Scheduler(node.options.name, self.files, self._work, path, time.time)
+        self._scheduler = Scheduler(options.name, self.files, self._work, options.state_dir / "jobs.json", time.time)
         self._news = asyncio.Event()
-        node.tasks.subscribe(self._task_changed)
+        tasks.subscribe(self._task_changed)
 
     def conditions(self) -> tuple[Condition, ...]:
         return self._scheduler.conditions
@@ -79,9 +94,9 @@ class Jobs(NodeService):
 
         async def on(node: str) -> NodeRun:
             try:
-                if node == self._node.options.name:
+                if node == self._options.name:
                     return {"node": node, "upid": await self._run_here(job_id, user)}
-                return {"node": node, "upid": await call(self._node.open_line, node, JobWanted(job_id, user))}
+                return {"node": node, "upid": await call(self._open_line, node, JobWanted(job_id, user))}
             except QuireError as error:
                 return {"node": node, "error": error.message}
 
@@ -104,19 +119,19 @@ class Jobs(NodeService):
 
     async def _run_here(self, job_id: str, user: str) -> str:
         if not self._is_writable():
-            raise NoQuorum(Message("The configuration on {name} is read-only.", name=self._node.options.name))
+            raise NoQuorum(Message("The configuration on {name} is read-only.", name=self._options.name))
         if self._is_shutting_down():
-            raise Conflict(Message("{name} is shutting down.", name=self._node.options.name))
+            raise Conflict(Message("{name} is shutting down.", name=self._options.name))
         self.look_soon()
         return self._scheduler.run(self.files.job(job_id), user)
 
     def _is_writable(self) -> bool:
-        return self._node.local_store.is_open and self._node.local_store.replica.writable
+        return self._store.is_open and self._store.replica.writable
 
     def _nodes(self) -> list[str]:
         """Of a simulated cluster only this one does any work."""
-        members = () if self._node.options.engine == "simulated" else self._node.local_store.nodes()
-        return sorted(each.name for each in members) or [self._node.options.name]
+        members = () if self._options.engine == "simulated" else self._store.nodes()
+        return sorted(each.name for each in members) or [self._options.name]
 
     def _task_changed(self, what: TaskState | TaskLines) -> None:
         if isinstance(what, TaskState) and what.end_time_s is not None and what.type in FOLLOWED_TASKS:
@@ -126,8 +141,11 @@ class Jobs(NodeService):
 class BackupWork:
     """The tasks of a job on this node."""
 
-    def __init__(self, node: NodeContext, backups: Backups) -> None:
-        self._node, self._tasks, self._backups, self.config_backups = node, node.tasks, backups, ConfigBackups(node)
+    def __init__(
+        self, name: str, tasks: TaskRunner, storages: StorageWatch, backups: Backups, config_backups: ConfigBackups
+    ) -> None:
+        self._name, self._tasks, self._storages = name, tasks, storages
+        self._backups, self.config_backups = backups, config_backups
 
     def back_up(self, job: Job, guest_ids: list[int], user: str) -> list[str]:
         values = {key: value for key, value in job.parameters.items() if key in PARAMETERS}
@@ -142,8 +160,8 @@ class BackupWork:
 
     def drill(self, guest_id: int) -> str:
         good = self._backups.records.of(guest_id).good
-        is_from_elsewhere = good is not None and good.node != self._node.options.name
-        if good is not None and is_from_elsewhere and not self._node.storages.one(good.volid.partition(":")[0]).shared:
+        is_from_elsewhere = good is not None and good.node != self._name
+        if good is not None and is_from_elsewhere and not self._storages.one(good.volid.partition(":")[0]).shared:
             raise NotFound(f"Its last backup lies on {good.node}.")  # it has moved since; the backup is no worse for it
         return self._backups.drill(DrillBackup(guest_id))
 

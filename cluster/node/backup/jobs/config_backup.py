@@ -13,7 +13,9 @@ from pathlib import Path
 from cluster.backup.retention import read_retention
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.node.context import NodeContext
+from cluster.node.options import Options
+from cluster.node.storage.watch import StorageWatch
+from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext
 from cluster.replica.tree import Tree
 from cluster.storage.names import folder_of
@@ -25,23 +27,23 @@ TIMEOUT_S = 600.0
 
 
 class ConfigBackups:
-    def __init__(self, node: NodeContext) -> None:
-        self._node = node
-        self._apart: dict[str, Subprocesses] = {}  # by folder: one that hangs holds up no other
+    def __init__(self, options: Options, store: LocalStore, storages: StorageWatch) -> None:
+        self._options, self._store, self._storages = options, store, storages
+        self._apart: dict[str, Subprocesses] = {}  # by directory, so that one that hangs blocks no other
 
     async def save(self, task: TaskContext, values: Mapping[str, str]) -> None:
         """`values` are vzdump's, as they are in force. Raises NotFound, Unavailable."""
-        folder = values.get("dumpdir") or folder_of(self._node.storages.here(values["storage"]), "backup")
+        folder = values.get("dumpdir") or folder_of(self._storages.here(values["storage"]), "backup")
         retention = read_retention(values["prune-backups"]) if values["remove"] == "1" else {}
-        if self._node.options.engine == "simulated":
+        if self._options.engine == "simulated":
             task.log(Message("The cluster is simulated: nothing is written."))
             return
-        tree = self._node.local_store.tree
+        tree = self._store.tree
         root = tree.entries[0]
         copy = Tree.from_entries(tuple(tree.walk()), tree.version, root.mtime_s, root.writer)
-        data = await asyncio.to_thread(_packed, copy, self._node.options.state_dir)
+        data = await asyncio.to_thread(_packed, copy, self._options.state_dir)
         ran = await self._apart.setdefault(folder, Subprocesses()).run(
-            sys.executable, "-S", "-P", "-m", "cluster.storage.config_backups", folder, self._node.options.name,
+            sys.executable, "-S", "-P", "-m", "cluster.storage.config_backups", folder, self._options.name,
             str(int(time.time())), json.dumps(retention),
             timeout_s=TIMEOUT_S, given=data, environment={"PYTHONPATH": str(ROOT), "LC_ALL": "C.UTF-8"},
         )  # fmt: skip

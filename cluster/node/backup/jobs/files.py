@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import errno
 from collections.abc import Callable, Mapping
 from functools import lru_cache
 
@@ -14,9 +13,11 @@ from cluster.backup import job_file, record
 from cluster.backup.coverage import Guest
 from cluster.backup.job_file import Job, JobFile
 from cluster.backup.job_runs import Outcome
-from cluster.errors import Changed, NotFound, StoreRefusal
-from cluster.node.guests.files import TRIES, GuestFiles, Store
-from cluster.replica.operations import Expect, Mkdir, Write, digest_of
+from cluster.errors import NotFound
+from cluster.node.guests.files import GuestFiles, Store
+from cluster.node.proposals import propose
+from cluster.replica.operations import AnyOperation, Mkdir, Write
+from cluster.replication.records import unchanged
 
 
 class JobFiles:
@@ -36,19 +37,12 @@ class JobFiles:
         return found
 
     async def change(self, edit: Callable[[bytes], bytes], user: str) -> None:
-        """`edit` is done again when somebody was quicker. Raises what it does."""
-        for _ in range(TRIES):
-            before = self.store.tree.read(job_file.PATH)
-            if (after := edit(before or b"")) == (before or b""):
-                return
-            try:
-                expected = Expect(job_file.PATH, "" if before is None else digest_of(before))
-                await self.store.propose([expected, Write(job_file.PATH, after)], user)
-                return
-            except StoreRefusal as error:
-                if error.errno != errno.ESTALE:
-                    raise
-        raise Changed("The jobs are changed by others again and again. Try again.")
+        def operations() -> list[AnyOperation]:
+            before = self.text()
+            after = edit(before)
+            return [] if after == before else [unchanged(self.store.tree, job_file.PATH), Write(job_file.PATH, after)]
+
+        await propose(self.store, operations, user)
 
     def guests(self, wanted: Callable[[int, str], bool] = lambda guest_id, node: True) -> list[Guest]:
         tree = self.store.tree

@@ -1,4 +1,4 @@
-"""Changes of jobs and records, made again where another node was quicker."""
+"""Proposing a change of the store again when another writer was faster."""
 
 from __future__ import annotations
 
@@ -7,13 +7,16 @@ from collections.abc import Callable, Sequence
 
 from cluster.access.names import ROOT
 from cluster.errors import Changed, StoreRefusal
+from cluster.message import Message
 from cluster.node.guests.files import TRIES, Store
 from cluster.replica.operations import AnyOperation
 
 
-async def propose(store: Store, make: Callable[[], Sequence[AnyOperation]], user: str = ROOT) -> None:
-    """`make` reads the tree as it is then. Raises what it does, and what the store does."""
-    for _ in range(TRIES):
+async def propose(
+    store: Store, make: Callable[[], Sequence[AnyOperation]], user: str = ROOT, tries: int = TRIES
+) -> None:
+    """`make` builds the operations from the current tree, once for each try."""
+    for _ in range(tries):
         try:
             if operations := make():
                 await store.propose(operations, user)
@@ -21,4 +24,4 @@ async def propose(store: Store, make: Callable[[], Sequence[AnyOperation]], user
         except StoreRefusal as error:
             if error.errno != errno.ESTALE:
                 raise
-    raise Changed("The jobs are changed by others again and again. Try again.")
+    raise Changed(Message("Others keep changing the configuration. Try again."))
