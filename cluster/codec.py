@@ -56,12 +56,19 @@ def pack(record: object) -> Any:
     return plain | table if isinstance(plain, dict) else [*plain, table]
 
 
+def unpack(document: object) -> Any:
+    """The reverse of `pack` for a dict."""
+    return message_table.restore(document) if isinstance(document, dict) and message_table.KEY in document else document
+
+
 def pack_json(record: object) -> bytes:
     return _packed(msgspec.json.encode, record)
 
 
-def pack_msgpack(record: object) -> bytes:
-    return _packed(msgspec.msgpack.encode, record)
+def pack_msgpack(record: object, size_max: int | None = None) -> bytes:
+    """A record that fits in `size_max` bytes only without its table is encoded in English."""
+    data = _packed(msgspec.msgpack.encode, record)
+    return data if size_max is None or len(data) <= size_max else to_msgpack(record)
 
 
 def _packed(encode: Callable[..., bytes], record: object) -> bytes:

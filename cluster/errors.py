@@ -1,32 +1,6 @@
-"""Every error Quire can answer with, as one tree; each has a code for programs and a sentence for people.
+"""Quire's errors. Each has a `code` for programs, and a message that names the object, the cause and the fix.
 
-    QuireError
-    ├── InvalidInput        a value from outside is malformed; `fields` says which and why      400
-    ├── Unauthenticated     who is asking is not known                                           401
-    │   └── SecondFactorMissing   the password is right; a second factor is asked for, and none can be given
-    ├── Forbidden           who is asking may not                                                403
-    │   └── TokenRefused    a join token opens nothing; its kinds say why
-    │       ├── TokenExpired · TokenUsedUp · TokenRevoked · TokenForeign · TokenClock
-    ├── NotFound            the thing named does not exist                                       404
-    ├── NotInCluster        the node is stand-alone and the request needs a cluster              424
-    ├── Conflict            the request contradicts what is there (name taken)                   409
-    │   └── Changed         what is there is not what the asker has seen (digest, lost lock)      409
-    ├── StoreRefusal        the configuration store refused an operation; carries an errno       500
-    ├── NoQuorum            too few votes are present to write                                   503
-    ├── Busy                a bounded queue is full; try again                                   503
-    │   └── Queued          others come first; `fields` has the place                            503
-    ├── Unavailable         a thing this needs does not answer (engine, disk, peer, daemon)      503
-    │   ├── CorosyncError   a corosync library call failed; carries the cs_error_t name
-    │   ├── StoreDamaged    this node's store on disk is not what was written to it
-    │   │   └── StoreTooNew       it is of a later version, and left alone
-    │   └── PeerError       another node could not be reached or answered with nonsense
-    │       ├── FingerprintMismatch   the peer's certificate is not the one that was pinned
-    │       └── PeerRefused           the peer answered, with a refusal of its own
-    ├── OutcomeUnknown      the operation may or may not have happened; carries the request id   504
-    └── TaskFailed          a task's step failed; what was done has been undone                  500
-
-A message says what happened, to what, and what to do. This module knows nothing of HTTP beyond the number in
-`http_status`; how an error is written on the wire is `cluster/control/protocol.py` and `datacenter/api`.
+`cluster/control/failures.py` and `datacenter/api/envelope.py` encode them.
 """
 
 from __future__ import annotations
@@ -35,9 +9,11 @@ import errno as _errno
 from collections.abc import Mapping
 from typing import ClassVar
 
+from cluster.message import Message
+
 
 class QuireError(Exception):
-    """An error with a machine-readable code, a sentence, and per-field reasons where input was at fault."""
+    """`fields` has a reason for each invalid input field."""
 
     code: ClassVar[str] = "error"
     http_status: ClassVar[int] = 500
@@ -59,7 +35,7 @@ class Unauthenticated(QuireError):
 
 
 class SecondFactorMissing(Unauthenticated):
-    """Told to whoever gave the right password, and to nobody else."""
+    """The password is correct, but the user has no usable second factor. Reported only after a correct password."""
 
     code = "second-factor-missing"
 
@@ -86,13 +62,13 @@ class TokenRevoked(TokenRefused):
 
 
 class TokenForeign(TokenRefused):
-    """It is of another cluster, or of none."""
+    """The join token does not belong to this cluster."""
 
     code = "token-foreign"
 
 
 class TokenClock(TokenRefused):
-    """The two clocks are too far apart to tell whether it still is good."""
+    """The clocks differ too much to check the token's expiry."""
 
     code = "token-clock"
 
@@ -103,6 +79,8 @@ class NotFound(QuireError):
 
 
 class NotInCluster(QuireError):
+    """The request needs a cluster, and the node is standalone."""
+
     code = "not-in-cluster"
     http_status = 424
 
@@ -113,14 +91,14 @@ class Conflict(QuireError):
 
 
 class Changed(Conflict):
-    """Somebody else was there first; look again and decide anew."""
+    """The object changed since the caller read it, or a lock was lost."""
 
     code = "changed"
 
 
 class StoreRefusal(QuireError):
-    """The tree refused an operation. `errno` is the number a file system would give (errno(3)); `revision` is where
-    in the log it was refused, [epoch, index], once and on every node: None when it never came that far."""
+    """The store refused an operation, with a file system's `errno`. `revision` is the (epoch, index) at which every
+    node refused it, or None if it never reached the log."""
 
     code = "store-refusal"
 
@@ -140,17 +118,21 @@ class NoQuorum(QuireError):
 
 
 class Busy(QuireError):
+    """A bounded queue is full; retry later."""
+
     code = "busy"
     http_status = 503
 
 
 class Queued(Busy):
-    """Ask again in a moment: others are before this one."""
+    """Others are ahead in the queue; `fields` has the position."""
 
     code = "queued"
 
 
 class Unavailable(QuireError):
+    """The engine, a disk, a peer or the daemon does not respond."""
+
     code = "unavailable"
     http_status = 503
 
@@ -167,20 +149,26 @@ class CorosyncError(Unavailable):
 
 
 class StoreDamaged(Unavailable):
-    """What is on disk cannot be trusted. The message names the first thing that is wrong."""
+    """This node's store is corrupt. The message names the first fault."""
 
     code = "store-damaged"
 
 
 class StoreTooNew(StoreDamaged):
+    """The store was written by a later release, and is left unchanged."""
+
     code = "store-too-new"
 
 
 class PeerError(Unavailable):
+    """Another node is unreachable or sent an invalid response."""
+
     code = "peer"
 
 
 class FingerprintMismatch(PeerError):
+    """The peer's certificate is not the pinned one."""
+
     code = "fingerprint-mismatch"
 
 
@@ -189,7 +177,7 @@ class PeerRefused(PeerError):
 
 
 class OutcomeUnknown(QuireError):
-    """The caller's time ran out before the outcome was known; ask again with the same `request_id`."""
+    """The operation timed out and may have succeeded. Retry with the same `request_id`."""
 
     code = "outcome-unknown"
     http_status = 504
@@ -200,14 +188,16 @@ class OutcomeUnknown(QuireError):
 
 
 class TaskFailed(QuireError):
+    """A step failed, and the task was rolled back."""
+
     code = "task-failed"
 
 
 class NotRunning(TaskFailed):
-    """Of a machine that is off."""
+    """The guest is stopped."""
 
     code = "not-running"
 
 
 def wrong_field(key: str, reason: str) -> InvalidInput:
-    return InvalidInput("Parameter verification failed.", fields={key: reason})
+    return InvalidInput(Message("Parameter verification failed."), fields={key: reason})

@@ -26,8 +26,8 @@ class Message(str):
         return self
 
     @classmethod
-    def untrusted(cls, template: str, params: Mapping[str, str]) -> Message:
-        """A message whose template comes from a file or another process."""
+    def from_template(cls, template: str, params: Mapping[str, str]) -> Message:
+        """A message whose template is not a literal: it comes from a file or another process, for example."""
         message = super().__new__(cls, fill(template, params))
         message.template, message.params = template, params
         return message
@@ -55,3 +55,19 @@ def listed(names: Sequence[str], limit: int | None = None) -> str:
     if len(names) < 2:
         return joined(names)
     return Message("{names} and {last}", names=joined(names[:-1], ", "), last=names[-1])
+
+
+def headline(sentence: str) -> str:
+    """A sentence without its final period."""
+    if not isinstance(sentence, Message):
+        return sentence.removesuffix(".")
+    params = {
+        name: headline(value) if sentence.template.endswith(f"{{{name}}}") else value
+        for name, value in sentence.params.items()
+    }
+    return Message.from_template(sentence.template.removesuffix("."), params)
+
+
+def clipped(text: str, length: int) -> str:
+    """Like `text[:length]`, but a message that fits stays translatable."""
+    return text if len(text) <= length else text[:length]

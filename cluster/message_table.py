@@ -46,7 +46,7 @@ class _Reader:
             if KEY in value:
                 self._read(value[KEY])
             return {key: self.restore(item) for key, item in value.items() if key != KEY}
-        if isinstance(value, list):
+        if isinstance(value, list | tuple):
             if value and isinstance(value[-1], dict) and value[-1].keys() == {KEY}:  # a struct encoded as an array
                 self._read(value[-1][KEY])
                 value = value[:-1]
@@ -67,5 +67,5 @@ class _Reader:
                 params = {str(name): self._text(value, depth - 1) for name, value in given.items()}
                 self._characters += sum(len(params.get(name, "")) for name in PLACEHOLDER.findall(template))
                 if self._characters <= CHARACTERS_MAX:
-                    return Message.untrusted(template, params)
+                    return Message.from_template(template, params)
         raise ValueError("The entry is malformed, too deep or too long.")

@@ -7,7 +7,7 @@ Values only: nothing here reads a clock, a file or a socket. What the daemon pub
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NotRequired, TypedDict
 
 LINKS_MAX = 8  # links 0..7, corosync.conf(5)
 
@@ -350,6 +350,41 @@ class TaskState:
     status: str = ""
     step: str = ""
     progress: float = 0.0  # 0..1
+
+
+class EventRow(TypedDict):
+    """A recorded event (`cluster/events/recorded.py`) with its node and cause."""
+
+    id: str
+    time: float
+    node: str
+    kind: str
+    code: str
+    about: str
+    sentence: str
+    cause: str
+    user: str
+    door: str
+    by: str
+    revision: str
+    count: int
+    number: int
+    life: str
+    mono_s: float
+    link: NotRequired[int]
+    sees: NotRequired[list[str]]
+    quorate: NotRequired[bool]
+
+
+class PartitionSide(TypedDict):
+    nodes: list[str]
+    quorate: bool | None  # None if the nodes did not record it
+
+
+class NetworkPartition(TypedDict):
+    from_s: float
+    to_s: float | None  # None while it lasts
+    parts: list[PartitionSide]
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,20 +1,14 @@
-"""What a made-up daemon answers when asked what would be: by the daemon's own way, from the nodes a test shows."""
+"""The failure simulator's real response, for the nodes of a fake daemon."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
-from cluster.control.what_if_requests import WhatIf
-from cluster.health.what_if import scenario as what_if_text
+from cluster.control.what_if_requests import Simulation, WhatIf
 from cluster.health.what_if.outcome import Configured
 from cluster.model import Node, NodeState
-from cluster.node.handlers.what_if import answer
+from cluster.node.what_if.handlers import simulation
 
 
-def supposed(states: Iterable[NodeState], request: WhatIf) -> dict[str, Any]:
-    nodes = tuple(Node(one.name, one.node_id, one.votes, one.links) for one in states)
-    typed = what_if_text.read(
-        nodes, request.off, request.split, request.links, witness=request.witness, anew=request.anew
-    )
-    return answer(Configured(nodes), typed)
+def supposed(states: Iterable[NodeState], request: WhatIf) -> Simulation:
+    return simulation(Configured(tuple(Node(one.name, one.node_id, one.votes, one.links) for one in states)), request)

@@ -65,7 +65,7 @@ def test_an_error_keeps_its_messages_in_plain_json() -> None:
 
 def test_the_control_socket_keeps_messages_unless_they_overfill_the_frame() -> None:
     def received(text: str) -> str:
-        return protocol.read_told(protocol.result_frame(1, {"text": text})[HEADER.size :]).result["text"]
+        return protocol.read_response(protocol.result_frame(1, {"text": text})[HEADER.size :]).result["text"]
 
     assert tree(received(TEXT)) == tree(TEXT)
     large = Message("Output: {text}", text="x" * (FRAME_SIZE_MAX // 2))
@@ -88,7 +88,7 @@ def test_a_malformed_deep_or_huge_table_is_ignored(table: object) -> None:
 
 @pytest.mark.parametrize("template", ["{a.__class__}", "{a[0]}", "{a:>999999999}", "{a!r}", "{", "{other}"])
 def test_an_untrusted_template_is_never_evaluated(template: str) -> None:
-    assert Message.untrusted(template, {"a": "x"}) == template
+    assert Message.from_template(template, {"a": "x"}) == template
 
 
 def test_a_document_that_is_too_deep_is_a_decode_error() -> None:

@@ -1,4 +1,4 @@
-"""One thing that is wrong, by a name that is the same on every node. What there is to find is `conditions.py`."""
+"""An alert condition. `conditions.py` detects them."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import msgspec
 
 
 class Condition(msgspec.Struct, array_like=True, frozen=True):
-    """`key` is one and the same for one trouble wherever it is seen. `once`: told, and never said to be over."""
+    """`key` identifies the same problem on every node. `once`: no notification follows when it is resolved."""
 
     key: str
     kind: str

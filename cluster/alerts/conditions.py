@@ -1,8 +1,4 @@
-"""What is wrong now, as this node sees it: conditions with a name that is the same on every node. Pure.
-
-A condition is about this node (its quorum, store, disk, certificate, links, tasks) or about another as this one sees
-it. Which of them anybody is told of is `dispatch.py`.
-"""
+"""Detects the alert conditions that this node can see, about itself and about other nodes. Pure."""
 
 from __future__ import annotations
 
@@ -14,27 +10,36 @@ import msgspec
 from cluster.alerts.condition import Condition
 from cluster.alerts.link_conditions import link_conditions
 from cluster.health.summary import certificate_ends
-from cluster.message import Message
+from cluster.message import Message, clipped
 from cluster.model import ClusterState
 
 KINDS = {
-    "quorum-lost": Message("Quorum lost"), "node-gone": Message("Node offline"), "link-down": Message("Link down"), "latency": Message("High link latency"),
-    "store-read-only": Message("Configuration read-only"), "disk": Message("Disk failing or full"), "certificate": Message("Certificate expiring"),
-    "clock": Message("Clock skew"), "witness-gone": Message("QDevice offline"), "task-failed": Message("Task failed"),
-    "configuration": Message("Invalid corosync.conf"), "backup-failed": Message("Backup job failed"),
-    "backup-unproven": Message("Guests without a verified backup"), "replication-failed": Message("Replication failed"),
-    "ha-failed": Message("HA guest not running"), "ha-unprotected": Message("HA failover not possible"),
-}  # fmt: skip
-DISK_EASED_PERCENT = 2.0  # what is wrong is over this far below its threshold, and not before
+    "quorum-lost": Message("Quorum lost"),
+    "node-gone": Message("Node offline"),
+    "link-down": Message("Link down"),
+    "latency": Message("High link latency"),
+    "store-read-only": Message("Configuration read-only"),
+    "disk": Message("Disk failing or full"),
+    "certificate": Message("Certificate expiring"),
+    "clock": Message("Clock skew"),
+    "witness-gone": Message("QDevice offline"),
+    "task-failed": Message("Task failed"),
+    "configuration": Message("Invalid corosync.conf"),
+    "backup-failed": Message("Backup job failed"),
+    "backup-unproven": Message("Guests without a verified backup"),
+    "replication-failed": Message("Replication failed"),
+    "ha-failed": Message("HA guest not running"),
+    "ha-unprotected": Message("HA failover not possible"),
+}
+DISK_EASED_PERCENT = 2.0  # hysteresis: the alert ends this far below its threshold
 THRESHOLDS = {"latency": 10, "disk": 95, "certificate": 14, "clock": 10}  # ms, percent, days, s
 SENTENCE_CHARACTERS_MAX = 400
-WITNESS_S = 15.0  # how long one that was set up just now, or comes back, may take to be connected
+WITNESS_S = 15.0  # the time that a new or returning QDevice may take to connect
 
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """What the state does not tell: share of the disk that is full, days the certificate has left, and what the
-    services above the guests have found wrong."""
+    """Inputs that are not in the cluster state. `of_services` are conditions that other services report."""
 
     now_s: float
     disk_percent: float | None = None
@@ -45,9 +50,9 @@ class Facts:
 def conditions(
     state: ClusterState, facts: Facts, thresholds: Mapping[str, float], before: Collection[str] = ()
 ) -> tuple[Condition, ...]:
-    """`before` are the keys of what was found last: a figure that wobbles about its threshold is one condition."""
+    """`before` has the keys of the previous conditions, for hysteresis."""
     found = (*_own(state, facts, thresholds, before), *_others(state, facts, thresholds, before), *facts.of_services)
-    return tuple(msgspec.structs.replace(one, sentence=one.sentence[:SENTENCE_CHARACTERS_MAX]) for one in found)
+    return tuple(msgspec.structs.replace(one, sentence=clipped(one.sentence, SENTENCE_CHARACTERS_MAX)) for one in found)
 
 
 def _own(
@@ -58,29 +63,28 @@ def _own(
     if state.configuration_fault:
         yield _one("configuration", me, state.configuration_fault, "corosync.conf")
     if quorum is not None and not quorum.quorate:
-        votes = f"{quorum.total_votes} of {quorum.expected_votes} votes, {quorum.quorum} needed"
-        yield _one("quorum-lost", me, f"{me} has lost quorum: {votes}.")
+        sentence = Message(
+            "{node} has lost quorum: {votes} of {expected} votes, {needed} needed.",
+            node=me,
+            votes=quorum.total_votes,
+            expected=quorum.expected_votes,
+            needed=quorum.quorum,
+        )
+        yield _one("quorum-lost", me, sentence)
     if store is not None and not store.writable and (quorum is None or quorum.quorate):
-        yield _one(
-            "store-read-only",
-            me,
-            Message("The configuration on {me} is read-only. {reason}", me=me, reason=store.reason),
-        )
+        sentence = Message("The configuration on {node} is read-only. {reason}", node=me, reason=store.reason)
+        yield _one("store-read-only", me, sentence)
     if store is not None and store.trouble:
-        yield _one("disk", me, f"{me}: {store.trouble}")
+        yield _one("disk", me, Message("{node}: {problem}", node=me, problem=store.trouble))
     elif facts.disk_percent is not None and facts.disk_percent >= full_percent:
-        yield _one(
-            "disk",
-            me,
-            Message("The disk of {me} is {disk_percent} % full.", me=me, disk_percent=f"{facts.disk_percent:.0f}"),
-        )
+        sentence = Message("The disk of {node} is {percent} % full.", node=me, percent=f"{facts.disk_percent:.0f}")
+        yield _one("disk", me, sentence)
     yield from _witness(state, facts)
     if facts.certificate_days is not None and facts.certificate_days < thresholds["certificate"]:
         yield _one("certificate", me, certificate_ends(me, facts.certificate_days))
 
 
 def _witness(state: ClusterState, facts: Facts) -> Iterator[Condition]:
-    """As this node sees it; the same trouble for all."""
     witness = state.witness
     if witness is None or not witness.host or witness.resting:
         return
@@ -108,16 +112,13 @@ def _others(
         elif not node.local and node.online and node.sample is not None:
             apart_s = node.sample.time_s - facts.now_s
             if abs(apart_s) > thresholds["clock"]:
-                yield _one(
-                    "clock",
-                    node.name,
-                    Message(
-                        "The clocks of {name} and {local_node} differ by {apart_s} s.",
-                        name=node.name,
-                        local_node=state.local_node,
-                        apart_s=f"{abs(apart_s):.0f}",
-                    ),
+                sentence = Message(
+                    "The clocks of {name} and {other} differ by {seconds} s.",
+                    name=node.name,
+                    other=state.local_node,
+                    seconds=f"{abs(apart_s):.0f}",
                 )
+                yield _one("clock", node.name, sentence)
     if own is not None:
         yield from link_conditions(state.local_node, own.link_states, names, thresholds["latency"], before)
 

@@ -1,8 +1,7 @@
-"""What is wrong with links: one condition for what has one cause, however many links it touches. Pure.
+"""Alert conditions for links that are down or slow: one for each cause. Pure.
 
-A link between two nodes that alone is down or slow has one name from both ends. Where a node has the same trouble
-towards several others, the trouble is the node's, and `folded` drops what each of the others says of it: a cable or a
-switch of thirty-two nodes would be hundreds of alerts. Figures are in steps, so that a condition is said again rarely.
+A problem that a node has with several peers is one condition of that node, or a failed switch would raise hundreds of
+alerts. Latencies are rounded to steps, so that a condition's text rarely changes.
 """
 
 from __future__ import annotations
@@ -15,15 +14,14 @@ from cluster.message import Message
 from cluster.model import LinkState, NodeState
 
 DOWN, SLOW = "link-down", "latency"
-EASED = 0.5  # a latency is well again so far below its threshold, and not before
-STEPS = (0.5, 1, 2, 5, 10, 20, 50, 100)  # of the threshold: what is told of a latency that is above
+EASED = 0.5  # hysteresis: the alert ends at this fraction of the threshold
+STEPS = (0.5, 1, 2, 5, 10, 20, 50, 100)  # multiples of the threshold
 
 
 def link_conditions(
     me: str, links: Iterable[LinkState], peers: Mapping[int, NodeState], threshold_ms: float, before: Collection[str]
 ) -> Iterator[Condition]:
-    """Of the links of the node `me` towards `peers` that are online, by node id; of one that is gone, that says it
-    all. `before` are the keys of what was found last."""
+    """Ignores offline peers, which have their own alert. `before` has the keys of the previous conditions."""
     looked_at: dict[int, int] = defaultdict(int)
     wrong: dict[tuple[str, int], list[tuple[str, float]]] = defaultdict(list)  # kind, link → peers, ms
     for link in links:
@@ -43,12 +41,12 @@ def link_conditions(
             key, sentence = f"{kind}/{ends(me, name)}/{number}", _of_two(kind, number, me, name, least_ms)
         else:
             key = f"{kind}/{me}/{number}"
-            sentence = _of_node(kind, number, me, f"{len(found)} of {looked_at[number]} nodes", least_ms)
+            sentence = _of_node(kind, number, me, len(found), looked_at[number], least_ms)
         yield Condition(key, kind, me, sentence)
 
 
 def folded(found: Mapping[str, Condition], names: Collection[str]) -> dict[str, Condition]:
-    """What all nodes found, without what is said already by a node that has the trouble towards several others."""
+    """Drops the conditions of single links that a node's own condition already covers."""
     kept = dict(found)
     for one in found.values():
         if one.kind in (DOWN, SLOW) and (number := _number_of_node(one)) is not None:
@@ -58,12 +56,12 @@ def folded(found: Mapping[str, Condition], names: Collection[str]) -> dict[str, 
 
 
 def ends(one: str, other: str) -> str:
-    """The name of what is between two nodes, the same from both."""
+    """A name for a pair of nodes that is the same on both."""
     return "-".join(sorted((one, other)))
 
 
 def _number_of_node(one: Condition) -> str | None:
-    """The link's number, of a condition that is a node's own."""
+    """The link number, if this is a node's own condition."""
     before, _, number = one.key.rpartition("/")
     return number if before == f"{one.kind}/{one.node}" else None
 
@@ -72,19 +70,19 @@ def _step_ms(latency_ms: float, threshold_ms: float) -> float:
     return max((step * threshold_ms for step in STEPS if step * threshold_ms <= latency_ms), default=0.0)
 
 
-def _of_two(kind: str, number: int, me: str, peer: str, least_ms: float) -> str:
+def _of_two(kind: str, link: int, node: str, peer: str, least_ms: float) -> str:
+    params = {"link": link, "node": node, "peer": peer}
     if kind == DOWN:
-        return Message("Link {number} between {me} and {peer} is down.", number=number, me=me, peer=peer)
+        return Message("Link {link} between {node} and {peer} is down.", **params)
+    return Message("High latency on link {link} from {node} to {peer} (over {ms} ms).", ms=f"{least_ms:g}", **params)
+
+
+def _of_node(kind: str, link: int, node: str, count: int, total: int, least_ms: float) -> str:
+    params = {"link": link, "node": node, "count": count, "total": total}
+    if kind == DOWN:
+        return Message("Link {link} of {node} is down to {count} of {total} nodes.", **params)
     return Message(
-        "High latency on link {number} from {me} to {peer} (over {least_ms} ms).",
-        number=number,
-        me=me,
-        peer=peer,
-        least_ms=f"{least_ms:g}",
+        "High latency on link {link} of {node} (over {ms} ms to {count} of {total} nodes).",
+        ms=f"{least_ms:g}",
+        **params,
     )
-
-
-def _of_node(kind: str, number: int, me: str, peers: str, least_ms: float) -> str:
-    if kind == DOWN:
-        return f"Link {number} of {me} is down to {peers}."
-    return f"High latency on link {number} of {me} (over {least_ms:g} ms to {peers})."

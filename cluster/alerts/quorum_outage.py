@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import time
-
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import HOLD_S
+from cluster.events.causes import clock
 from cluster.message import Message
 
 
@@ -22,13 +21,9 @@ class QuorumOutage:
         if since_s is None or now_s - since_s < HOLD_S:
             return None
         sentence = Message(
-            "{node} had no quorum from {since_s} to {now_s}. This notification was delayed.",
+            "{node} had no quorum from {start} to {end}. This notification was delayed.",
             node=node,
-            since_s=_clock(since_s),
-            now_s=_clock(now_s),
+            start=clock(since_s),
+            end=clock(now_s),
         )
         return Condition(f"quorum-lost/{node}/{int(since_s)}", "quorum-lost", node, sentence, once=True)
-
-
-def _clock(time_s: float) -> str:
-    return time.strftime("%H:%M:%S UTC", time.gmtime(time_s))

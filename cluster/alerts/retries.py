@@ -1,6 +1,6 @@
-"""Messages that some were told of and others not: sent again to those others, with a growing wait, for a while. Pure.
+"""Retries, with backoff, a notification that reached only some targets. Pure.
 
-What nobody was told of is `dispatch.py`'s, which sends it to everybody again.
+`dispatch.py` retries one that reached none.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from cluster.alerts.dispatch import TRIES_MAX, Mark, backoff_s
-from cluster.alerts.message import Message
+from cluster.alerts.notification import Notification
 from cluster.formats.sections import Section
 
 RETRIED_MAX = 50
@@ -17,9 +17,9 @@ RETRIED_MAX = 50
 
 @dataclass(frozen=True, slots=True)
 class Retry:
-    """`targets` are those still to tell; a mail server's, with the recipients it refused. `tries` were in vain."""
+    """`targets` are the remaining ones; an SMTP target lists only its refused recipients."""
 
-    message: Message
+    notification: Notification
     targets: tuple[Section, ...]
     tries: int = 0
     not_before_s: float = 0.0
@@ -30,7 +30,7 @@ class Retries:
         self._kept: list[Retry] = []
 
     def add(self, one: Retry, now_s: float) -> bool:
-        """After another try in vain. → whether there will be one more."""
+        """Notes a failed attempt. Returns whether another one follows."""
         tries = one.tries + 1
         if tries >= TRIES_MAX or len(self._kept) >= RETRIED_MAX:
             return False
@@ -38,13 +38,13 @@ class Retries:
         return True
 
     def due(self, now_s: float, marks: Mapping[str, Mark]) -> list[Retry]:
-        """What to send now. What is no longer the newest word of its alerts is forgotten."""
-        self._kept = [one for one in self._kept if _is_news(one.message, marks)]
+        """The retries that are due. Drops those whose alerts have changed since."""
+        self._kept = [one for one in self._kept if _is_current(one.notification, marks)]
         due = [one for one in self._kept if one.not_before_s <= now_s]
         self._kept = [one for one in self._kept if one.not_before_s > now_s]
         return due
 
 
-def _is_news(message: Message, marks: Mapping[str, Mark]) -> bool:
-    known = ((send.word, marks.get(send.condition.key)) for send in message.sends)
+def _is_current(notification: Notification, marks: Mapping[str, Mark]) -> bool:
+    known = ((send.word, marks.get(send.condition.key)) for send in notification.sends)
     return any(mark is not None and mark.word == word for word, mark in known)

@@ -1,25 +1,26 @@
-"""`alerts.cfg`: rules, targets and silences in sections; what each may say, and templates. Pure.
+"""Parses and validates `alerts.cfg`: rules, targets and silences. Pure.
 
-Secrets of targets are in `priv/alerts.cfg`, a section with the target's name. A template puts values in the place of
-`{{ name }}` and does nothing else; in a body they are escaped as JSON has them.
+A target's secret is in `priv/alerts.cfg`. A webhook template only substitutes `{{ name }}`, with JSON escaping.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from cluster.alerts.condition import Condition
 from cluster.alerts.conditions import KINDS, THRESHOLDS
-from cluster.errors import InvalidInput
+from cluster.errors import InvalidInput, wrong_field
 from cluster.formats.sections import Section, parse
+from cluster.message import Message
 
 PATH, SECRETS = "alerts.cfg", "priv/alerts.cfg"
 SECTIONS_MAX = 200
 TARGETS = ("smtp", "webhook", "ntfy", "gotify")
+SMTP_MODES = ("insecure", "starttls", "tls")
 KEYS: dict[str, tuple[str, ...]] = {
     "rule": ("disable", "threshold"),
     "silence": ("about", "node", "until", "comment"),
@@ -28,8 +29,13 @@ KEYS: dict[str, tuple[str, ...]] = {
     "ntfy": ("url", "comment", "disable", "local"),
     "gotify": ("url", "comment", "disable", "local"),
 }
-NEEDED = {"silence": ("until",), "smtp": ("server", "from", "to"), "webhook": ("url",), "ntfy": ("url",),
-          "gotify": ("url",)}  # fmt: skip
+NEEDED = {
+    "silence": ("until",),
+    "smtp": ("server", "from", "to"),
+    "webhook": ("url",),
+    "ntfy": ("url",),
+    "gotify": ("url",),
+}
 TEMPLATE = '{"title": "{{ title }}", "text": "{{ text }}", "kind": "{{ kind }}", "node": "{{ node }}"}'
 VALUES = ("title", "text", "kind", "node", "cluster", "word")
 _PLACE = re.compile(r"\{\{\s*([a-z]*)\s*\}\}")
@@ -48,8 +54,11 @@ class Settings:
 
     @property
     def thresholds(self) -> dict[str, float]:
-        given = {one.name: float(one.properties["threshold"]) for one in self.sections
-                 if one.kind == "rule" and _is_number(one.properties.get("threshold", ""))}  # fmt: skip
+        given = {
+            one.name: float(one.properties["threshold"])
+            for one in self.sections
+            if one.kind == "rule" and _is_number(one.properties.get("threshold", ""))
+        }
         return {**THRESHOLDS, **given}
 
     def find(self, kind: str, name: str) -> Section | None:
@@ -77,41 +86,46 @@ def check(section: Section) -> None:
     """Raises InvalidInput with a reason per key."""
     faults: dict[str, str] = {}
     if section.kind not in KEYS:
-        raise InvalidInput("This is no setting of alerts.", fields={"type": f"one of {', '.join(KEYS)}"})
+        raise wrong_field("type", _one_of(KEYS))
     if not _NAME.fullmatch(section.name):
-        faults["id"] = "letters, digits, . - _, at most 64"
+        faults["id"] = Message("must be at most 64 letters, digits, dots, dashes and underscores")
     if section.kind == "rule" and section.name not in KINDS:
-        faults["id"] = f"one of {', '.join(KINDS)}"
+        faults["id"] = _one_of(KINDS)
     for key, value in section.properties.items():
         if key not in KEYS[section.kind]:
-            faults[key] = f"a {section.kind} has no such setting"
+            faults[key] = Message("is not a setting of the type {type}", type=section.kind)
         elif (reason := _fault(key, value)) is not None:
             faults[key] = reason
-    faults |= {key: "is needed" for key in NEEDED.get(section.kind, ()) if not section.properties.get(key)}
+    faults |= {key: Message("is required") for key in NEEDED.get(section.kind, ()) if not section.properties.get(key)}
     if faults:
-        raise InvalidInput("This setting of alerts is not right.", fields=faults)
+        raise InvalidInput(Message("The alert setting is invalid."), fields=faults)
 
 
 def _fault(key: str, value: str) -> str | None:
     if "\n" in value or "\r" in value or not value.isprintable() or len(value) > 2000:
-        return "one line, at most 2000 characters"
+        return Message("must be one line of at most {count} characters", count=2000)
     if key in ("threshold", "until", "port"):
-        return None if _is_number(value) else "a number"
+        return None if _is_number(value) else Message("must be a number")
     if key == "about":
-        return None if value in KINDS else f"one of {', '.join(KINDS)}"
+        return None if value in KINDS else _one_of(KINDS)
     if key == "mode":
-        return None if value in ("insecure", "starttls", "tls") else "insecure, starttls or tls"
+        return None if value in SMTP_MODES else _one_of(SMTP_MODES)
     if key == "server":
-        return None if _HOST.fullmatch(value) else "a host name or an address"
+        return None if _HOST.fullmatch(value) else Message("must be a host name or an IP address")
     if key == "from":
-        return None if _ADDRESS.fullmatch(value) else "one mail address"
+        return None if _ADDRESS.fullmatch(value) else Message("must be one email address")
     if key == "to":
-        return None if all(map(_ADDRESS.fullmatch, recipients(value))) else "mail addresses with commas between"
+        is_valid = all(map(_ADDRESS.fullmatch, recipients(value)))
+        return None if is_valid else Message("must be email addresses separated by commas")
     if key == "url":
         return _url_fault(value)
     if key == "template":
         return _template_fault(value)
     return None
+
+
+def _one_of(choices: Iterable[str]) -> str:
+    return Message("must be one of {choices}", choices=", ".join(choices))
 
 
 def recipients(text: str) -> list[str]:
@@ -126,17 +140,17 @@ def _url_fault(value: str) -> str | None:
         sound = sound and not parts.fragment and parts.port != 0 and "\\" not in value and " " not in value
     except ValueError:
         sound = False
-    return None if sound else "an address with http:// or https://, without a user, password or #"
+    return None if sound else Message("must be an http:// or https:// URL without a user, password or #")
 
 
 def _template_fault(value: str) -> str | None:
     unknown = [name for name in _PLACE.findall(value) if name not in VALUES]
     if unknown:
-        return f"there is no value {unknown[0]!r}; there are {', '.join(VALUES)}"
+        return Message("has the unknown variable {name}; use one of {names}", name=unknown[0], names=", ".join(VALUES))
     try:
         json.loads(fill(value, dict.fromkeys(VALUES, 'a "quoted" word')))
     except ValueError:
-        return "must be JSON once the values are in their places"
+        return Message("must be valid JSON after the variables are substituted")
     return None
 
 

@@ -1,24 +1,31 @@
-"""Requests about alerts: what is wrong now, the rules, targets and silences, and trying a target.
-
-Like `requests.py`, whose manner and rules hold here too.
-"""
+"""Requests about alerts, and their rules, targets and silences."""
 
 from __future__ import annotations
 
+from typing import TypedDict
+
 from cluster.control.request import Request
+from cluster.model import AlertState
 from cluster.secret import Secret
 
 
-class Alerts(Request, tag="alert.list"):
-    """→ {leads, current: [{key, kind, node, sentence, since_s, told, silenced}], settings: [{type, id, …}]}: settings
-    without secrets, `secret` says whether there is one."""
+class AlertOverview(TypedDict):
+    leads: bool  # this node sends the notifications
+    current: list[AlertState]
+    settings: list[dict[str, str | bool]]  # type, id and the properties; `secret` is only whether one is set
 
+
+class TestResult(TypedDict):
+    arrived: bool
+    answer: str
+
+
+class Alerts(Request[AlertOverview], tag="alert.list"):
     user: str = "root@pam"
 
 
-class AlertSet(Request, tag="alert.set"):
-    """→ null. Make or replace a rule, target or silence. `value` is its secret: None leaves it, empty takes it away.
-    Raises InvalidInput."""
+class AlertSet(Request[None], tag="alert.set"):
+    """Creates or replaces a rule, target or silence. `value` is its secret: None keeps it, and empty deletes it."""
 
     type: str
     id: str
@@ -27,16 +34,14 @@ class AlertSet(Request, tag="alert.set"):
     user: str = "root@pam"
 
 
-class AlertRemove(Request, tag="alert.remove"):
-    """→ null. Raises NotFound."""
-
+class AlertRemove(Request[None], tag="alert.remove"):
     type: str
     id: str
     user: str = "root@pam"
 
 
-class AlertTest(Request, tag="alert.test"):
-    """→ {arrived, answer}: a message sent to the target now, and what it answered. Raises NotFound."""
+class AlertTest(Request[TestResult], tag="alert.test"):
+    """Sends a test notification to a target."""
 
     type: str
     id: str

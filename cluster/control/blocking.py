@@ -1,7 +1,6 @@
-"""The control socket for programs that do one thing and end: a plain socket, no event loop, little to import.
+"""The blocking client of the control socket, for the command line. The asyncio client is `client.py`.
 
-The command line starts with this, so it takes requests as plain data too (`{"method": "version"}`) and loads the types
-of `requests.py` only for a caller that brings one. The asyncio face of the same socket is `client.py`.
+To start quickly, it accepts requests as plain data (`{"method": "version"}`) and imports the request types on demand.
 """
 
 from __future__ import annotations
@@ -19,35 +18,34 @@ import msgpack  # type: ignore[import-untyped]
 from cluster.control import failures
 from cluster.control.framing import HEADER, Deframer, frame
 from cluster.errors import Forbidden, OutcomeUnknown, QuireError, Unavailable
-from cluster.message import Message
+from cluster.message import Message, joined
 
 if TYPE_CHECKING:
     from cluster.control.request import Request
 
 CALL_TIMEOUT_S = 10.0
-# For whoever asks from a command line; pages say it without.
-HINT = " Start it, or name the socket of the node with --socket or QUIRE_SOCKET."
+HINT = "Start it, or name the socket of the node with --socket or QUIRE_SOCKET."
 RECEIVE_SIZE = 1 << 16
-# The only request of a connection is number 1; 0 speaks of the connection itself.
+# The only request of a connection is number 1; 0 refers to the connection.
 NUMBER = 1
 
 
 class BlockingClient:
-    """Asks the daemon at `path`, one connection per question."""
+    """Opens one connection for each request."""
 
     def __init__(self, path: str | PathLike[str]) -> None:
         self.path = fspath(path)
 
     def call(self, request: Request | Mapping[str, Any], timeout_s: float = CALL_TIMEOUT_S) -> Any:
-        """→ the result. Raises the `QuireError` the daemon raised; `Unavailable` when it is not there."""
+        """Raises the daemon's `QuireError`, or `Unavailable` if it is not running."""
         end_s = time.monotonic() + timeout_s
         plain = _plain(request)
         try:
             with contextlib.closing(self._conversation(plain, end_s)) as conversation:
-                for told in conversation:
-                    if "result" not in told:
+                for response in conversation:
+                    if "result" not in response:
                         raise Unavailable(f"The daemon of this node answered {plain['method']} with a stream.")
-                    return told["result"]
+                    return response["result"]
         except TimeoutError:
             raise unfinished(self.path, plain["method"], timeout_s, plain.get("request_id")) from None
         raise lost(self.path)
@@ -58,22 +56,22 @@ class BlockingClient:
         plain = _plain(request)
         try:
             with contextlib.closing(self._conversation(plain, end_s)) as conversation:
-                for told in conversation:
-                    if told.get("end"):
+                for response in conversation:
+                    if response.get("end"):
                         return
-                    yield told.get("item")
+                    yield response.get("item")
         except TimeoutError:
             raise unfinished(self.path, plain["method"], timeout_s or 0.0, None) from None
         raise lost(self.path)
 
     def line(self, request: Mapping[str, Any], timeout_s: float = CALL_TIMEOUT_S) -> socket.socket:
-        """A console's bytes, both ways; whoever asks closes it. Raises as `call`."""
+        """A console's byte stream, which the caller closes. Raises as `call`."""
         with contextlib.ExitStack() as unless_open:
             try:
                 line = unless_open.enter_context(self._connected(time.monotonic() + timeout_s))
                 line.sendall(frame(msgpack.packb({"id": NUMBER, "request": request})))
                 (size,) = HEADER.unpack(self._exactly(line, HEADER.size))
-                _told(self._exactly(line, size))
+                _response(self._exactly(line, size))
             except TimeoutError:
                 raise unfinished(self.path, request["method"], timeout_s, None) from None
             except OSError:
@@ -90,16 +88,16 @@ class BlockingClient:
         return data
 
     def _conversation(self, plain: Mapping[str, Any], end_s: float | None) -> Generator[dict[str, Any], None, None]:
-        """To be closed by who asks: where Python closes a generator that was dropped, it ignores a Ctrl-C."""
+        """The caller must close it: Python ignores a Ctrl-C while it finalizes a dropped generator."""
         sent = frame(msgpack.packb({"id": NUMBER, "request": plain}))
         deframer = Deframer()
         with self._connected(end_s) as line:
-            # Refused at the door? Then the words why are waiting to be read.
+            # If the daemon refused the connection, its reason is waiting to be read.
             with contextlib.suppress(BrokenPipeError, ConnectionResetError):
                 line.sendall(sent)
             while received := self._received(line, end_s):
                 for payload in deframer.feed(received):
-                    yield _told(payload)
+                    yield _response(payload)
 
     def _connected(self, end_s: float | None) -> socket.socket:
         line = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
@@ -121,15 +119,15 @@ class BlockingClient:
             return b""
 
 
-# --- words both clients use -------------------------------------------------------------------------------------------
+# --- errors of both clients -------------------------------------------------------------------------------------------
 
 
 def unreachable(path: str, error: OSError, hint: str = "") -> QuireError:
-    """Why nothing can be asked at this path."""
     if isinstance(error, PermissionError):
         return Forbidden(f"This user may not use the control socket {path}. Run the command as root.")
     if error.errno in (errno.ENOENT, errno.ECONNREFUSED, errno.ENOTDIR):
-        return Unavailable(f"The daemon of this node does not answer at {path}. Is it running?{hint}")
+        sentence = Message("The daemon of this node does not answer at {path}. Is it running?", path=path)
+        return Unavailable(joined([sentence, hint]))
     if error.errno == errno.EAGAIN:
         return Unavailable(f"The daemon of this node is too busy to answer at {path}. Try again in a moment.")
     return Unavailable(f"The control socket {path} cannot be used: {error.strerror or error}.")
@@ -157,16 +155,16 @@ def _plain(request: Request | Mapping[str, Any]) -> Mapping[str, Any]:
     return plain_request(request)
 
 
-def _told(payload: bytes) -> dict[str, Any]:
+def _response(payload: bytes) -> dict[str, Any]:
     try:
-        told = msgpack.unpackb(payload, strict_map_key=False)
+        response = msgpack.unpackb(payload, strict_map_key=False)
     except ValueError:
-        told = None
-    if not isinstance(told, dict):
+        response = None
+    if not isinstance(response, dict):
         raise Unavailable("The daemon of this node sent a message that cannot be read.")
-    if "error" in told:
-        raise failures.from_wire(told["error"])
-    return told
+    if "error" in response:
+        raise failures.from_wire(response["error"])
+    return response
 
 
 def _left_s(end_s: float | None) -> float | None:

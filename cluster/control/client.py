@@ -1,7 +1,6 @@
-"""The control socket for asyncio programs: calls share one connection, each stream has a connection of its own.
+"""The asyncio client of the control socket. Calls share one connection, and each stream has its own.
 
-A lost connection is made anew at the next call. Every call is bounded in time, and no more calls are under way than
-the daemon accepts. `BlockingClient`, for programs without an event loop, lives in `blocking.py`.
+The next call reconnects after a lost connection. Programs without an event loop use `blocking.py`.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ CALLS_MAX = 60  # the daemon refuses the 65th request of a connection; a cancell
 
 
 class Client:
-    """Asks the daemon at `path`. Belongs to the event loop it is first used on; `close()` it there."""
+    """Bound to the event loop that first uses it."""
 
     def __init__(self, path: str | PathLike[str]) -> None:
         self.path = fspath(path)
@@ -40,19 +39,18 @@ class Client:
         self._places = asyncio.Semaphore(CALLS_MAX)
 
     async def call(self, request: Request[R], timeout_s: float = CALL_TIMEOUT_S, by: Secret | None = None) -> R:
-        """→ the result; `by` is the ticket or token of whom it is asked for. Raises the `QuireError` the daemon raised;
-        `Unavailable` when it is not there or too slow, `OutcomeUnknown` when it is too slow for a request that carries
-        an id to ask again by."""
+        """`by` is the user's ticket or token. Raises the daemon's `QuireError`, or `Unavailable` if it is down or too
+        slow. A timeout raises `OutcomeUnknown` if the request has a `request_id` to retry with."""
         try:
             async with time_limit(timeout_s), self._places:
                 connection = await self._connected()
-                return decode(request, await connection.ask(request, by))
+                return decode(request, await connection.call(request, by))
         except TimeoutError:
             method = str(request.__struct_config__.tag)
             raise unfinished(self.path, method, timeout_s, getattr(request, "request_id", None)) from None
 
     async def stream(self, request: Request, first_timeout_s: float = CALL_TIMEOUT_S) -> AsyncIterator[Any]:
-        """Items until the daemon ends the stream or the caller stops reading. The first has to come in time."""
+        """Only the first item has a timeout."""
         with _opening(self.path):
             async with time_limit(CONNECT_TIMEOUT_S):
                 reader, writer = await asyncio.open_unix_connection(self.path)
@@ -62,10 +60,10 @@ class Client:
             limit_s: float | None = first_timeout_s
             while True:
                 async with time_limit(limit_s):
-                    told = await subscription.next()
-                if told.end:
+                    response = await subscription.next()
+                if response.end:
                     return
-                yield told.item
+                yield response.item
                 limit_s = None
         except TimeoutError:
             raise unfinished(self.path, str(request.__struct_config__.tag), first_timeout_s, None) from None
@@ -73,7 +71,7 @@ class Client:
             subscription.close()
 
     async def line(self, request: Request, by: Secret | None = None, timeout_s: float = CALL_TIMEOUT_S) -> Line:
-        """A line on a connection of its own; whoever asks closes it. Raises as `call`."""
+        """A byte stream on its own connection, which the caller closes. Raises as `call`."""
         try:
             async with time_limit(timeout_s):
                 with _opening(self.path):
@@ -81,9 +79,9 @@ class Client:
                 try:
                     writer.write(protocol.request_frame(1, request, by))
                     (size,) = HEADER.unpack(await reader.readexactly(HEADER.size))
-                    told = protocol.read_told(await reader.readexactly(size))
-                    if told.error is not msgspec.UNSET:
-                        raise failures.from_wire(told.error)
+                    response = protocol.read_response(await reader.readexactly(size))
+                    if response.error is not msgspec.UNSET:
+                        raise failures.from_wire(response.error)
                 except BaseException:
                     writer.transport.abort()
                     raise
@@ -111,7 +109,7 @@ class Client:
 
 
 class _Connection(asyncio.Protocol):
-    """Many calls on one line; answers find their call by number. What waits to be sent is bounded by CALLS_MAX."""
+    """Concurrent calls, matched to their responses by ID. CALLS_MAX bounds the send buffer."""
 
     def __init__(self, path: str) -> None:
         self.gone = False
@@ -122,14 +120,14 @@ class _Connection(asyncio.Protocol):
         self._failure: QuireError = lost(path)
         self._transport: asyncio.Transport | None = None
 
-    async def ask(self, request: Request, by: Secret | None) -> Any:
+    async def call(self, request: Request, by: Secret | None) -> Any:
         self._last_number += 1
         number = self._last_number
-        answer: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+        future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
         self._send(protocol.request_frame(number, request, by))
-        self._calls[number] = answer
+        self._calls[number] = future
         try:
-            return await answer
+            return await future
         except asyncio.CancelledError:
             self._send(protocol.cancel_frame(number))
             raise
@@ -141,12 +139,12 @@ class _Connection(asyncio.Protocol):
         if self._transport is not None:
             self._transport.abort()
 
-    def _send(self, said: bytes) -> None:
+    def _send(self, data: bytes) -> None:
         if self.gone or self._transport is None:
             raise self._failure
-        self._transport.write(said)
+        self._transport.write(data)
 
-    # --- what asyncio calls ---------------------------------------------------------------------------------------
+    # --- asyncio callbacks ----------------------------------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
@@ -155,33 +153,33 @@ class _Connection(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         try:
             for payload in self._deframer.feed(data):
-                self._heard(protocol.read_told(payload))
+                self._received_frame(protocol.read_response(payload))
         except QuireError as error:
             self._failure = error
             self.close()
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.gone = True
-        for answer in self._calls.values():
-            if not answer.done():
-                answer.set_exception(self._failure)
+        for future in self._calls.values():
+            if not future.done():
+                future.set_exception(self._failure)
 
-    def _heard(self, told: protocol.Told) -> None:
-        if told.id == protocol.CONNECTION:
-            raise failures.from_wire(told.error)
-        answer = self._calls.get(told.id)
-        if answer is None or answer.done():
-            return  # given up meanwhile
-        if told.error is not msgspec.UNSET:
-            answer.set_exception(failures.from_wire(told.error))
-        elif told.result is msgspec.UNSET:
-            answer.set_exception(InvalidInput("The daemon answered a call with a stream; subscribe to it instead."))
+    def _received_frame(self, response: protocol.Response) -> None:
+        if response.id == protocol.CONNECTION:
+            raise failures.from_wire(response.error)
+        future = self._calls.get(response.id)
+        if future is None or future.done():
+            return  # cancelled
+        if response.error is not msgspec.UNSET:
+            future.set_exception(failures.from_wire(response.error))
+        elif response.result is msgspec.UNSET:
+            future.set_exception(InvalidInput("The daemon answered a call with a stream; subscribe to it instead."))
         else:
-            answer.set_result(told.result)
+            future.set_result(response.result)
 
 
 class _Subscription:
-    """One stream on a line of its own: the socket's own buffer is the only queue on this side."""
+    """One stream on its own connection. The socket's buffer is the only queue."""
 
     def __init__(self, path: str, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._path = path
@@ -193,8 +191,8 @@ class _Subscription:
     def begin(self, request: Request) -> None:
         self._writer.write(protocol.request_frame(1, request))
 
-    async def next(self) -> protocol.Told:
-        """One message, with `error` raised. Raises `Unavailable` when the daemon is gone."""
+    async def next(self) -> protocol.Response:
+        """Raises the daemon's error, or `Unavailable` if the connection is lost."""
         while not self._waiting:
             try:
                 received = await self._reader.read(1 << 16)
@@ -203,10 +201,10 @@ class _Subscription:
             if not received:
                 raise lost(self._path)
             self._waiting = self._deframer.feed(received)[::-1]
-        told = protocol.read_told(self._waiting.pop())
-        if told.error is not msgspec.UNSET:
-            raise failures.from_wire(told.error)
-        return told
+        response = protocol.read_response(self._waiting.pop())
+        if response.error is not msgspec.UNSET:
+            raise failures.from_wire(response.error)
+        return response
 
     def close(self) -> None:
         self._writer.transport.abort()

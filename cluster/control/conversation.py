@@ -1,7 +1,7 @@
-"""One client of the control socket, from its first frame to its last: requests run side by side, streams among them.
+"""One connection to the control socket. Its requests and streams run concurrently.
 
-Bounded: requests under way, seconds per request, items and bytes waiting for a subscriber, seconds a client may take
-to read what it is told. A handler's own fault is logged here with its trace and told to the client as a number only.
+The number of requests, their duration and the queues are bounded. An unexpected exception is logged with its traceback;
+the client gets only a reference number.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from cluster.control.line import Line
 from cluster.control.request import Request
 from cluster.deadline import time_limit, time_limit_at
 from cluster.errors import Busy, InvalidInput, OutcomeUnknown, QuireError, Unavailable
+from cluster.message import Message
 from cluster.secret import Secret
 
 log = logging.getLogger(__name__)
@@ -29,7 +30,7 @@ log = logging.getLogger(__name__)
 Handler = Callable[[Any], Awaitable[Any]]
 StreamHandler = Callable[[Any], AsyncIterator[Any]]
 LineHandler = Callable[[Any], Awaitable[Line]]
-# May this be asked for the user it names? (request, the ticket or token beside it, is the client's word enough)
+# Verifies the user that a request names: (request, ticket or token, whether the client is trusted without one)
 Admission = Callable[[Request, Secret, bool], None]
 
 UNDER_WAY_MAX = 64
@@ -42,7 +43,7 @@ STREAM_STALL_S = 1.0  # how long a full queue may stay full before its subscribe
 
 @dataclass(frozen=True)
 class Handlers:
-    """What there is to be asked, and for how long an answer may take."""
+    """The handlers by request type, and their time limit."""
 
     answers: Mapping[type[Request], Handler]
     streams: Mapping[type[Request], StreamHandler]
@@ -62,13 +63,13 @@ class Conversation:
         self._writer = writer
         self._handlers = handlers
         self._sending = asyncio.Lock()
-        self._under_way: dict[int, asyncio.Task[None]] = {}
+        self._running: dict[int, asyncio.Task[None]] = {}
         self._streaming: set[int] = set()
         self._winding_up = False
-        self._line: Line | None = None  # from when it is open on, this connection carries its bytes and no frames
+        self._line: Line | None = None  # once set, the connection carries raw bytes instead of frames
 
     async def run(self) -> None:
-        """Until the client leaves or the caller cancels; nothing it asked for is under way afterwards."""
+        """Runs until the client disconnects or the caller cancels, then cancels the client's requests."""
         try:
             await self._listen()
         except InvalidInput as error:
@@ -79,11 +80,11 @@ class Conversation:
             await self._end_all()
 
     async def wind_up(self) -> None:
-        """The daemon stops: nothing new is begun, streams end, answers under way have a few seconds."""
+        """For shutdown: refuses new requests, ends the streams, and waits briefly for running requests."""
         self._winding_up = True
         for number in self._streaming:
-            self._under_way[number].cancel()
-        answers = [task for number, task in self._under_way.items() if number not in self._streaming]
+            self._running[number].cancel()
+        answers = [task for number, task in self._running.items() if number not in self._streaming]
         if answers:
             await asyncio.wait(answers, timeout=STOP_S)
 
@@ -99,7 +100,7 @@ class Conversation:
                 continue
             payloads = deframer.feed(received)
             for payload in payloads:
-                await self._heard(protocol.read_asked(payload))
+                await self._received_frame(protocol.read_envelope(payload))
             if not deframer.midway:
                 due_s = None
             elif payloads or due_s is None:
@@ -111,32 +112,34 @@ class Conversation:
         async with time_limit_at(due_s):
             return await self._reader.read(1 << 16)
 
-    async def _heard(self, asked: protocol.Asked) -> None:
-        if asked.cancel:
-            if task := self._under_way.get(asked.id):
+    async def _received_frame(self, envelope: protocol.Envelope) -> None:
+        if envelope.cancel:
+            if task := self._running.get(envelope.id):
                 task.cancel()
-        elif asked.id in self._under_way:
-            raise InvalidInput(f"The id {asked.id} is in use by a request that is still under way.")
+        elif envelope.id in self._running:
+            raise InvalidInput(f"The id {envelope.id} is in use by a request that is still under way.")
         elif self._winding_up:
-            await self._send(protocol.error_frame(asked.id, Unavailable("The daemon of this node is stopping.")))
-        elif len(self._under_way) >= UNDER_WAY_MAX:
+            await self._send(
+                protocol.error_frame(envelope.id, Unavailable(Message("The daemon of this node is stopping.")))
+            )
+        elif len(self._running) >= UNDER_WAY_MAX:
             busy = Busy(f"This connection has {UNDER_WAY_MAX} requests under way already. Wait for one of them.")
-            await self._send(protocol.error_frame(asked.id, busy))
+            await self._send(protocol.error_frame(envelope.id, busy))
         else:
-            self._begin(asked)
+            self._begin(envelope)
 
-    def _begin(self, asked: protocol.Asked) -> None:
-        number = asked.id
-        task = asyncio.create_task(self._serve(number, asked.request, asked.by))
-        self._under_way[number] = task
+    def _begin(self, envelope: protocol.Envelope) -> None:
+        number = envelope.id
+        task = asyncio.create_task(self._serve(number, envelope.request, envelope.by))
+        self._running[number] = task
         task.add_done_callback(lambda _task: self._ended(number))
 
     def _ended(self, number: int) -> None:
-        self._under_way.pop(number, None)
+        self._running.pop(number, None)
         self._streaming.discard(number)
 
     async def _end_all(self) -> None:
-        tasks = list(self._under_way.values())
+        tasks = list(self._running.values())
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
@@ -155,16 +158,16 @@ class Conversation:
             if type(request) in self._handlers.lines:
                 await self._open_line(number, request, method)
                 return
-            said = protocol.result_frame(number, await self._answer(request, method))
+            frame = protocol.result_frame(number, await self._answer(request, method))
         except QuireError as error:
-            said = protocol.error_frame(number, error)
+            frame = protocol.error_frame(number, error)
         except Exception:
-            said = protocol.error_frame(number, _fault(method))
-        await self._send(said)
+            frame = protocol.error_frame(number, _fault(method))
+        await self._send(frame)
 
     async def _open_line(self, number: int, request: Request, method: str) -> None:
-        """Once the client has read that it is open, all that follows on this connection is the line's."""
-        if len(self._under_way) > 1 or self._line is not None:
+        """After the response, the connection carries only the raw bytes of the line."""
+        if len(self._running) > 1 or self._line is not None:
             raise InvalidInput(f"{method} needs a connection of its own.")
         self._streaming.add(number)
         line = self._line = await self._answer(request, method)
@@ -190,16 +193,16 @@ class Conversation:
             request_id = getattr(request, "request_id", None)
             raise OutcomeUnknown(sentence, request_id) if request_id else Unavailable(sentence) from None
 
-    async def _send(self, said: bytes) -> None:
-        """A client that does not read for too long is cut off; its tasks end with the conversation."""
+    async def _send(self, frame: bytes) -> None:
+        """Disconnects a client that stops reading."""
         if not self._sending.locked():
-            self._writer.write(said)
+            self._writer.write(frame)
             if not self._writer.transport.get_write_buffer_size():
                 return  # the kernel took it all, as it nearly always does
-            said = b""
+            frame = b""
         try:
             async with time_limit(FRAME_TIMEOUT_S), self._sending:
-                self._writer.write(said)
+                self._writer.write(frame)
                 await self._writer.drain()
         except (OSError, TimeoutError):
             self._writer.transport.abort()
@@ -217,7 +220,7 @@ class Conversation:
             sending.cancel()
 
     async def _fill(self, outbox: Outbox, number: int, items: AsyncIterator[Any]) -> bytes:
-        """Put every item of the stream into the outbox; → the frame that ends it."""
+        """Queues every item, and returns the final frame."""
         try:
             async for item in items:
                 await outbox.put(protocol.item_frame(number, item))
@@ -231,12 +234,12 @@ class Conversation:
                 await items.aclose()
 
     async def _send_all(self, outbox: Outbox) -> None:
-        while said := await outbox.take():
-            await self._send(said)
+        while frame := await outbox.take():
+            await self._send(frame)
 
 
 class Outbox:
-    """Frames on their way to one subscriber, bounded in number and in bytes."""
+    """The frames queued for one subscriber, bounded in number and size."""
 
     def __init__(self) -> None:
         self._frames: deque[bytes] = deque()
@@ -244,30 +247,30 @@ class Outbox:
         self._changed = asyncio.Condition()
         self._finished = False
 
-    async def put(self, said: bytes) -> None:
-        """Raises `Busy` when the subscriber makes no room in time; what waited is then dropped."""
+    async def put(self, frame: bytes) -> None:
+        """Drops the queue and raises `Busy` if the subscriber does not read in time."""
         async with self._changed:
             try:
                 async with time_limit(STREAM_STALL_S):
-                    await self._changed.wait_for(lambda: self._has_room(len(said)))
+                    await self._changed.wait_for(lambda: self._has_room(len(frame)))
             except TimeoutError:
                 self._frames.clear()
                 self._bytes = 0
                 raise Busy("The subscriber reads too slowly; it was dropped. Subscribe again.") from None
-            self._frames.append(said)
-            self._bytes += len(said)
+            self._frames.append(frame)
+            self._bytes += len(frame)
             self._changed.notify_all()
 
     async def take(self) -> bytes:
-        """The next frame, or nothing when all is said."""
+        """The next frame; empty at the end."""
         async with self._changed:
             await self._changed.wait_for(lambda: self._frames or self._finished)
             if not self._frames:
                 return b""
-            said = self._frames.popleft()
-            self._bytes -= len(said)
+            frame = self._frames.popleft()
+            self._bytes -= len(frame)
             self._changed.notify_all()
-            return said
+            return frame
 
     async def finish(self, last: bytes) -> None:
         async with self._changed:
@@ -281,7 +284,7 @@ class Outbox:
 
 
 def _fault(method: str) -> QuireError:
-    """Called while an exception is handled: its trace goes to the log, its number to the client."""
+    """Logs the current exception under a reference number, and returns the error for the client."""
     number = secrets.token_hex(4)
     log.exception("%s failed with a fault of the daemon's own, number %s", method, number)
     return QuireError(f"The daemon failed at {method}. Its log tells more under the number {number}.")

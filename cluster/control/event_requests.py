@@ -1,21 +1,35 @@
-"""Requests of the event recorder: the events of all nodes, and one node's own as another node asks for them.
-
-Like `requests.py`, whose manner and rules hold here too.
-"""
+"""Requests for recorded events."""
 
 from __future__ import annotations
 
+from typing import NotRequired, TypedDict
+
+from cluster.control.node_requests import Chunk
 from cluster.control.request import Request
+from cluster.model import EventRow, NetworkPartition
 from cluster.secret import Secret
 
 
-class ClusterEvents(Request, tag="flight.events"):
-    """→ {now_s, nodes, events, partings}: what all nodes recorded, newest first, each with its cause.
+class NodeView(TypedDict):
+    name: str
+    online: bool
+    known: bool  # the node responds now
+    since_s: float | None  # its events are unknown from this time on
+    reason: str
 
-    `nodes`: [{name, online, known, since_s, reason}], where `known` says whether the node answers now and `since_s`
-    from when on nothing is known of it; `events`: rows as `cluster/events/timeline.py` makes them; `partings`:
-    [{from_s, to_s, parts: [{nodes, quorate}]}]. Empty `kinds` and `nodes` mean all. With `form` `csv` or `json` the
-    answer is {text}, a file. Within two seconds, whatever becomes of the other nodes."""
+
+class Timeline(TypedDict):
+    now_s: float
+    nodes: list[NodeView]
+    events: list[EventRow]
+    partings: list[NetworkPartition]
+    text: NotRequired[str]
+
+
+class ClusterEvents(Request[Timeline], tag="flight.events"):
+    """The events of all nodes, newest first. Returns within two seconds, even if other nodes do not respond.
+
+    Empty `kinds` and `nodes` mean all. With `form` csv or json, `text` is that file and `events` is empty."""
 
     kinds: list[str] = []
     nodes: list[str] = []
@@ -26,8 +40,8 @@ class ClusterEvents(Request, tag="flight.events"):
     user: str = "root@pam"
 
 
-class PeerEvents(Request, tag="peer.events"):
-    """What this node recorded, for another member that proves who it is. → {chunk: bytes, more: null}"""
+class PeerEvents(Request[Chunk], tag="peer.events"):
+    """This node's events, for another member that proves its identity."""
 
     node_id: int
     proof: Secret

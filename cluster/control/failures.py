@@ -1,7 +1,6 @@
-"""Errors on the wire: a `QuireError` as plain data, and plain data back as the same class with the same facts.
+"""Converts a `QuireError` to plain data and back, for the control socket, peers and worker processes.
 
-The table of codes is read from `cluster/errors.py`, so a new class there travels without a change here. Plain data
-from the other side is believed in nothing: what is missing or of the wrong type is replaced, never raised about.
+The data is untrusted: a missing or mistyped value is replaced by a default.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ from typing import Any
 from cluster import message_table
 from cluster.errors import CorosyncError, OutcomeUnknown, QuireError, StoreRefusal
 
-# Facts beside the message that a class carries, by attribute.
+# The extra attributes of some error classes.
 FACTS = ("errno", "revision", "request_id", "call", "status")
 
 
@@ -42,7 +41,7 @@ def to_wire(error: QuireError) -> dict[str, Any]:
 def from_wire(plain: object) -> QuireError:
     """The error the other side raised; an unknown code becomes a plain `QuireError` with its message."""
     given = message_table.restore(plain) if isinstance(plain, dict) else {}
-    message = _text(given, "message") or "The daemon answered with an error without words."
+    message = _text(given, "message") or "The daemon returned an error without a message."
     fields = given.get("fields")
     error = _of_class(CLASSES.get(_text(given, "code"), QuireError), message, given)
     error.fields = {str(name): str(reason) for name, reason in fields.items()} if isinstance(fields, dict) else {}

@@ -1,9 +1,8 @@
-"""What is said in the frames of the control socket: requests, results, items of streams, errors. No I/O.
+"""The messages of the control socket. No I/O.
 
-A client sends `{id, request}`, with `by` beside it the ticket or token of whom it asks for, or `{id, cancel: true}`;
-the daemon answers `{id, result}`, `{id, error}`, or for a stream many `{id, item}` and one `{id, end: true}`. Ids are
-the client's, counted from 1; 0 speaks of the connection itself. After a cancel nothing more is said of that id. How
-frames are cut is `framing.py`; how errors travel is `failures.py`.
+A client sends `{id, request}`, optionally with the user's ticket or token in `by`, or `{id, cancel: true}`. The daemon
+returns `{id, result}`, `{id, error}`, or for a stream several `{id, item}` and then `{id, end: true}`. The client
+counts IDs from 1; 0 refers to the connection. A cancelled ID gets no further message.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from cluster.secret import Secret, hidden, revealed
 
 CONNECTION = 0
 NAME_LENGTH_MAX = 64
-# What msgspec raises for bytes that are no message: also for text that is no UTF-8, keys that cannot be keys, depth.
+# msgspec raises the last three for invalid UTF-8, unhashable keys and deep nesting.
 UNREADABLE = (msgspec.MsgspecError, ValueError, TypeError, RecursionError)
 # How msgspec names the place of a fault.
 UNKNOWN_FIELD = re.compile(r"unknown field `([^`]*)`")
@@ -33,8 +32,8 @@ MISSING_FIELD = re.compile(r"required field `([^`]*)`")
 PLACE = re.compile(r" - at .*?`\$\.(\w+)")
 
 
-class Asked(msgspec.Struct, forbid_unknown_fields=True):
-    """A client's message: a request still undecoded, or, where that is empty, the wish to cancel one."""
+class Envelope(msgspec.Struct, forbid_unknown_fields=True):
+    """An undecoded request, or a cancellation."""
 
     id: int
     request: msgspec.Raw = msgspec.Raw()
@@ -42,8 +41,8 @@ class Asked(msgspec.Struct, forbid_unknown_fields=True):
     cancel: bool = False
 
 
-class Told(msgspec.Struct):
-    """A daemon's message, of which exactly one of the four is set."""
+class Response(msgspec.Struct):
+    """Exactly one of the four is set."""
 
     id: int
     result: Any = msgspec.UNSET
@@ -52,22 +51,22 @@ class Told(msgspec.Struct):
     end: bool = False
 
 
-def _family(root: type[Request]) -> Iterator[type[Request]]:
+def _subclasses(root: type[Request]) -> Iterator[type[Request]]:
     for child in root.__subclasses__():
         yield child
-        yield from _family(child)
+        yield from _subclasses(child)
 
 
 for _module in pkgutil.iter_modules(control.__path__):
     if _module.name.endswith("_requests"):
         importlib.import_module(f"{control.__name__}.{_module.name}")
-REQUESTS: dict[str, type[Request]] = {str(each.__struct_config__.tag): each for each in _family(Request)}
+REQUESTS: dict[str, type[Request]] = {str(each.__struct_config__.tag): each for each in _subclasses(Request)}
 
-_asked = msgspec.msgpack.Decoder(Asked, dec_hook=hidden)
-_told = msgspec.msgpack.Decoder(Told)
+_envelopes = msgspec.msgpack.Decoder(Envelope, dec_hook=hidden)
+_responses = msgspec.msgpack.Decoder(Response)
 _plain = msgspec.msgpack.Decoder()
 _encode = codec.to_msgpack
-_encode_request = msgspec.msgpack.Encoder(enc_hook=revealed).encode  # answers hold no secrets that are still hidden
+_encode_request = msgspec.msgpack.Encoder(enc_hook=revealed).encode  # only requests may contain a Secret
 
 
 # --- a client's side --------------------------------------------------------------------------------------------------
@@ -75,12 +74,11 @@ _encode_request = msgspec.msgpack.Encoder(enc_hook=revealed).encode  # answers h
 
 def request_frame(number: int, request: Request, by: Secret | None = None) -> bytes:
     """Raises `InvalidInput` when the request is larger than a frame may be."""
-    said = {"id": number, "request": request, "by": by} if by else {"id": number, "request": request}
-    return frame(_encode_request(said))
+    envelope = {"id": number, "request": request, "by": by} if by else {"id": number, "request": request}
+    return frame(_encode_request(envelope))
 
 
 def plain_request(request: Request) -> dict[str, Any]:
-    """A request as plain data with its method, as it travels."""
     plain: dict[str, Any] = msgspec.to_builtins(request, builtin_types=(bytes,), enc_hook=revealed)
     return plain
 
@@ -89,9 +87,9 @@ def cancel_frame(number: int) -> bytes:
     return frame(_encode({"id": number, "cancel": True}))
 
 
-def read_told(payload: bytes) -> Told:
+def read_response(payload: bytes) -> Response:
     try:
-        return codec.unpack_msgpack(payload, _told)
+        return codec.unpack_msgpack(payload, _responses)
     except UNREADABLE:
         raise InvalidInput("The daemon sent a message that cannot be read.") from None
 
@@ -99,15 +97,15 @@ def read_told(payload: bytes) -> Told:
 # --- the daemon's side ------------------------------------------------------------------------------------------------
 
 
-def read_asked(payload: bytes) -> Asked:
-    """The envelope only: a fault in the request itself is answered under its id, a fault here ends the connection."""
+def read_envelope(payload: bytes) -> Envelope:
+    """An invalid envelope closes the connection, whereas an invalid request gets an error under its ID."""
     try:
-        asked = _asked.decode(payload)
+        envelope = _envelopes.decode(payload)
     except UNREADABLE:
         raise InvalidInput("The message is not a request: it needs an id, and a request or cancel.") from None
-    if asked.id <= CONNECTION or bool(memoryview(asked.request)) is asked.cancel:
+    if envelope.id <= CONNECTION or bool(memoryview(envelope.request)) is envelope.cancel:
         raise InvalidInput("The message is not a request: it needs an id from 1 on, and a request or cancel.")
-    return asked
+    return envelope
 
 
 def read_request(raw: msgspec.Raw) -> Request:
@@ -123,11 +121,11 @@ def read_request(raw: msgspec.Raw) -> Request:
 
 
 def result_frame(number: int, result: Any) -> bytes:
-    return _with_messages({"id": number, "result": result})
+    return frame(codec.pack_msgpack({"id": number, "result": result}, FRAME_SIZE_MAX))
 
 
 def item_frame(number: int, item: Any) -> bytes:
-    return _with_messages({"id": number, "item": item})
+    return frame(codec.pack_msgpack({"id": number, "item": item}, FRAME_SIZE_MAX))
 
 
 def end_frame(number: int) -> bytes:
@@ -136,12 +134,6 @@ def end_frame(number: int) -> bytes:
 
 def error_frame(number: int, error: QuireError) -> bytes:
     return frame(_encode({"id": number, "error": failures.to_wire(error)}))
-
-
-def _with_messages(response: dict[str, object]) -> bytes:
-    """A response that fits in a frame only without its templates is sent in English."""
-    payload = codec.pack_msgpack(response)
-    return frame(payload if len(payload) <= FRAME_SIZE_MAX else _encode(response))
 
 
 def _kind(plain: object) -> type[Request]:

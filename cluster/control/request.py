@@ -1,4 +1,4 @@
-"""What every request on the control socket is made of; the requests themselves are `requests.py`."""
+"""The base class of the control socket's requests, which are in the `*_requests.py` modules."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
-"""The daemon's door for local programs: a Unix socket that only known users may use, and only within bounds.
+"""The control socket's server: a Unix socket for local programs, with a bounded number of connections.
 
-Who connects is asked of the kernel (SO_PEERCRED), never of the client. Connections, requests under way, time and
-queues are all bounded. What a request does is its handler's business (`cluster/node/handlers/`); what one client is
-told, and how slow it may be, is `conversation.py`.
+The kernel identifies each client (SO_PEERCRED). `conversation.py` serves one connection.
 """
 
 from __future__ import annotations
@@ -75,7 +73,7 @@ class ControlServer:
         self._server = await asyncio.start_unix_server(self._accepted, sock=listener, backlog=BACKLOG)
 
     async def stop(self) -> None:
-        """No new connections; what is under way has a few seconds; then every line is cut. Twice is as good as once."""
+        """Stops accepting, waits briefly for running requests, and closes all connections. Idempotent."""
         if self._server is None:
             return
         server, self._server = self._server, None
@@ -109,7 +107,7 @@ class ControlServer:
         return listener
 
     def _prepare_directory(self) -> None:
-        """A directory that is missing is made; one that is there is left as it is, for it may be anybody's."""
+        """Creates a missing directory. An existing one is left unchanged, because it may belong to another program."""
         folder = self.path.parent
         if not folder.exists():
             folder.mkdir(parents=True, mode=DIRECTORY_MODE)
@@ -120,7 +118,7 @@ class ControlServer:
             log.warning("The folder of the control socket, %s, is open to every user; 0750 is enough.", folder)
 
     def _remove_stale(self) -> None:
-        """What a killed daemon left goes away, if it is a socket and nobody answers there."""
+        """Removes the socket of a killed daemon, if no process listens on it."""
         try:
             if not stat.S_ISSOCK(self.path.lstat().st_mode):
                 raise Conflict(f"{self.path} exists and is not a socket. Choose another path, or remove it.")
@@ -175,7 +173,7 @@ def _user_of(writer: asyncio.StreamWriter) -> int:
 
 
 async def _turn_away(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, error: QuireError) -> None:
-    """Say why, then wait a moment for the other side to read it: closing at once could overtake the words."""
+    """Sends the reason and waits briefly: closing at once could discard it."""
     with contextlib.suppress(OSError, TimeoutError):
         async with time_limit(LINGER_S):
             writer.write(protocol.error_frame(protocol.CONNECTION, error))

@@ -1,20 +1,44 @@
-"""Requests that only look ahead: what would be, and what would be better. Typed as in `requests.py`."""
+"""The request of the failure simulator."""
 
 from __future__ import annotations
+
+from typing import TypedDict
 
 from cluster.control.request import Request
 
 
-class WhatIf(Request, tag="cluster.what-if"):
-    """Suppose nodes or links off, or a split, and touch nothing. `off`: `beta,gamma`; `split`: `alpha,beta/gamma`;
-    `links`: `1,alpha:0`; `witness`: it can be reached; `anew`: all nodes have just started.
-    → {level, sentence, step, consequences: [str], configured_votes, off: [name], has_witness,
-    sides: [{nodes: [name], level, votes, expected_votes, needed_votes, witness, quorate: bool|null,
-    writable: bool|null, store_votes, store_needed, spare_votes, apart: [[name, name]], sentences: [str]}]}.
-    Raises NotInCluster, InvalidInput (fields `off`, `split`, `links`)."""
+class Partition(TypedDict):
+    """See `Side` in `cluster/health/what_if/outcome.py`."""
 
-    off: str = ""
-    split: str = ""
-    links: str = ""
-    witness: bool = True
-    anew: bool = False
+    nodes: list[str]
+    level: str
+    votes: int
+    expected_votes: int
+    needed_votes: int
+    witness: bool
+    quorate: bool | None
+    writable: bool | None
+    store_votes: int
+    store_needed: int
+    spare_votes: int
+    apart: list[list[str]]
+    sentences: list[str]
+
+
+class Simulation(TypedDict):
+    level: str
+    sentence: str
+    step: str
+    consequences: list[str]
+    configured_votes: int
+    off: list[str]
+    has_witness: bool
+    sides: list[Partition]
+
+
+class WhatIf(Request[Simulation], tag="cluster.what-if"):
+    off: str = ""  # beta,gamma
+    split: str = ""  # alpha,beta/gamma
+    links: str = ""  # 1,alpha:0
+    witness: bool = True  # the QDevice is reachable
+    anew: bool = False  # all nodes have just started

@@ -1,7 +1,6 @@
-"""Why an event happened, as far as the recorded events of all nodes tell: the nearest earlier event that explains it.
+"""Finds the cause of an event: the nearest recorded event, of any node, that explains it. Pure.
 
-Pure. Nothing is guessed: where no event explains another, nothing is said. Within one life of a daemon events are
-compared by its monotonic clock, between nodes by their clocks, which are trusted to `APART_S`.
+Nothing is guessed. Events of one run of a daemon are compared by its monotonic clock, others by wall clock.
 """
 
 from __future__ import annotations
@@ -12,12 +11,11 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 from cluster.events.recorded import Recorded
-from cluster.message import Message
+from cluster.message import Message, joined, listed
 
-BEFORE_S, AFTER_S = 60.0, 5.0  # how far from its effect a cause may lie; links are looked at only now and then
+BEFORE_S, AFTER_S = 60.0, 5.0  # a cause may be recorded after its effect, because links are polled
 TASK_S = 600.0
 _ENDS = {"quorum-gained": "quorum-lost", "store-well": "store-trouble", "engine-back": "engine-lost"}
-_VERBS = {"node-gone": "went offline", "node-here": "came online"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +31,7 @@ class Placed:
 
 
 class Past:
-    """All events, in the order of their times, to look for causes in."""
+    """All events, sorted by time."""
 
     def __init__(self, events: Sequence[Placed]) -> None:
         self._events = sorted(events, key=lambda one: (one.time_s, one.node, one.event.number))
@@ -47,7 +45,7 @@ class Past:
 
 
 def cause_of(at: Placed, past: Past) -> str:
-    """A sentence beginning with `because`; empty when nothing recorded explains the event."""
+    """A clause such as `because …`; empty if no recorded event explains it."""
     find = _BY_CODE.get(at.event.code)
     return find(at, past) if find is not None else ""
 
@@ -59,23 +57,23 @@ def _node_gone(at: Placed, past: Past) -> str:
     gone = at.event.about
     stopped_s = _stopped(gone, at, past)
     if stopped_s is not None:
-        return Message("because its service was stopped at {stopped_s}", stopped_s=clock(stopped_s))
+        return Message("because its service was stopped at {time}", time=clock(stopped_s))
     for one in past.near(at):
         if one.event.code == "node-removed" and one.event.about == gone:
-            return Message("because it was removed from the cluster at {time_s}", time_s=clock(one.time_s))
+            return Message("because it was removed from the cluster at {time}", time=clock(one.time_s))
     down = _links_down(at, past)
     if down:
         return down
     for one in past.near(at, BEFORE_S, TASK_S):
         if one.node == gone and one.event.code == "started-unclean":
-            return Message("because its service ended unexpectedly; it restarted at {time_s}", time_s=clock(one.time_s))
+            return Message("because its service ended unexpectedly; it restarted at {time}", time=clock(one.time_s))
         if one.node == gone and one.event.code == "engine-lost":
-            return Message("because its cluster engine failed: {sentence}", sentence=one.event.sentence)
+            return Message("because its cluster engine failed: {reason}", reason=one.event.sentence)
     return ""
 
 
 def _stopped(node: str, at: Placed, past: Past) -> float | None:
-    """When the service of a node was stopped, unless it had begun again by then."""
+    """When the node's service was stopped, unless it had restarted since."""
     for one in past.near(at):
         if one.node == node and one.event.code in ("started", "started-unclean") and one.time_s <= at.time_s:
             return None
@@ -85,7 +83,7 @@ def _stopped(node: str, at: Placed, past: Past) -> float | None:
 
 
 def _links_down(at: Placed, past: Past) -> str:
-    """Links between the node that saw it and the one it lost, down by then and not up again."""
+    """The links between the recording node and the lost node that were down at the time."""
     ends = {at.node, at.event.about}
     found: dict[int, tuple[float, str]] = {}
     settled: set[int] = set()
@@ -99,38 +97,43 @@ def _links_down(at: Placed, past: Past) -> str:
             found[number] = (one.time_s, one.node)  # the earliest, since newer ones come first
     if not found:
         return ""
-    numbers = " and ".join(map(str, sorted(found)))
-    since_s, seen_by = min(found.values())
-    many = "links" if len(found) > 1 else "link"
-    were = "were" if len(found) > 1 else "was"
-    return f"because its {many} {numbers} to {at.node} {were} down since {clock(since_s)}, as reported by {seen_by}"
+    since_s, reporter = min(found.values())
+    params = {"links": listed([str(number) for number in sorted(found)]), "node": at.node, "time": clock(since_s)}
+    if len(found) == 1:
+        cause = Message("because its link {links} to {node} was down since {time}", **params)
+    else:
+        cause = Message("because its links {links} to {node} were down since {time}", **params)
+    return Message("{cause}, as reported by {node}", cause=cause, node=reporter)
 
 
 def _node_here(at: Placed, past: Past) -> str:
     ends = {at.node, at.event.about}
     for one in past.near(at):
         if one.node == at.event.about and one.event.code in ("started", "started-unclean"):
-            return Message("because its service started at {time_s}", time_s=clock(one.time_s))
+            return Message("because its service started at {time}", time=clock(one.time_s))
         if one.event.code == "link-up" and {one.node, one.event.about} == ends:
-            return Message("because link {link} came up at {time_s}", link=one.event.link, time_s=clock(one.time_s))
+            return Message("because link {link} came up at {time}", link=one.event.link, time=clock(one.time_s))
     return ""
 
 
-def _quorum_lost(at: Placed, past: Past) -> str:
-    return _members(at, past, "node-gone")
+def _quorum_changed(at: Placed, past: Past) -> str:
+    code = "node-gone" if at.event.code == "quorum-lost" else "node-here"
+    nodes = {one.event.about for one in _own(at, past) if one.event.code == code}
+    return _membership_changed(sorted(nodes), code) if nodes else ""
 
 
-def _quorum_gained(at: Placed, past: Past) -> str:
-    return _members(at, past, "node-here")
-
-
-def _members(at: Placed, past: Past, code: str) -> str:
-    names = {one.event.about for one in _own(at, past) if one.event.code == code}
-    return f"because {_list(names)} {_VERBS[code]}" if names else ""
+def _membership_changed(nodes: Sequence[str], code: str) -> str:
+    if len(nodes) == 1 and code == "node-gone":
+        return Message("because {name} went offline", name=nodes[0])
+    if len(nodes) == 1:
+        return Message("because {name} came online", name=nodes[0])
+    if code == "node-gone":
+        return Message("because {names} went offline", names=listed(nodes))
+    return Message("because {names} came online", names=listed(nodes))
 
 
 def _read_only(at: Placed, past: Past) -> str:
-    """Where nothing hinders it, the nodes agree with who came, or without who went."""
+    """Without a fault, the store is briefly read-only while the nodes agree on a new membership."""
     over: set[str] = set()
     moved = ""
     for one in _own(at, past):
@@ -139,23 +142,23 @@ def _read_only(at: Placed, past: Past) -> str:
             over.add(_ENDS[one.event.code])
         if one.event.code in over:
             continue
-        if one.event.code in _VERBS and 0 <= since_s <= AFTER_S:
-            moved = moved or f"because {one.event.about} {_VERBS[one.event.code]}"
+        if one.event.code in ("node-gone", "node-here") and 0 <= since_s <= AFTER_S:
+            moved = moved or _membership_changed([one.event.about], one.event.code)
         if one.event.code == "quorum-lost":
-            return Message("because quorum was lost at {time_s}", time_s=clock(one.time_s))
+            return Message("because quorum was lost at {time}", time=clock(one.time_s))
         if one.event.code == "store-trouble":
-            return Message("because of this node's disk: {sentence}", sentence=one.event.sentence)
+            return Message("because of this node's disk: {reason}", reason=one.event.sentence)
         if one.event.code == "engine-lost":
-            return Message("because its cluster engine failed at {time_s}", time_s=clock(one.time_s))
+            return Message("because its cluster engine failed at {time}", time=clock(one.time_s))
     return moved
 
 
 def _writable(at: Placed, past: Past) -> str:
     for one in _own(at, past):
         if one.event.code == "store-writable" and one.event.mono_s < at.event.mono_s:
-            return ""  # what was before explains that one
+            return ""  # older events explain that earlier one
         if one.event.code == "quorum-gained":
-            return Message("because quorum was restored at {time_s}", time_s=clock(one.time_s))
+            return Message("because quorum was restored at {time}", time=clock(one.time_s))
         if one.event.code == "store-well":
             return Message("because its disk recovered")
     return ""
@@ -165,18 +168,16 @@ def _link_down(at: Placed, past: Past) -> str:
     peer = at.event.about
     stopped_s = _stopped(peer, at, past)
     if stopped_s is not None:
-        return Message(
-            "because the service of {peer} was stopped at {stopped_s}", peer=peer, stopped_s=clock(stopped_s)
-        )
+        return Message("because the service of {peer} was stopped at {time}", peer=peer, time=clock(stopped_s))
     for one in past.near(at):
         theirs = one.node == peer and one.event.code == "link-down" and one.event.about == at.node
         if theirs and one.event.link == at.event.link:
-            return Message("{peer} also reported it down at {time_s}", peer=peer, time_s=clock(one.time_s))
+            return Message("{peer} also reported it down at {time}", peer=peer, time=clock(one.time_s))
     return ""
 
 
 def _changed(at: Placed, past: Past) -> str:
-    """Configuration that a workflow wrote: the task that was running where it was written."""
+    """For a change made by a workflow: the task that was running on that node."""
     if at.event.door != "workflow":
         return ""
     ended: set[str] = set()
@@ -188,28 +189,26 @@ def _changed(at: Placed, past: Past) -> str:
                 ended.add(one.event.about)
         elif one.event.about not in ended:
             return Message(
-                "because of the task {about} started by {user}", about=_task_name(one.event.about), user=one.event.user
+                "because of the task {task} started by {user}", task=_task_name(one.event.about), user=one.event.user
             )
     return ""
 
 
 def _task_failed(at: Placed, past: Past) -> str:
     for one in past.near(at, BEFORE_S, 1.0):
-        if one.node == at.node and one.event.code in ("quorum-lost", "node-gone"):
-            what = (
-                "quorum was lost"
-                if one.event.code == "quorum-lost"
-                else Message("{about} went offline", about=one.event.about)
-            )
-            return f"{what} during the task, at {clock(one.time_s)}"
+        if one.node == at.node and one.event.code == "quorum-lost":
+            return Message("quorum was lost during the task, at {time}", time=clock(one.time_s))
+        if one.node == at.node and one.event.code == "node-gone":
+            node = one.event.about
+            return Message("{node} went offline during the task, at {time}", node=node, time=clock(one.time_s))
     return ""
 
 
 _BY_CODE: dict[str, Callable[[Placed, Past], str]] = {
     "node-gone": _node_gone,
     "node-here": _node_here,
-    "quorum-lost": _quorum_lost,
-    "quorum-gained": _quorum_gained,
+    "quorum-lost": _quorum_changed,
+    "quorum-gained": _quorum_changed,
     "store-read-only": _read_only,
     "store-writable": _writable,
     "link-down": _link_down,
@@ -222,21 +221,16 @@ _BY_CODE: dict[str, Callable[[Placed, Past], str]] = {
 
 
 def _own(at: Placed, past: Past) -> Iterator[Placed]:
-    """What this node itself recorded close by, in the same life: its monotonic clock decides."""
+    """Nearby events of the same run of the same daemon, by its monotonic clock."""
     for one in past.near(at):
         same = one.node == at.node and one.event.life == at.event.life
         if same and -AFTER_S <= at.event.mono_s - one.event.mono_s <= BEFORE_S:
             yield one
 
 
-def _list(names: set[str]) -> str:
-    ordered = sorted(names)
-    return ordered[0] if len(ordered) == 1 else f"{', '.join(ordered[:-1])} and {ordered[-1]}"
-
-
 def _task_name(upid: str) -> str:
     parts = upid.split(":")
-    return " ".join(part for part in parts[5:7] if part) if len(parts) > 6 else upid
+    return joined(parts[5:7]) if len(parts) > 6 else upid
 
 
 def clock(time_s: float) -> str:

@@ -1,20 +1,20 @@
-"""What is worth recording: two looks at the cluster compared, committed changes, and tasks, as events. Pure.
-
-Nothing is remembered here but what is handed in. Why something happened is `causes.py`.
-"""
+"""Derives events from two successive cluster states, from committed changes and from tasks. Pure."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
+
+import msgspec
 
 from cluster.events.recorded import PATHS_SHOWN, SENTENCE_CHARACTERS_MAX, Recorded
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import ClusterState, NodeState, TaskState
 from cluster.replica.effects import Committed
 
 LOCKS = "priv/lock/"
-# What replication and high availability note for themselves, all the time.
+# Replication and HA write these files constantly.
 ROUTINE = re.compile(
     r"replication-runs/|nodes/[^/]+/(copies/|lrm_status$)|ha/(manager_status|crm_commands|decisions)(/|$)"
 )
@@ -22,14 +22,15 @@ Links = Mapping[tuple[str, int], bool]  # (the node at the other end, number) â†
 
 
 def differences(before: ClusterState | None, now: ClusterState) -> Iterator[Recorded]:
-    """What is different since the look before; nothing when there was none."""
     if before is None:
         return
     yield from _engine(before, now)
-    if before.name != now.name:
-        word, name = ("cluster-entered", now.name) if now.name else ("cluster-left", before.name)
-        said = "is now a member of" if now.name else "left"
-        yield _seen(now, "membership", word, name, f"This node {said} cluster {name}.")
+    if now.name and before.name != now.name:
+        sentence = Message("This node is now a member of cluster {name}.", name=now.name)
+        yield _seen(now, "membership", "cluster-entered", now.name, sentence)
+    elif before.name != now.name:
+        sentence = Message("This node left cluster {name}.", name=before.name)
+        yield _seen(now, "membership", "cluster-left", before.name, sentence)
     yield from _nodes(before, now)
     yield from _quorum(before, now)
     yield from _witness(before, now)
@@ -37,16 +38,18 @@ def differences(before: ClusterState | None, now: ClusterState) -> Iterator[Reco
 
 
 def links(before: Links, now: Links) -> Iterator[Recorded]:
-    """Links that went down, and those that came up again. `before` are those that have been up (`ever_up`): one that
-    never was, as every link while a node starts, has not gone."""
+    """Links that went down or came up again. `before` comes from `ever_up`, so a link that never was up, as at
+    startup, is not reported as down."""
     for (peer, number), connected in sorted(now.items()):
-        if connected != before.get((peer, number), connected):
-            code, words = ("link-up", "is up again") if connected else ("link-down", "is down")
-            yield Recorded("link", code, peer, f"Link {number} to {peer} {words}.", number)
+        if connected == before.get((peer, number), connected):
+            continue
+        up = Message("Link {link} to {peer} is up again.", link=number, peer=peer)
+        down = Message("Link {link} to {peer} is down.", link=number, peer=peer)
+        yield Recorded("link", "link-up" if connected else "link-down", peer, up if connected else down, number)
 
 
 def ever_up(before: Links, now: Links) -> Links:
-    """Of the links there are now those that have been up, and whether they are."""
+    """The current state of the links that have been up."""
     return {key: connected for key, connected in now.items() if connected or key in before}
 
 
@@ -59,68 +62,77 @@ def links_of(state: ClusterState) -> dict[tuple[str, int], bool]:
 
 
 def committed(changes: Iterable[Committed], names: Mapping[int, str], locks: set[str]) -> Iterator[Recorded]:
-    """Changes of the configuration, with who made them. `locks` are those known to be held, and is kept up to date."""
+    """Configuration changes and their authors. Updates `locks`, the locks known to be held."""
     for one in changes:
         if one.applied is None:
             continue
         paths = [(change.path, change.kind) for change in one.applied.paths]
-        by = names.get(one.node_id, f"node {one.node_id}")
-        revision = f"{one.point.epoch}.{one.point.index}"
+        record = partial(
+            Recorded,
+            user=one.user,
+            door=one.door,
+            by=names.get(one.node_id, f"node {one.node_id}"),
+            revision=f"{one.point.epoch}.{one.point.index}",
+        )
         plain = [(path, kind) for path, kind in paths if not path.startswith(LOCKS) and not ROUTINE.match(path)]
         for path, kind in paths:
-            if path.startswith(LOCKS) and (code := _lock(path, kind, locks)):
-                name = path.removeprefix(LOCKS)
-                words = "was acquired" if code == "lock-taken" else "was released"
-                yield Recorded("lock", code, name, f"Lock {name} {words}.", user=one.user, door=one.door, by=by,
-                               revision=revision)  # fmt: skip
+            code, name = path.startswith(LOCKS) and _lock(path, kind, locks), path.removeprefix(LOCKS)
+            if code == "lock-taken":
+                yield record("lock", code, name, Message("Lock {name} was acquired.", name=name))
+            elif code:
+                yield record("lock", code, name, Message("Lock {name} was released.", name=name))
         if plain:
-            yield Recorded("config", "changed", plain[0][0], paths_sentence(plain), user=one.user, door=one.door,
-                           by=by, revision=revision)  # fmt: skip
+            yield record("config", "changed", plain[0][0], paths_sentence(plain))
 
 
-def paths_sentence(paths: Iterable[tuple[str, str]]) -> str:
-    listed = [f"{path} was removed" if kind == "removed" else f"{path} was written" for path, kind in paths]
-    more = f", and {len(listed) - PATHS_SHOWN} more" if len(listed) > PATHS_SHOWN else ""
-    return cut(f"{', '.join(listed[:PATHS_SHOWN])}{more}.")
+def paths_sentence(paths: Sequence[tuple[str, str]]) -> str:
+    changes = [
+        Message("{path} was removed", path=path) if kind == "removed" else Message("{path} was written", path=path)
+        for path, kind in paths[:PATHS_SHOWN]
+    ]
+    if len(paths) > PATHS_SHOWN:
+        changes.append(Message("and {count} more", count=len(paths) - PATHS_SHOWN))
+    return cut(Message("{changes}.", changes=joined(changes, ", ")))
 
 
 def task(state: TaskState) -> Recorded:
-    """A task's beginning, or its end."""
-    what = f"{state.type} {state.id}".strip()
+    """The start or end of a task."""
+    name = f"{state.type} {state.id}".strip()
     if state.end_time_s is None:
-        return Recorded("task", "task-started", state.upid, Message("Task {what} started.", what=what), user=state.user)
-    fine = state.status == "OK" or state.status.startswith("WARNINGS")
-    code = "task-ended" if fine else "task-failed"
-    return Recorded(
-        "task",
-        code,
-        state.upid,
-        cut(Message("Task {what} ended: {status}", what=what, status=state.status)),
-        user=state.user,
-    )
+        return Recorded("task", "task-started", state.upid, Message("Task {task} started.", task=name), user=state.user)
+    code = "task-ended" if state.status == "OK" or state.status.startswith("WARNINGS") else "task-failed"
+    sentence = cut(Message("Task {task} ended: {status}", task=name, status=state.status))
+    return Recorded("task", code, state.upid, sentence, user=state.user)
 
 
 def folded(first: Recorded, next_: Recorded) -> Recorded | None:
-    """Two changes of the configuration as one event when the same one made both, in quick succession."""
+    """Merges two configuration changes by the same author."""
     same = (first.kind, first.user, first.door, first.by) == (next_.kind, next_.user, next_.door, next_.by)
     if first.kind != "config" or not same:
         return None
     count = first.count + next_.count
-    kept = first.sentence.partition(" And ")[0]
-    sentence = cut(f"{kept} And {count - 1} more changes, the last at revision {next_.revision}.")
-    return Recorded("config", "changed", first.about, sentence, user=first.user, door=first.door, by=first.by,
-                    revision=first.revision, count=count)  # fmt: skip
+    if first.count > 1 and isinstance(first.sentence, Message):
+        paths = first.sentence.params["paths"]
+    else:
+        paths = first.sentence.partition(" And ")[0] if first.count > 1 else first.sentence
+    sentence = Message(
+        "{paths} And {count} more changes, the last at revision {revision}.",
+        paths=paths,
+        count=count - 1,
+        revision=next_.revision,
+    )
+    return msgspec.structs.replace(first, sentence=cut(sentence), count=count)
 
 
 def cut(sentence: str) -> str:
     return sentence if len(sentence) <= SENTENCE_CHARACTERS_MAX else sentence[: SENTENCE_CHARACTERS_MAX - 1] + "â€¦"
 
 
-# --- a look compared --------------------------------------------------------------------------------------------------
+# --- state changes ----------------------------------------------------------------------------------------------------
 
 
 def _seen(now: ClusterState, kind: str, code: str, about: str, sentence: str) -> Recorded:
-    """An event with what this node sees from here on."""
+    """An event with this node's current membership and quorum."""
     sees = tuple(node.name for node in now.nodes if node.online)
     quorate = now.quorum.quorate if now.quorum is not None else None
     return Recorded(kind, code, about, cut(sentence), sees=sees, quorate=quorate)
@@ -150,7 +162,7 @@ def _nodes(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
 
 
 def _removed(before: ClusterState, now: ClusterState) -> list[NodeState]:
-    """Of the same cluster: one that is left takes all its nodes with it."""
+    """Leaving a cluster does not count as removing its nodes."""
     return [node for node in before.nodes if now.node(node.name) is None] if before.name == now.name else []
 
 
@@ -158,15 +170,16 @@ def _quorum(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
     old, new = before.quorum, now.quorum
     if new is None or (old is not None and old.quorate == new.quorate):
         return
-    votes = f"{new.total_votes} of {new.expected_votes} votes, {new.quorum} needed."
+    votes = {"votes": new.total_votes, "expected": new.expected_votes, "needed": new.quorum}
     if new.quorate:
-        yield _seen(now, "quorum", "quorum-gained", now.name, f"Quorum established: {votes}")
+        sentence = Message("Quorum established: {votes} of {expected} votes, {needed} needed.", **votes)
+        yield _seen(now, "quorum", "quorum-gained", now.name, sentence)
     elif old is not None:
-        yield _seen(now, "quorum", "quorum-lost", now.name, f"Quorum lost: {votes}")
+        sentence = Message("Quorum lost: {votes} of {expected} votes, {needed} needed.", **votes)
+        yield _seen(now, "quorum", "quorum-lost", now.name, sentence)
 
 
 def _witness(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
-    """The QDevice: set up or removed, at rest or not, and whether this node is connected to it."""
     old, new = before.witness, now.witness
     if old is None or new is None:
         return
@@ -183,8 +196,11 @@ def _witness(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:
     had, has = dict(old.seen).get(now.local_node), dict(new.seen).get(now.local_node)
     if had is None or has is None or had.connected == has.connected:
         return
-    code, words = ("witness-here", "is connected") if has.connected else ("witness-gone", "is disconnected")
-    yield _seen(now, "quorum", code, new.host, f"QDevice {new.host} {words}.")
+    host = new.host
+    if has.connected:
+        yield _seen(now, "quorum", "witness-here", host, Message("QDevice {host} is connected.", host=host))
+    else:
+        yield _seen(now, "quorum", "witness-gone", host, Message("QDevice {host} is disconnected.", host=host))
 
 
 def _store(before: ClusterState, now: ClusterState) -> Iterator[Recorded]:

@@ -1,34 +1,22 @@
-"""An event as one node recorded it, and the kinds of events there are. Values only.
+"""A recorded event. `observe.py` creates it, and the recorder adds its number and time.
 
-`observe.py` makes them without number and time; the recorder stamps them. Which node an event is of is said by whoever
-asked that node, never by the event.
+An event does not name its node: the receiver knows which node it fetched the event from.
 """
 
 from __future__ import annotations
 
 import msgspec
 
-KINDS = {
-    "membership": "Nodes that come and go",
-    "quorum": "Quorum",
-    "link": "Links",
-    "store": "The store of a node",
-    "lock": "Locks",
-    "config": "Configuration",
-    "task": "Tasks",
-    "node": "The service of a node",
-    "alert": "Alerts",
-}
+KINDS = ("membership", "quorum", "link", "store", "lock", "config", "task", "node", "alert")
 SENTENCE_CHARACTERS_MAX = 400
 NAME_CHARACTERS_MAX = 254
 PATHS_SHOWN = 4
 
 
 class Recorded(msgspec.Struct, frozen=True, omit_defaults=True):
-    """`number` rises by one per event of a node, over all lives of its daemon; `life` names one. `time_s` is unix,
-    `mono_s` the host's monotonic clock, by which events of one life are compared. `about` is the node, lock, path or
-    task it is about; `sees` are the nodes the recording one was together with from here on, `quorate` whether that is
-    enough. `count` tells how many like events this one stands for."""
+    """`number` counts a node's events across restarts; `life` identifies one run of its daemon, within which `mono_s`
+    orders events. `about` is a node, lock, path or task. `sees` is the node's membership after the event, and `quorate`
+    its quorum. `count` is the number of similar events merged into this one."""
 
     kind: str
     code: str
@@ -50,7 +38,7 @@ class Recorded(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 def is_sound(event: Recorded) -> bool:
-    """Of a size and form that one of ours has: what another node says is shown, not believed."""
+    """Whether an event from a file or another node is within the limits."""
     names = (event.kind, event.code, event.user, event.door, event.by, event.revision, event.life)
     return (
         event.kind in KINDS

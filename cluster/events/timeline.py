@@ -1,4 +1,4 @@
-"""The events of all nodes on one line, chosen and explained, as values and as files. Pure."""
+"""Merges and filters the events of all nodes, and exports them as CSV or JSON. Pure."""
 
 from __future__ import annotations
 
@@ -8,21 +8,21 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any
 
 from cluster.events.causes import Past, Placed, cause_of
 from cluster.events.recorded import Recorded
+from cluster.model import EventRow
 
 COLUMNS = (
     "time", "node", "kind", "code", "about", "sentence", "cause", "user", "door", "by", "revision", "link", "count",
     "number", "life", "mono_s",
 )  # fmt: skip
-FORMULA = ("=", "+", "-", "@", "\t", "\r")  # a spreadsheet would take such a cell for a program
+FORMULA = ("=", "+", "-", "@", "\t", "\r")  # a spreadsheet would evaluate such a cell
 
 
 @dataclass(frozen=True, slots=True)
 class Chosen:
-    """Which events are wanted; empty means all. The newest are kept when there are more than `limit`."""
+    """A filter; empty means all. `limit` keeps the newest."""
 
     kinds: frozenset[str] = frozenset()
     nodes: frozenset[str] = frozenset()
@@ -43,8 +43,8 @@ def place(views: Mapping[str, Sequence[Recorded]]) -> list[Placed]:
     return [Placed(node, event) for node, events in views.items() for event in events]
 
 
-def rows(events: Sequence[Placed], chosen: Chosen) -> list[dict[str, Any]]:
-    """Newest first, each with its cause, which is looked for among all events, the chosen or not."""
+def rows(events: Sequence[Placed], chosen: Chosen) -> list[EventRow]:
+    """Newest first. Causes are searched among all events, not only the chosen ones."""
     past = Past(events)
     wanted = sorted(
         filter(chosen.takes, events), key=lambda one: (one.time_s, one.node, one.event.number), reverse=True
@@ -52,20 +52,37 @@ def rows(events: Sequence[Placed], chosen: Chosen) -> list[dict[str, Any]]:
     return [_row(one, cause_of(one, past)) for one in wanted[: chosen.limit]]
 
 
-def _row(one: Placed, cause: str) -> dict[str, Any]:
+def _row(one: Placed, cause: str) -> EventRow:
     event = one.event
-    found: dict[str, Any] = {
-        "id": f"{one.node}-{event.number}", "time": event.time_s, "node": one.node, "kind": event.kind,
-        "code": event.code, "about": event.about, "sentence": event.sentence, "cause": cause, "user": event.user,
-        "door": event.door, "by": event.by, "revision": event.revision, "count": event.count, "number": event.number,
-        "life": event.life, "mono_s": round(event.mono_s, 3),
-    }  # fmt: skip
-    more = {"link": event.link, "sees": event.sees and list(event.sees), "quorate": event.quorate}
-    return found | {name: value for name, value in more.items() if value is not None}
+    row = EventRow(
+        id=f"{one.node}-{event.number}",
+        time=event.time_s,
+        node=one.node,
+        kind=event.kind,
+        code=event.code,
+        about=event.about,
+        sentence=event.sentence,
+        cause=cause,
+        user=event.user,
+        door=event.door,
+        by=event.by,
+        revision=event.revision,
+        count=event.count,
+        number=event.number,
+        life=event.life,
+        mono_s=round(event.mono_s, 3),
+    )
+    if event.link is not None:
+        row["link"] = event.link
+    if event.sees is not None:
+        row["sees"] = list(event.sees)
+    if event.quorate is not None:
+        row["quorate"] = event.quorate
+    return row
 
 
-def as_csv(found: Iterable[Mapping[str, Any]]) -> str:
-    """Times in UTC. What came from outside cannot begin a formula."""
+def as_csv(found: Iterable[EventRow]) -> str:
+    """Times are in UTC. No cell can start a formula."""
     file = io.StringIO()
     writer = csv.writer(file)
     writer.writerow(COLUMNS)
@@ -75,10 +92,10 @@ def as_csv(found: Iterable[Mapping[str, Any]]) -> str:
     return file.getvalue()
 
 
-def as_json(whole: Mapping[str, Any]) -> str:
+def as_json(whole: Mapping[str, object]) -> str:
     return json.dumps(whole, ensure_ascii=False, indent=1) + "\n"
 
 
-def _cell(value: Any) -> str:
+def _cell(value: object) -> str:
     text = str(value)
     return f"'{text}" if text.startswith(FORMULA) else text

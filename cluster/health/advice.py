@@ -1,7 +1,6 @@
-"""What could be arranged better although nothing is wrong: the count of nodes, links, versions, certificates, clocks.
+"""Recommendations for a cluster that works: node count, links, versions, certificates and clocks. Pure.
 
-Pure: a `ClusterState` and the time in, advice out; the pages, the API and `pvecm status` say it. What is wrong now is
-`health.py`. Each piece says what it means when something fails, and what to do.
+Current problems are in `summary.py`.
 """
 
 from __future__ import annotations
@@ -11,20 +10,20 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from cluster.health.releases import next_step
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import ClusterState, Link, NodeState
 
 DAY_S = 86400.0
-CERTIFICATE_S = 28 * DAY_S  # a daemon renews its own at 30 days: one that is nearer was not renewed
+CERTIFICATE_S = 28 * DAY_S  # a daemon renews its certificate at 30 days, so this one was not renewed
 CLOCK_APART_S = 3
 NAMED_MAX = 4
 QDEVICE = Message("A QDevice keeps one half quorate, but configuration changes still need more than half of the nodes.")
-SAME_NETWORK_BITS = {4: 24, 6: 64}  # how wide a network of these is taken to be; what is configured only its host knows
+SAME_NETWORK_BITS = {4: 24, 6: 64}  # assumed, because only the host knows the real prefix length
 
 
 @dataclass(frozen=True, slots=True)
 class Advice:
-    """`code` names it for programs; `step` is what to do."""
+    """`code` is for programs, and `step` is the recommended action."""
 
     code: str
     title: str
@@ -33,13 +32,12 @@ class Advice:
 
 
 def advice(cluster: ClusterState, now_s: float) -> tuple[Advice, ...]:
-    """Nothing for a node on its own."""
     if not cluster.in_cluster:
         return ()
-    return (*_votes(cluster), *_links(cluster), *_upkeep(cluster, now_s))
+    return (*_votes(cluster), *_links(cluster), *_maintenance(cluster, now_s))
 
 
-def has_witness(cluster: ClusterState) -> bool:
+def _has_witness(cluster: ClusterState) -> bool:
     configured = cluster.witness is not None and bool(cluster.witness.host)
     return configured or (cluster.quorum is not None and "Qdevice" in cluster.quorum.flags)
 
@@ -47,7 +45,7 @@ def has_witness(cluster: ClusterState) -> bool:
 def _votes(cluster: ClusterState) -> Iterator[Advice]:
     voters = [node for node in cluster.nodes if node.votes]
     total = sum(node.votes for node in voters)
-    if has_witness(cluster) or len(voters) < 2 or total % 2:
+    if _has_witness(cluster) or len(voters) < 2 or total % 2:
         return
     if len(voters) == 2:
         yield Advice(
@@ -75,71 +73,79 @@ def _links(cluster: ClusterState) -> Iterator[Advice]:
         return
     single = [node for node in peers if len(node.links) == 1]
     if single:
-        who = "Every node has" if len(single) == len(peers) else f"{_names(single)} {_has(single)}"
+        if len(single) == len(peers):
+            who = Message("Every node has")
+        else:
+            names = _names(single)
+            who = Message("{name} has", name=names) if len(single) == 1 else Message("{names} have", names=names)
         yield Advice(
             "one-link",
             Message("No redundant link"),
-            f"{who} only one link, so a single network failure can disconnect nodes.",
+            Message("{nodes_have} only one link, so a single network failure can disconnect nodes.", nodes_have=who),
             Message("Add a second link on a separate network."),
         )
     sharing = [node for node in peers if _shared(node.links)]
     if sharing:
         one, other = _shared(sharing[0].links)
-        where = "" if len(sharing) == len(peers) else f" of {_names(sharing)}"
+        links = Message("Links {a} and {b}", a=one.number, b=other.number)
+        if len(sharing) < len(peers):
+            links = Message("Links {a} and {b} of {names}", a=one.number, b=other.number, names=_names(sharing))
         yield Advice(
             "shared-network",
             Message("Links may share a network"),
             Message(
-                "Links {number} and {number2}{where} appear to be in the same subnet: {address} and {address2}. An "
-                "outage or congestion would affect both.",
-                number=one.number,
-                number2=other.number,
-                where=where,
-                address=one.address,
-                address2=other.address,
+                "{links} appear to be in the same subnet: {a} and {b}. An outage or congestion would affect both.",
+                links=links,
+                a=one.address,
+                b=other.address,
             ),
             Message("Put each link on a separate network and switch."),
         )
 
 
-def _upkeep(cluster: ClusterState, now_s: float) -> Iterator[Advice]:
+def _maintenance(cluster: ClusterState, now_s: float) -> Iterator[Advice]:
     versions = sorted({node.version for node in cluster.nodes if node.version})
     if len(versions) > 1:
-        held = ", ".join(f"{each} on {_names([one for one in cluster.nodes if one.version == each])}"
-                         for each in versions[:NAMED_MAX])  # fmt: skip
-        yield Advice(
-            "versions",
-            Message("Mixed versions"),
-            Message("The nodes run different versions: {held}.", held=held),
-            next_step(cluster),
-        )
+        nodes = {each: _names([one for one in cluster.nodes if one.version == each]) for each in versions[:NAMED_MAX]}
+        found = [Message("{version} on {names}", version=version, names=names) for version, names in nodes.items()]
+        sentence = Message("The nodes run different versions: {versions}.", versions=joined(found, ", "))
+        yield Advice("versions", Message("Mixed versions"), sentence, next_step(cluster))
     ending = [
-        node for node in cluster.nodes
+        node
+        for node in cluster.nodes
         if node.certificate_ends_s is not None and node.certificate_ends_s - now_s < CERTIFICATE_S
-    ]  # fmt: skip
+    ]
     if ending:
-        days = max(0, int((min(node.certificate_ends_s or now_s for node in ending) - now_s) / DAY_S))
+        left = in_days(max(0, int((min(node.certificate_ends_s or now_s for node in ending) - now_s) / DAY_S)))
         yield Advice(
             "certificate",
             Message("Certificates expire soon"),
-            f"The {'certificate' if len(ending) == 1 else 'certificates'} of {_names(ending)} "
-            f"{'expires' if len(ending) == 1 else 'expire, the first'} in {days} {'day' if days == 1 else 'days'}.",
+            Message("The certificate of {name} expires {in_days}.", name=ending[0].name, in_days=left)
+            if len(ending) == 1
+            else Message(
+                "The certificates of {names} expire, the first {in_days}.", names=_names(ending), in_days=left
+            ),
             Message("To renew a certificate, restart quire-node on that node while the cluster has quorum."),
         )
-    apart = [node for node in cluster.nodes if node.online and abs(node.clock_apart_s) >= CLOCK_APART_S]
-    if apart:
-        most = max(abs(node.clock_apart_s) for node in apart)
-        yield Advice(
-            "clocks",
-            Message("Clock skew"),
-            f"The {'clock' if len(apart) == 1 else 'clocks'} of {_names(apart)} {'is' if len(apart) == 1 else 'are'} "
-            f"up to {most} s off from {cluster.local_node}, which affects tickets and event times.",
-            Message("Use the same NTP servers on all nodes."),
+    skewed = [node for node in cluster.nodes if node.online and abs(node.clock_apart_s) >= CLOCK_APART_S]
+    if skewed:
+        sentence = Message(
+            "{clocks_are} up to {skew} s off from {other}, which affects tickets and event times.",
+            clocks_are=Message("The clock of {name} is", name=skewed[0].name)
+            if len(skewed) == 1
+            else Message("The clocks of {names} are", names=_names(skewed)),
+            skew=max(abs(node.clock_apart_s) for node in skewed),
+            other=cluster.local_node,
         )
+        yield Advice("clocks", Message("Clock skew"), sentence, Message("Use the same NTP servers on all nodes."))
+
+
+def in_days(count: int) -> str:
+    return Message("in 1 day") if count == 1 else Message("in {count} days", count=count)
 
 
 def _shared(links: tuple[Link, ...]) -> tuple[Link, ...]:
-    """The first two links that look to be in one network; nothing where there are none."""
+    """The first two links that appear to share a subnet, if any."""
     known = [(link, found) for link in links if (found := _network(link.address)) is not None]
     for place, (link, one) in enumerate(known):
         for other_link, other in known[place + 1 :]:
@@ -159,10 +165,5 @@ def _network(address: str) -> str | None:
 
 
 def _names(nodes: list[NodeState]) -> str:
-    shown = [node.name for node in nodes[:NAMED_MAX]]
-    more = Message(" and {count} more", count=len(nodes) - NAMED_MAX) if len(nodes) > NAMED_MAX else ""
-    return ", ".join(shown) + more
-
-
-def _has(nodes: list[NodeState]) -> str:
-    return "has" if len(nodes) == 1 else "have"
+    shown, more = ", ".join(node.name for node in nodes[:NAMED_MAX]), len(nodes) - NAMED_MAX
+    return Message("{names} and {count} more", names=shown, count=more) if more > 0 else shown

@@ -1,7 +1,4 @@
-"""Nodes of two releases in one cluster: which is the older, and which node to upgrade next. Pure.
-
-What a newer node may say to an older one is in docs/internals/compatibility.md.
-"""
+"""Compares releases and recommends the next node to upgrade. Pure. See docs/internals/compatibility.md."""
 
 from __future__ import annotations
 
@@ -11,29 +8,29 @@ from cluster.message import Message
 from cluster.model import ClusterState, NodeState
 from cluster.replica.electorate import needed
 
-DECLARES_GONE = "0.2.0"  # the first release that goes on without a node that is declared gone for good
+DECLARES_GONE = "0.2.0"  # the first release that can continue without a node that was declared permanently lost
 
 
 def release(version: str) -> tuple[int, ...]:
-    """Releases in their order; what follows the numbers, as in 0.2.0~rc1, does not count."""
+    """A sort key. A suffix, as in 0.2.0~rc1, is ignored."""
     return tuple(int(part) for part in re.findall(r"\d{1,9}", re.split(r"[^\d.]", version, maxsplit=1)[0]))
 
 
 def is_before(version: str, other: str) -> bool:
-    """A version that nobody has told is before none."""
+    """False for an unknown (empty) version."""
     return bool(version) and release(version) < release(other)
 
 
 def next_step(cluster: ClusterState) -> str:
-    """Which node to upgrade now, in a sentence; empty while all run the same release.
+    """The node to upgrade next, as a sentence; empty if all nodes run the same release.
 
-    The one with the fewest running machines goes first: a machine may move to a newer node, not to an older one."""
+    The node with the fewest running guests goes first, because guests can migrate only to a newer node."""
     newest = max((node.version for node in cluster.nodes), key=release, default="")
     older = [node for node in cluster.nodes if is_before(node.version, newest)]
-    there = [node for node in older if node.online]
-    if not there:
+    online = [node for node in older if node.online]
+    if not online:
         return Message("Upgrade {names} before rejoining the cluster.", names=_names(older)) if older else ""
-    node = min(there, key=_running)
+    node = min(online, key=_running)
     votes = {one.node_id: one.votes for one in cluster.nodes if one.votes}
     lagging = cluster.store.lagging if cluster.store is not None else ()
     away = [one for one in cluster.nodes if one.votes and one is not node and (not one.online or one.name in lagging)]

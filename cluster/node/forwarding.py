@@ -32,7 +32,7 @@ AT_ONCE_PER_NODE_MAX = 8
 HOPS_HEADER = "PVEDisableProxy"  # says that a call has been carried once
 
 METHODS = frozenset({"GET", "POST", "PUT", "DELETE"})
-CREDENTIALS = frozenset({"Cookie", "Authorization", "CSRFPreventionToken"})
+FORWARDED_HEADERS = frozenset({"Cookie", "Authorization", "CSRFPreventionToken", "X-Quire-Messages"})
 TARGET = re.compile(r"(?:json|extjs)/[\x21-\x22\x24-\x7e]{1,8000}")  # no blank, no control character, no fragment
 HEADER_VALUE = re.compile(r"[\x20-\x7e]{0,8000}")
 
@@ -138,7 +138,7 @@ def _headers(request: ForwardCall) -> dict[str, str]:
     if (
         request.http_method not in METHODS
         or not TARGET.fullmatch(request.target)
-        or not credentials.keys() <= CREDENTIALS
+        or not credentials.keys() <= FORWARDED_HEADERS
         or not all(map(HEADER_VALUE.fullmatch, values))
     ):
         raise InvalidInput("This is no call of the API.")

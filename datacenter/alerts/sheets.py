@@ -213,13 +213,13 @@ _SILENCE = Act("add", _("Add silence"), _("Add silence"), "PUT", SETTING,
 
 CURRENT = Sheet(
     "current", _("Active alerts"), "check",
-    (Column("alert", _("Alert"), "drawn"), Column("sentence", _("Message"), "said"), Column("node", _("Node")),
+    (Column("alert", _("Alert"), "drawn"), Column("sentence", _("Message"), "message"), Column("node", _("Node")),
      Column("since", _("Since"), "moment"), Column("state", _("Notification"), "words")),
     current, (_("No active alerts"), _("New alerts appear here and are sent to the notification targets.")),
 )  # fmt: skip
 HISTORY = Sheet(
     "history", _("History"), "tasks",
-    (Column("time", _("Time"), "moment"), Column("what", _("Message"), "said"), Column("node", _("Sent by"))),
+    (Column("time", _("Time"), "moment"), Column("what", _("Message"), "message"), Column("node", _("Sent by"))),
     history, (_("No notifications"), _("Sent and failed notifications appear here.")),
 )  # fmt: skip
 RULES = Sheet(

@@ -1,4 +1,4 @@
-"""/cluster/alerts: what is wrong now, and the rules, targets and silences. Quire's own; Proxmox VE has no such path."""
+"""/cluster/alerts: active alerts, rules, targets and silences. Proxmox VE has no such path."""
 
 from __future__ import annotations
 
@@ -83,35 +83,42 @@ class Tested(Row):
     answer: str | UnsetType = UNSET
 
 
-async def alerts(call: Call, _asked: Parameters) -> list[dict[str, Any]]:
+async def alerts(call: Call, _params: Parameters) -> list[dict[str, Any]]:
     found = await gateway.call(Alerts(user=call.user))
     return [
-        {**{name: one[name] for name in ("key", "kind", "node", "sentence")}, "since": one["since_s"],
-         "told": int(one["told"]), "silenced": int(one["silenced"])}
+        {
+            "key": one.key,
+            "kind": one.kind,
+            "node": one.node,
+            "sentence": one.sentence,
+            "since": one.since_s,
+            "told": int(one.told),
+            "silenced": int(one.silenced),
+        }
         for one in found["current"]
-    ]  # fmt: skip
+    ]
 
 
-async def settings(call: Call, _asked: Parameters) -> list[dict[str, Any]]:
+async def settings(call: Call, _params: Parameters) -> list[dict[str, Any]]:
     found = await gateway.call(Alerts(user=call.user))
     return [{**one, "secret": int(one["secret"])} for one in found["settings"]]
 
 
-async def put(call: Call, asked: SetParameters) -> None:
+async def put(call: Call, params: SetParameters) -> None:
     names = {"mailfrom": "from", "mailto": "to"}
-    given = {name: getattr(asked, name) for name in asked.__struct_fields__ if name not in ("type", "id", "secret")}
+    given = {name: getattr(params, name) for name in params.__struct_fields__ if name not in ("type", "id", "secret")}
     plain = {names.get(name, name): _text(value) for name, value in given.items() if value not in (None, False, "")}
-    value = None if asked.secret is None else Secret(asked.secret)
-    await gateway.call(AlertSet(asked.type, asked.id, plain, value, call.user))
+    value = None if params.secret is None else Secret(params.secret)
+    await gateway.call(AlertSet(params.type, params.id, plain, value, call.user))
 
 
-async def remove(call: Call, asked: SettingParameters) -> None:
-    await gateway.call(AlertRemove(asked.type, asked.id, call.user))
+async def remove(call: Call, params: SettingParameters) -> None:
+    await gateway.call(AlertRemove(params.type, params.id, call.user))
 
 
-async def test(call: Call, asked: SettingParameters) -> dict[str, Any]:
-    told = await gateway.call(AlertTest(asked.type, asked.id, call.user), timeout_s=60)
-    return {"arrived": int(told["arrived"]), "answer": told["answer"]}
+async def test(call: Call, params: SettingParameters) -> dict[str, Any]:
+    result = await gateway.call(AlertTest(params.type, params.id, call.user), timeout_s=60)
+    return {"arrived": int(result["arrived"]), "answer": result["answer"]}
 
 
 def _text(value: Any) -> str:

@@ -76,7 +76,7 @@ async def _refuse_strangers(request: Any) -> HttpResponse | None:
 
 
 async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str, str]) -> HttpResponseBase:
-    call = Call.of(request)
+    call, messages = Call.of(request), envelope.MESSAGES_HEADER in request.headers
     try:
         elsewhere = await forward.resolve(in_path) if endpoint.path.startswith("/nodes/{node}") else False
         await require(call, endpoint.permission.at(in_path))
@@ -93,7 +93,7 @@ async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str
         if endpoint.method != "GET" and endpoint.path.startswith(WHO_MAY) and endpoint.permission != PUBLIC:
             tickets.forget_all()  # who has just given a right or a token uses it with the next call
     except QuireError as error:
-        return envelope.failure(form, error)
+        return envelope.failure(form, error, messages=messages)
     except parameters.WrongBody as error:
         return envelope.refusal(form, error.status, error.reason)
     except asyncio.CancelledError:
@@ -104,5 +104,5 @@ async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str
         logger.error("%s %s failed: %s\n%s", endpoint.method, endpoint.path, type(error).__name__, where)
         return envelope.refusal(form, 500, "an internal error; the node's log has the details")
     if isinstance(result, Listed):
-        return envelope.success(form, result.rows, result.total, endpoint.secret)
-    return envelope.success(form, result, None, endpoint.secret)
+        return envelope.success(form, result.rows, result.total, endpoint.secret, messages=messages)
+    return envelope.success(form, result, None, endpoint.secret, messages=messages)

@@ -32,6 +32,7 @@ from cluster.errors import (
 CONTENT_TYPE = "application/json;charset=UTF-8"
 SERVER = "pve-api-daemon/3.0"
 REASON_HEADER = "X-Quire-Reason"
+MESSAGES_HEADER = "X-Quire-Messages"  # a page on another node requests the templates of the messages, to translate them
 REASON_LENGTH_MAX = 500
 FORMATS = ("json", "extjs")
 
@@ -60,15 +61,20 @@ def status_of(error: QuireError) -> int:
     return next((status for kind, status in STATUS if isinstance(error, kind)), 500)
 
 
-def success(form: str, data: Any, total: int | None = None, secret: bool = False) -> HttpResponse:
+def success(
+    form: str, data: Any, total: int | None = None, secret: bool = False, *, messages: bool = False
+) -> HttpResponse:
     body: dict[str, Any] = {"data": data} if form == "json" else {"success": 1, "data": data}
     if total is not None:
         body["total"] = total
-    return _answer(body, 200, "OK", secret)
+    return _answer(codec.pack(body) if messages else body, 200, "OK", secret)
 
 
-def failure(form: str, error: QuireError) -> HttpResponse:
+def failure(form: str, error: QuireError, *, messages: bool = False) -> HttpResponse:
     message = error.message
+    if messages:
+        body = {"data": None, "message": message, "errors": error.fields}
+        return _answer(codec.pack(body), status_of(error), message)
     if isinstance(error, NotInCluster) and NOT_IN_CLUSTER not in message.lower():
         message = f"{NOT_IN_CLUSTER}: {message}"
     return refusal(form, status_of(error), message, error.fields)

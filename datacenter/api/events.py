@@ -6,7 +6,8 @@ from typing import Any, Literal
 
 from msgspec import UNSET, UnsetType
 
-from cluster.control.event_requests import ClusterEvents
+from cluster.control.event_requests import ClusterEvents, NodeView
+from cluster.model import NetworkPartition
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters, Row
@@ -79,11 +80,11 @@ class Events(Row):
     partings: list[EventParting]
 
 
-async def events(call: Call, asked: EventParameters) -> dict[str, Any]:
-    wanted = ClusterEvents(since_s=asked.since, until_s=asked.until, limit=asked.limit, user=call.user)
-    wanted.kinds = [asked.kind] if asked.kind else []
-    wanted.nodes = [asked.node] if asked.node else []
-    found = await gateway.call(wanted)
+async def events(call: Call, params: EventParameters) -> dict[str, Any]:
+    request = ClusterEvents(since_s=params.since, until_s=params.until, limit=params.limit, user=call.user)
+    request.kinds = [params.kind] if params.kind else []
+    request.nodes = [params.node] if params.node else []
+    found = await gateway.call(request)
     return {
         "events": found["events"],
         "nodes": [_view(node) for node in found["nodes"]],
@@ -91,15 +92,15 @@ async def events(call: Call, asked: EventParameters) -> dict[str, Any]:
     }
 
 
-def _view(node: dict[str, Any]) -> dict[str, Any]:
+def _view(node: NodeView) -> dict[str, Any]:
     since = {"since": node["since_s"]} if node["since_s"] is not None else {}
-    flags = {name: int(node[name]) for name in ("online", "known")}
-    return {"name": node["name"], "reason": node["reason"]} | flags | since
+    flags = {"online": int(node["online"]), "known": int(node["known"])}
+    return {"name": node["name"], "reason": node["reason"], **flags, **since}
 
 
-def _parting(one: dict[str, Any]) -> dict[str, Any]:
+def _parting(one: NetworkPartition) -> dict[str, Any]:
     end = {"end": one["to_s"]} if one["to_s"] is not None else {}
-    return {"start": one["from_s"], "parts": one["parts"]} | end
+    return {"start": one["from_s"], "parts": one["parts"], **end}
 
 
 ENDPOINTS = (

@@ -7,7 +7,6 @@ at as they would be over HTTPS. A request about another node is carried there wi
 from __future__ import annotations
 
 import asyncio
-import json
 from collections.abc import Mapping
 from functools import cache
 from typing import Any
@@ -16,8 +15,10 @@ from urllib.parse import quote, urlencode
 from cluster import codec
 from cluster.control.node_requests import ForwardCall
 from cluster.errors import InvalidInput, PeerError, QuireError
+from cluster.message import Message
+from cluster.secret import Secret
 from datacenter import gateway
-from datacenter.api import forward, parameters
+from datacenter.api import envelope, forward, parameters
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed
 from datacenter.api.permission import require
@@ -70,17 +71,20 @@ async def _from_node(request: Any, found: Endpoint, in_path: dict[str, str], giv
         node=in_path["node"],
         http_method=found.method,
         target="json" + "/".join(quote(step, safe="") for step in steps) + (f"?{query}" if query else ""),
-        credentials=forward.credentials(request),
+        credentials=forward.credentials(request) | {envelope.MESSAGES_HEADER: Secret("1")},
         content_type="application/x-www-form-urlencoded",
         body=body.encode(),
     )
     answer = await gateway.call(asked, timeout_s=forward.TIMEOUT_S)
+    node = in_path["node"]
     try:
-        told = json.loads(answer["body"])
-        if answer["status"] == 400 and told.get("errors"):
-            raise InvalidInput(parameters.HEADLINE, fields=told["errors"])
+        response = codec.unpack_json(answer["body"])
+        if answer["status"] == 400 and response.get("errors"):
+            raise InvalidInput(parameters.HEADLINE, fields=response["errors"])
         if answer["status"] != 200:
-            raise PeerError(f"{in_path['node']} answered: {str(told.get('message') or answer['reason']).strip()}")
-        return told["data"]
+            reason = str(response.get("message") or answer["reason"])
+            reason = reason if isinstance(reason, Message) else reason.strip()
+            raise PeerError(Message("{node} reported: {reason}", node=node, reason=reason))
+        return response["data"]
     except (ValueError, KeyError, AttributeError):
-        raise PeerError(f"{in_path['node']} answered with what is not an API's answer.") from None
+        raise PeerError(Message("{node} sent an invalid API response.", node=node)) from None

@@ -17,10 +17,11 @@ from django.core.exceptions import RequestDataTooBig
 from django.http import HttpRequest
 
 from cluster.errors import InvalidInput
+from cluster.message import Message
 from datacenter.api.endpoint import Parameters
 
 FIELDS_MAX = 100
-HEADLINE = "Parameter verification failed."
+HEADLINE = Message("Parameter verification failed.")
 JSON = "application/json"
 FORM = "application/x-www-form-urlencoded"
 # How a number and a truth are written in a form.
@@ -65,12 +66,12 @@ def read(kind: type[Parameters], values: Given) -> Any:
         value = values.get(name)
         if value is None:
             if field.required:
-                errors[name] = "is required"
+                errors[name] = Message("is required")
             continue
         try:
             found[field.name] = converted(value, wanted[name])
         except ValueError:
-            errors[name] = f"must be {words(wanted[name])}"
+            errors[name] = Message("must be {expected}", expected=Message.from_template(words(wanted[name]), {}))
     if errors:
         raise InvalidInput(HEADLINE, fields=errors)
     return kind(**found)

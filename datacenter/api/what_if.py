@@ -1,10 +1,8 @@
-"""/quire/what-if: who would go on if nodes or links failed. Looks only, and touches nothing."""
+"""/quire/what-if: the failure simulator."""
 
 from __future__ import annotations
 
-from typing import Any
-
-from cluster.control.what_if_requests import WhatIf
+from cluster.control.what_if_requests import Simulation, WhatIf
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters, Row
@@ -51,8 +49,8 @@ class SupposedCluster(Row):
     sides: list[SupposedSide]
 
 
-async def what_if(_call: Call, asked: WhatIfParameters) -> dict[str, Any]:
-    return await gateway.call(WhatIf(asked.off, asked.split, asked.links, asked.witness, asked.anew))
+async def what_if(_call: Call, params: WhatIfParameters) -> Simulation:
+    return await gateway.call(WhatIf(params.off, params.split, params.links, params.witness, params.anew))
 
 
 ENDPOINTS = (

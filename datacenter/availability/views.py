@@ -59,7 +59,7 @@ DECISIONS = Sheet(
         Column("how", _("Action"), "words"),
         Column("source", _("Source node"), "name"),
         Column("target", _("Target node"), "name"),
-        Column("why", _("Reason"), "said"),
+        Column("why", _("Reason"), "message"),
     ),
     _decisions,
     (_("No failovers or migrations"), _("Each HA placement decision is recorded here with its inputs.")),

@@ -1,18 +1,18 @@
-"""Events as the page shows them: what several nodes recorded of one happening is one row, with a cell per node. Pure.
+"""Merges the same event, as recorded by several nodes, into one row with a cell for each node. Pure.
 
-A change of the configuration is the same one where its revision is; anything else where it has the same name, is about
-the same thing and was recorded within `TOGETHER_S`. What is asked of the daemon is `views.py`.
+Configuration changes match by revision; other events by code and subject, within `TOGETHER_S`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import Any
 
 from django.utils.translation import gettext
 
-from cluster.model import TaskState
+from cluster.control.event_requests import NodeView
+from cluster.message import Message
+from cluster.model import EventRow, TaskState
 from datacenter.language.translation import translate
 from datacenter.tasks import state as task_state
 
@@ -38,10 +38,10 @@ class Cell:
 
 @dataclass(slots=True)
 class Moment:
-    """A row. `said` are the events it stands for, by node."""
+    """A row, with each node's event."""
 
-    first: dict[str, Any]
-    said: dict[str, dict[str, Any]] = field(default_factory=dict)
+    first: EventRow
+    by_node: dict[str, EventRow] = field(default_factory=dict)
     cells: tuple[Cell, ...] = ()
 
     @property
@@ -60,31 +60,31 @@ class Moment:
             return translate(sentence)
         task = TaskState(self.first["about"], upid[1], 0, 0, 0, type=upid[5], id=upid[6], user=upid[7])
         name = gettext(task_state.description(task)) + task_state.subject(task)
-        outcome = sentence.partition(" ended: ")[2]
+        outcome = sentence.params.get("status") if isinstance(sentence, Message) else sentence.partition(" ended: ")[2]
         return f"{name}: {translate(outcome) if outcome else gettext('started')}"
 
     @property
     def cause(self) -> str:
-        return next((event["cause"] for event in self.said.values() if event["cause"]), "")
+        return next((event["cause"] for event in self.by_node.values() if event["cause"]), "")
 
 
-def moments(events: Sequence[Mapping[str, Any]], nodes: Sequence[Mapping[str, Any]]) -> list[Moment]:
+def moments(events: Sequence[EventRow], nodes: Sequence[NodeView]) -> list[Moment]:
     """`events` come newest first, and so do the rows."""
     found: list[Moment] = []
-    open_: dict[tuple[Any, ...], Moment] = {}
+    open_: dict[tuple[object, ...], Moment] = {}
     for event in reversed(events):
         key = _key(event)
         known = open_.get(key)
-        if known is None or event["node"] in known.said or not _together(known.first, event):
-            known = open_[key] = Moment(dict(event))
+        if known is None or event["node"] in known.by_node or not _together(known.first, event):
+            known = open_[key] = Moment(event)
             found.append(known)
-        known.said[event["node"]] = dict(event)
+        known.by_node[event["node"]] = event
     for one in found:
         one.cells = tuple(_cell(one, node) for node in nodes)
     return found[::-1]
 
 
-def _key(event: Mapping[str, Any]) -> tuple[Any, ...]:
+def _key(event: EventRow) -> tuple[object, ...]:
     if event["revision"]:
         return (event["code"], event["revision"], event["about"])
     ends = (event["node"], event["about"]) if event["kind"] in ("link", "store", "task", "node") else (event["about"],)
@@ -93,12 +93,12 @@ def _key(event: Mapping[str, Any]) -> tuple[Any, ...]:
     return (event["code"], *ends)
 
 
-def _together(first: Mapping[str, Any], event: Mapping[str, Any]) -> bool:
+def _together(first: EventRow, event: EventRow) -> bool:
     return bool(event["revision"]) or event["time"] - first["time"] <= TOGETHER_S
 
 
-def _cell(row: Moment, node: Mapping[str, Any]) -> Cell:
-    event = row.said.get(node["name"])
+def _cell(row: Moment, node: NodeView) -> Cell:
+    event = row.by_node.get(node["name"])
     if event is not None:
         after_s = event["time"] - row.first["time"]
         return Cell(node["name"], "recorded", after_s, tuple(event.get("sees") or ()), event.get("quorate"))

@@ -143,7 +143,7 @@ NODES = Sheet(
     (
         Column("node", _("Node"), "name"), Column("state", _("Status"), "drawn"),
         Column("enable", _("Host firewall"), "flag"), Column("local_network", _("Local network")),
-        Column("why", _("Notes"), "said"),
+        Column("why", _("Notes"), "message"),
     ),
     _nodes, ("", ""), (),
     (change("edit", _("Edit"), _("Edit firewall options"), f"PUT {NODE}/options", (ENABLED, *_LOGGING), ("node",)),),

@@ -1,4 +1,4 @@
-"""All messages of the site, for whoever keeps the catalogues."""
+"""Everything that the catalogues in `locale/` must translate."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ from pathlib import Path
 from django.conf import settings
 from django.template import engines
 
+from datacenter.api import parameters
+from datacenter.api.table import ENDPOINTS
 from datacenter.language import marked
 from datacenter.language.words import script_messages
 
@@ -17,14 +19,17 @@ def templates() -> list[Path]:
 
 
 def modules() -> list[Path]:
-    return sorted((settings.BASE_DIR / "datacenter").rglob("*.py"))
+    return sorted(path for package in ("cluster", "datacenter") for path in (settings.BASE_DIR / package).rglob("*.py"))
 
 
-def everything_marked() -> Iterator[marked.Message]:
+def everything_marked() -> Iterator[marked.Entry]:
     engine = engines["django"].engine  # type: ignore[attr-defined]
     for path in templates():
         yield from marked.in_template(path, engine)
     for path in modules():
         yield from marked.in_python(path)
     for text in script_messages():
-        yield marked.Message(text, place="static/js")
+        yield marked.Entry(text, place="static/js")
+    for endpoint in ENDPOINTS:  # msgspec accepts only plain text as a description
+        for kind in parameters.types_of(endpoint.parameters).values():
+            yield marked.Entry(parameters.words(kind), place=endpoint.path)

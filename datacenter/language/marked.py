@@ -1,6 +1,6 @@
-"""What is marked for translation in templates and in the site's Python, and what a template shows without a mark.
+"""Finds the text that is marked for translation in templates and Python source, and unmarked text in templates.
 
-Reads source only. The catalogues in `locale/` are written by `script/translate`, and held against this by a test.
+`script/translate` writes the catalogues in `locale/` from this, and a test compares the two.
 """
 
 from __future__ import annotations
@@ -18,12 +18,14 @@ from django.templatetags.i18n import BlockTranslateNode, TranslateNode
 from django.utils.text import smart_split
 from django.utils.translation import trim_whitespace
 
+from cluster.message import PLACEHOLDER
+
 CALLS = {"_", "gettext", "gettext_noop", "gettext_lazy"}
 IN_CONTEXT, COUNTED = {"pgettext", "pgettext_lazy"}, {"ngettext", "ngettext_lazy"}
-SAID = ("title", "aria-label", "placeholder", "alt", "data-label")  # attributes that people read or hear
+READ_ATTRIBUTES = ("title", "aria-label", "placeholder", "alt", "data-label")  # attributes that people read or hear
 NOT_WORDS = re.compile(r"<(script|style|svg|kbd|code)\b.*?</\1>|<!--.*?-->|&[a-z0-9#]+;", re.S)
 CLASS_BLOCK = re.compile(r"\{% block size %\}[\w -]*\{% endblock %\}")
-ATTRIBUTE = re.compile(r"\b(" + "|".join(SAID) + r')="([^"]*)"')
+ATTRIBUTE = re.compile(r"\b(" + "|".join(READ_ATTRIBUTES) + r')="([^"]*)"')
 ARGUMENT = re.compile(r'\b_\("([^"]+)"\)')
 LETTERS = re.compile(r"[^\W\d_]{2,}")
 # Names and signs that are the same in every language.
@@ -31,7 +33,7 @@ SAME = re.compile(r"\b(Quire|API|CPU|ID|IP|GET|PUT|POST|DELETE|CSV|JSON|QR|UTC|Q
 
 
 @dataclass(frozen=True, order=True)
-class Message:
+class Entry:
     """One entry of a catalogue."""
 
     msgid: str
@@ -40,7 +42,7 @@ class Message:
     place: str = ""
 
 
-def in_template(path: Path, engine: Engine) -> Iterator[Message]:
+def in_template(path: Path, engine: Engine) -> Iterator[Entry]:
     nodes = engine.from_string(path.read_text(encoding="utf-8")).nodelist
     nodes = NodeList([*nodes, *_in_block_tags(nodes)])
     for node in nodes.get_nodes_by_type(TranslateNode):
@@ -48,10 +50,10 @@ def in_template(path: Path, engine: Engine) -> Iterator[Message]:
         words = subject.literal if isinstance(subject, Variable) else subject
         if isinstance(words, str):
             context = getattr(node, "message_context", None)
-            yield Message(words.replace("%%", "%"), context=context.var if context else "", place=path.name)
+            yield Entry(words.replace("%%", "%"), context=context.var if context else "", place=path.name)
     yield from _in_tags(path)
     for block in nodes.get_nodes_by_type(BlockTranslateNode):
-        yield Message(_words(block, "singular"), _words(block, "plural"), place=path.name)
+        yield Entry(_words(block, "singular"), _words(block, "plural"), place=path.name)
 
 
 def _in_block_tags(nodes: NodeList) -> Iterator[Node]:
@@ -62,11 +64,11 @@ def _in_block_tags(nodes: NodeList) -> Iterator[Node]:
         yield from _in_block_tags(content)
 
 
-def _in_tags(path: Path) -> Iterator[Message]:
+def _in_tags(path: Path) -> Iterator[Entry]:
     """`_("…")` as an argument of a tag or a filter."""
     for token in Lexer(path.read_text(encoding="utf-8")).tokenize():
         if token.token_type in (TokenType.BLOCK, TokenType.VAR):
-            yield from (Message(words, place=path.name) for words in ARGUMENT.findall(token.contents))
+            yield from (Entry(words, place=path.name) for words in ARGUMENT.findall(token.contents))
 
 
 def _words(node: object, which: str) -> str:
@@ -75,18 +77,18 @@ def _words(node: object, which: str) -> str:
     return trim_whitespace(text) if getattr(node, "trimmed", False) else text
 
 
-def in_python(path: Path) -> Iterator[Message]:
+def in_python(path: Path) -> Iterator[Entry]:
     for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
         if not isinstance(node, ast.Call) or not isinstance(node.func, ast.Name):
             continue
         texts = [each.value for each in node.args if isinstance(each, ast.Constant) and isinstance(each.value, str)]
         name = node.func.id
-        if name in CALLS and texts:
-            yield Message(texts[0], place=path.name)
+        if name in CALLS and texts or name == "Message" and texts and LETTERS.search(PLACEHOLDER.sub("", texts[0])):
+            yield Entry(texts[0], place=path.name)
         elif name in IN_CONTEXT and len(texts) == 2:
-            yield Message(texts[1], context=texts[0], place=path.name)
+            yield Entry(texts[1], context=texts[0], place=path.name)
         elif name in COUNTED and len(texts) == 2:
-            yield Message(texts[0], texts[1], place=path.name)
+            yield Entry(texts[0], texts[1], place=path.name)
 
 
 def unmarked(path: Path) -> list[str]:
@@ -95,9 +97,9 @@ def unmarked(path: Path) -> list[str]:
     source = NOT_WORDS.sub(" ", "".join(_outside(Lexer(template).tokenize())))
     if path.stem.endswith("_attributes"):  # included inside a tag
         source = f"<input {source}>"
-    said = [match.group(2) for match in ATTRIBUTE.finditer(source)]
+    attributes = [match.group(2) for match in ATTRIBUTE.finditer(source)]
     seen = re.sub(r"<[^>]*>", "\n", re.sub(r'"[^"]*"', '""', source)).split("\n")
-    return [text.strip() for text in (*said, *seen) if LETTERS.search(SAME.sub("", text))]
+    return [text.strip() for text in (*attributes, *seen) if LETTERS.search(SAME.sub("", text))]
 
 
 def _outside(tokens: list[Token]) -> Iterator[str]:

@@ -10,6 +10,7 @@ from typing import Any
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import QuireError
 from cluster.model import Change, ClusterState, NodeState, StoreState, TaskState, Trends
 
@@ -50,7 +51,7 @@ def picture_of(status: Any) -> Picture:
 def read_change(data: Any) -> Change:
     """A change as it travelled. Raises `OutOfStep`."""
     try:
-        return msgspec.convert(data, Change)
+        return msgspec.convert(codec.unpack(data), Change)
     except ValueError as error:
         raise OutOfStep(f"a change is not understood: {error}") from error
 

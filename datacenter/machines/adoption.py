@@ -61,7 +61,7 @@ UNMANAGED = Sheet(
         Column("kind", _("Type"), "words"),
         Column("state", _("Status"), "words"),
         Column("node", _("Node"), "name"),
-        Column("why", _("Problems"), "said"),
+        Column("why", _("Problems"), "message"),
     ),
     _rows,
     (_("No unmanaged guests"), _("Guests created with virsh, virt-manager or lxc-create can be adopted here.")),

@@ -21,7 +21,7 @@ Kind = Literal[
     "info",  # displays its value and submits nothing
 ]  # fmt: skip
 Shape = Literal[
-    "text", "name", "words", "said", "flag", "moment", "tags", "usage", "places", "size", "branch", "rule",
+    "text", "name", "words", "message", "flag", "moment", "tags", "usage", "places", "size", "branch", "rule",
     "drawn",  # by the template that the value names as its `template`
 ]  # fmt: skip
 

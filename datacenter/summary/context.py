@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.control.what_if_requests import WhatIf
+from cluster.control.what_if_requests import Simulation, WhatIf
 from cluster.model import ClusterState
 from datacenter import gateway
 from datacenter.machines import inventory
@@ -20,10 +20,10 @@ ATTENTION_SHOWN, ATTENTION_MAX = 4, 100
 
 @dataclass(frozen=True, slots=True)
 class Preview:
-    """The failure simulator's result for one node: `quorum` answers `WhatIf`, and `fates` are HA's decisions."""
+    """The failure simulator's result for one node. `fates` are HA's decisions."""
 
     node: str
-    quorum: dict[str, Any]
+    quorum: Simulation
     fates: list[dict[str, Any]]
 
 

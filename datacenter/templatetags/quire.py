@@ -201,8 +201,8 @@ def listed(value: Any) -> list[str]:
 
 @register.filter
 def sentence(words: str) -> str:
-    """What completes "this value …", as a sentence of its own."""
-    text = words.strip()
+    """A fragment such as "must be a number", translated, as a sentence of its own."""
+    text = translate(words).strip()
     return text[:1].upper() + text[1:] + ("" if text.endswith((".", "!", "?")) else ".")
 
 

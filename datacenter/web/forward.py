@@ -13,6 +13,7 @@ import logging
 from collections import deque
 from typing import Any
 
+from cluster import codec
 from cluster.deadline import time_limit
 from cluster.model import Change
 
@@ -49,7 +50,7 @@ class Forwarder:
 
     def offer(self, change: Change | dict[str, Any]) -> None:
         """Take a change, as the daemon has it or as its control socket sends it. Returns at once."""
-        self._waiting.append(_plain(change) if isinstance(change, Change) else change)
+        self._waiting.append(codec.pack(change))
         self._offered.set()
 
     async def _run(self) -> None:
@@ -82,11 +83,6 @@ class Forwarder:
             logger.warning("live updates go on")
         self._failing = False
         return True
-
-
-def _plain(change: Change) -> dict[str, Any]:
-    """Its value is plain already, and large."""
-    return {"number": change.number, "topic": change.topic, "value": change.value, "at_s": change.at_s}
 
 
 def _name(error: Exception) -> str:

@@ -5,12 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 from cluster import codec
+from cluster.control.what_if_requests import Simulation
 from cluster.model import ClusterState
 from datacenter.api import internal_call
 
 
-async def fates(request: Any, cluster: ClusterState, result: dict[str, Any]) -> list[dict[str, Any]]:
-    """`result` answers `WhatIf`. HA treats a node that cannot write like one that is offline."""
+async def fates(request: Any, cluster: ClusterState, result: Simulation) -> list[dict[str, Any]]:
+    """HA treats a node that cannot write like one that is offline."""
     lost = [*result["off"], *(node for side in result["sides"] if not side["writable"] for node in side["nodes"])]
     if cluster.availability is None or not lost:
         return []

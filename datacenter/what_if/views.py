@@ -12,6 +12,7 @@ from cluster.errors import InvalidInput
 from cluster.model import NodeState
 from datacenter import gateway
 from datacenter.api.permission import AUDIT
+from datacenter.language.translation import translate
 from datacenter.live.picture import Picture
 from datacenter.membership.topology import supposed
 from datacenter.pages import fragment, load_picture, needs, show
@@ -47,7 +48,8 @@ async def _result(request: Any, picture: Picture, scenario: Scenario) -> dict[st
     try:
         result = await gateway.call(scenario.request())
     except InvalidInput as error:
-        return {"problem": " ".join(f"{name}: {reason}." for name, reason in error.fields.items()) or error.message}
+        reasons = (f"{name}: {translate(reason)}." for name, reason in error.fields.items())
+        return {"problem": " ".join(reasons) or translate(error.message)}
     return {
         "result": result,
         "drawing": supposed(picture.cluster, result),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import TRIES_MAX, Mark, Send
-from cluster.alerts.message import Message
+from cluster.alerts.notification import Notification
 from cluster.alerts.retries import RETRIED_MAX, Retries, Retry
 from cluster.formats.sections import Section
 
@@ -13,8 +13,8 @@ GONE = Condition("node-gone/gamma", "node-gone", "gamma", "Node gamma is offline
 RAISED = {GONE.key: Mark(GONE.key, "raised", 0.0)}
 
 
-def message(word: str = "raised", condition: Condition = GONE) -> Message:
-    return Message((Send(word, condition, 0.0),))
+def message(word: str = "raised", condition: Condition = GONE) -> Notification:
+    return Notification((Send(word, condition, 0.0),))
 
 
 def test_it_is_tried_again_after_a_wait_that_grows_and_then_given_up() -> None:

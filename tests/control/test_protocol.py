@@ -41,7 +41,7 @@ def test_every_request_arrives_as_it_was_sent(kind: type[Request]) -> None:
         return get_args(kind)[0] if get_origin(kind) is Literal else samples[kind]
 
     request = kind(**{each.name: sample(each.type) for each in msgspec.structs.fields(kind) if each.required})
-    asked = protocol.read_asked(protocol.request_frame(5, request)[HEADER.size :])
+    asked = protocol.read_envelope(protocol.request_frame(5, request)[HEADER.size :])
     assert asked.id == 5
     assert protocol.read_request(asked.request) == request
     assert decoded(protocol.plain_request(request)) == request
@@ -49,7 +49,7 @@ def test_every_request_arrives_as_it_was_sent(kind: type[Request]) -> None:
 
 def test_links_travel_by_number() -> None:
     request = membership_requests.CreateCluster(clustername="demo", links={0: "10.0.0.1", 7: "10.0.7.1,priority=5"})
-    asked = protocol.read_asked(protocol.request_frame(1, request)[HEADER.size :])
+    asked = protocol.read_envelope(protocol.request_frame(1, request)[HEADER.size :])
     assert protocol.read_request(asked.request) == request
 
 
@@ -91,11 +91,11 @@ NOT_MESSAGES = {
 @pytest.mark.parametrize("payload", NOT_MESSAGES.values(), ids=NOT_MESSAGES)
 def test_what_is_no_message_is_refused(payload: bytes) -> None:
     with pytest.raises(InvalidInput):
-        protocol.read_asked(payload)
+        protocol.read_envelope(payload)
     with pytest.raises(InvalidInput):
         protocol.read_request(msgspec.Raw(payload))
     with pytest.raises(InvalidInput):
-        protocol.read_told(payload)
+        protocol.read_response(payload)
 
 
 @pytest.mark.parametrize(
@@ -105,12 +105,16 @@ def test_what_is_no_message_is_refused(payload: bytes) -> None:
 )  # fmt: skip
 def test_an_envelope_is_one_question_or_one_cancel(plain: Any) -> None:
     with pytest.raises(InvalidInput):
-        protocol.read_asked(msgpack.packb(plain))
+        protocol.read_envelope(msgpack.packb(plain))
 
 
 @given(st.binary(max_size=200))
 def test_no_bytes_raise_anything_else(payload: bytes) -> None:
-    for read in (protocol.read_asked, protocol.read_told, lambda given: protocol.read_request(msgspec.Raw(given))):
+    for read in (
+        protocol.read_envelope,
+        protocol.read_response,
+        lambda given: protocol.read_request(msgspec.Raw(given)),
+    ):
         with contextlib.suppress(QuireError):
             read(payload)
 

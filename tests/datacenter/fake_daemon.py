@@ -178,7 +178,7 @@ class FakeDaemon:
             job_ask.BackupCoverage: lambda request: [],
             job_ask.BackupJobs: lambda request: {"jobs": self.backup_jobs, "drill": DRILL, "notes": [], "digest": ""},
             ha_ask.Foresee: lambda request: self.fates,
-            alert_ask.Alerts: lambda request: {"settings": self.alert_settings},
+            alert_ask.Alerts: lambda request: {"leads": True, "current": [], "settings": self.alert_settings},
             storage_ask.Storages: lambda request: [],
             storage_ask.Pools: lambda request: [],
             storage_ask.StorageStates: self._storage_states,

@@ -6,7 +6,7 @@ import time
 from typing import Any
 
 from cluster.control.event_requests import ClusterEvents
-from cluster.events import partings, timeline
+from cluster.events import partitions, timeline
 from cluster.events.causes import Placed
 from cluster.events.recorded import Recorded
 
@@ -77,16 +77,15 @@ class FakeTimeline:
         )
         rows = timeline.rows(self.events, chosen)
         whole = {"now_s": time.time(), "events": rows, "nodes": [self._node(name) for name in self.nodes],
-                 "partings": [self._parting(one) for one in partings.partings(self.events)]}  # fmt: skip
+                 "partings": partitions.partitions(self.events)}  # fmt: skip
         if asked.form:
-            return {"text": timeline.as_csv(rows) if asked.form == "csv" else timeline.as_json(whole)}
+            return whole | {
+                "events": [],
+                "text": timeline.as_csv(rows) if asked.form == "csv" else timeline.as_json(whole),
+            }
         return whole
 
     def _node(self, name: str) -> dict[str, Any]:
         since_s = self.away.get(name)
         reason = "It did not answer within 2 s." if since_s else ""
         return {"name": name, "online": not since_s, "known": not since_s, "since_s": since_s, "reason": reason}
-
-    def _parting(self, one: partings.Parting) -> dict[str, Any]:
-        parts = [{"nodes": list(part.nodes), "quorate": part.quorate} for part in one.parts]
-        return {"from_s": one.from_s, "to_s": one.to_s, "parts": parts}

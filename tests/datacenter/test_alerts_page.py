@@ -38,7 +38,7 @@ async def test_a_target_is_added_changed_tried_and_removed(node: Alone, root: Re
 
 async def test_what_is_wrong_with_a_target_is_said(node: Alone, root: Reader) -> None:  # noqa: F811
     answer = text(await root.post(f"{PLACE}/targets/add-webhook", id="ops", url="ftp://x"))
-    assert "n address with http:// or https://" in answer
+    assert "Must be an http:// or https:// URL" in answer
     assert node.daemon.local_store.tree.read("alerts.cfg") is None
 
 

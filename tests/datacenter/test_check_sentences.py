@@ -1,4 +1,4 @@
-"""What checks find, on a German page: every sentence, reason and advice has a pattern, and is said in German."""
+"""Every sentence, reason and advice of a check is translatable."""
 
 from __future__ import annotations
 
@@ -10,7 +10,9 @@ from django.utils import translation
 from cluster.health import preflight as judge
 from cluster.health.findings import WHY, Finding
 from cluster.health.survey import LinkFacts, Listed, NodeFacts, Wanted, Way
-from datacenter.language.translation import is_known, translate
+from cluster.message import Message
+from datacenter.language.translation import translate
+from tests.translatable import english_in
 
 ALPHA = NodeFacts(
     "alpha", 1.0, "chrony", True, "0.1.0", "3.1.7", "GenuineIntel", "A Processor (R) @ 2", 9 << 30, True,
@@ -24,7 +26,7 @@ def found() -> Iterator[Finding]:
     closed = [replace(UDP, link=n, passed=False, size_passed=False, loss=0.3, round_trip_ms=9.0) for n in range(6)]
     for ways in ([UDP, TCP], [*closed, replace(TCP, passed=False)], [replace(UDP, passed=None)]):
         yield from judge.about_ways(ways)
-    shared = LinkFacts(0, "10.0.0.1", "eth0", 900, "balance-rr", shared="eth0 is down.")
+    shared = LinkFacts(0, "10.0.0.1", "eth0", 900, "balance-rr", shared=Message("{name} is down.", name="eth0"))
     slow = LinkFacts(0, "10.0.0.1", "eth0", 9000, "802.3ad", "slow")
     fit = LinkFacts(0, "10.0.0.1", "eth0", 9000, "802.3ad", "fast")
     others = [replace(ALPHA, name="beta", links=(link,), free_bytes=free, synchronised=False, time_source=source,
@@ -53,9 +55,9 @@ def found() -> Iterator[Finding]:
     yield from judge.about_leftovers(())
 
 
-def test_every_sentence_of_a_finding_has_a_pattern() -> None:
-    texts = {text for one in found() for text in (one.sentence, one.why, one.advice) if text}
-    assert sorted(text for text in texts | set(WHY.values()) if not is_known(text)) == []
+def test_every_sentence_of_a_finding_is_translatable() -> None:
+    texts = [text for one in found() for text in (one.sentence, one.why, one.advice)]
+    assert sorted({part for text in (*texts, *WHY.values()) for part in english_in(text)}) == []
 
 
 def test_values_are_kept_and_the_rest_is_german() -> None:

@@ -12,9 +12,8 @@ from cluster.guests import schema
 from cluster.guests.keys import Kind
 from datacenter.guest_forms import container, vm_devices, vm_drives
 from datacenter.guest_forms.sections import ADDITIONS, FORMS
-from datacenter.language.translation import is_known
-from datacenter.templatetags.quire import sentence
 from tests.datacenter.guest_form_checks import check_round_trip, dialogs
+from tests.translatable import is_translatable
 
 # The applied settings that have no field of their own, as KEY or as .OPTION of a device.
 WITHOUT_FIELD = {
@@ -189,4 +188,4 @@ def test_every_refusal_of_a_typed_value_has_a_translation() -> None:
                         reasons |= {problem.reason for problem in each.setting.read(rubbish)[1]}
     assert len(reasons) > 40
     with translation.override("de"):
-        assert sorted(reason for reason in reasons if not is_known(sentence(reason))) == []
+        assert sorted(reason for reason in reasons if not is_translatable(reason)) == []

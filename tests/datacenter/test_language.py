@@ -40,6 +40,12 @@ def test_a_translation_has_the_same_names_and_elements_in_it(path: Path) -> None
     assert [msgid for msgid, text in pairs if set(IN_IT.findall(msgid)) != set(IN_IT.findall(text))] == []
 
 
+@pytest.mark.parametrize("path", CATALOGUES, ids=lambda path: path.parent.parent.name)
+def test_the_catalogue_has_no_obsolete_entry(path: Path) -> None:
+    wanted = {(message.context, message.msgid) for message in catalogue.everything_marked()}
+    assert [entry.msgid for entry in entries(path) if (entry.msgctxt or "", entry.msgid) not in wanted] == []
+
+
 @pytest.mark.parametrize(
     "path", catalogue.templates(), ids=lambda path: path.relative_to(ROOT / "templates").as_posix()
 )

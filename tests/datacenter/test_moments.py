@@ -39,7 +39,7 @@ def test_both_ends_of_a_link_that_went_down_share_a_row() -> None:
     ends = [event("gamma", 10.2, "link-down", "alpha", link=0, kind="link"),
             event("alpha", 10, "link-down", "gamma", link=0, kind="link"),
             event("alpha", 10, "link-down", "gamma", link=1, kind="link")]  # fmt: skip
-    assert [len(row.said) for row in moments(ends, NODES)] == [2, 1]
+    assert [len(row.by_node) for row in moments(ends, NODES)] == [2, 1]
 
 
 def test_tasks_and_services_of_different_nodes_are_different_rows() -> None:

@@ -1,4 +1,4 @@
-"""The daemon's sentences on a German page: each has a pattern, and is said in German with the same values."""
+"""The daemon's sentences are fully translatable, and a German page shows them with the same values."""
 
 from __future__ import annotations
 
@@ -9,9 +9,15 @@ from dataclasses import replace
 
 import pytest
 from django.conf import settings
+from django.template import Context, Template
 from django.utils import translation
 
+from cluster.alerts.condition import Condition
 from cluster.alerts.conditions import KINDS, THRESHOLDS, Facts, conditions
+from cluster.alerts.dispatch import Send
+from cluster.alerts.link_conditions import link_conditions
+from cluster.alerts.notification import Notification
+from cluster.errors import InvalidInput
 from cluster.events import observe
 from cluster.events.causes import Past, Placed, cause_of
 from cluster.events.recorded import Recorded
@@ -19,8 +25,9 @@ from cluster.health.advice import advice
 from cluster.health.summary import health, quorum_standing
 from cluster.health.what_if import report as what_if_words
 from cluster.health.what_if import scenario as what_if_text
-from cluster.health.what_if.outcome import Configured, suppose
+from cluster.health.what_if.outcome import Configured, simulate
 from cluster.health.what_if.witness import Witness
+from cluster.message import Message, headline, joined, listed
 from cluster.model import (
     AlertState,
     ClusterState,
@@ -37,19 +44,21 @@ from cluster.model import (
     WitnessState,
 )
 from cluster.node.engine.configuration import HeldConfiguration
-from datacenter.language.patterns import PATTERNS
-from datacenter.language.patterns_of_refusals import REFUSALS
-from datacenter.language.translation import HOLE, is_known, read, translate
-from datacenter.templatetags.quire import choice_label
+from datacenter.api import parameters
+from datacenter.api.events import EventParameters
+from datacenter.language.translation import translate
+from datacenter.templatetags.quire import choice_label, sentence
 from tests.corosync.test_conf import EDITS, GOLDEN
 from tests.node.engine.test_configuration import DAMAGES
+from tests.translatable import english_in, is_translatable
 
 NOW_S, DAY_S = 1_000_000.0, 86400.0
 LINES = ("a: 1\na: 2", "a: 1\na {", "a {\n}\na: 1", "a {\n}\na {", "a:", "a: 1}", "}\n}", "a: " + "x" * 256, "a: ä",
          "é: 1", "node {\nnode {", "quorum {", "a {\nb {\nc {\nd {\ne {\nf {\ng {")  # fmt: skip
 NAMES = ("alpha", "beta", "gamma", "delta", "epsilon", "zeta")
 STORE = StoreState(True, "", Revision(1, 1), "")
-READ_ONLY = replace(STORE, writable=False, reason="1 of the 2 votes needed to write are present. Missing: beta.")
+READ_ONLY = replace(STORE, writable=False, reason=Message("Missing: {names}.", names="beta"))
+LOST = Message("The cluster engine is not responding.")
 
 
 def node(number: int, online: bool | None = True, **more: object) -> NodeState:
@@ -93,12 +102,12 @@ def states() -> Iterator[ClusterState]:
         yield state(replace(nodes[0], link_states=down[: count - 1]), *nodes[1:])
         for connected in (True, False):
             yield state(*nodes, witness=witnessed(connected))
-    trouble = "The disk with /var/lib/quire is full. Free up disk space."
+    trouble = Message("The disk with {path} is full.", path="/var/lib/quire")
     yield state(node(1), store=replace(READ_ONLY, trouble=trouble))
     yield replace(state(node(1)), quorum=None)
     yield ClusterState("alpha", store=STORE)
     yield state(node(1), encrypted=False)
-    for fault in (*damages(), "corosync.conf lists gamma under a different name, gama. Correct the name in the file."):
+    for fault in damages():
         yield state(node(1), configuration_fault=fault)
 
 
@@ -118,7 +127,7 @@ def damages() -> Iterator[str]:
     for text, copy in itertools.product(spoiled, (None, GOLDEN.encode())):
         held = HeldConfiguration("node1", 1, lambda kept=copy: kept)  # type: ignore[misc]
         held.look(text)
-        yield from (held.fault, held.fault.partition(": ")[2])
+        yield held.fault
 
 
 def of_states() -> Iterator[str]:
@@ -132,7 +141,7 @@ def of_states() -> Iterator[str]:
 
 
 def recorded() -> Iterator[str]:
-    looks = [*states(), replace(state(node(1), node(2)), problem="The connection to corosync was lost (it ended).")]
+    looks = [*states(), replace(state(node(1), node(2)), problem=LOST)]
     for before, now in itertools.pairwise(looks):
         yield from (event.sentence for event in observe.differences(before, now))
     ends = [{("beta", 0): True}, {("beta", 0): False}, {("beta", 0): True}]
@@ -140,6 +149,10 @@ def recorded() -> Iterator[str]:
         yield from (event.sentence for event in observe.links(before_links, now_links))
     changed = [(f"file-{number}", ("written", "removed")[number % 2]) for number in range(7)]
     yield from (observe.paths_sentence(changed[:count]) for count in range(1, 8))
+    first = Recorded("config", "changed", sentence=observe.paths_sentence(changed))
+    folded = observe.folded(observe.folded(first, first), first)
+    assert folded.sentence.count(" And ") == 1
+    yield folded.sentence
 
 
 def causes() -> Iterator[str]:
@@ -152,7 +165,7 @@ def causes() -> Iterator[str]:
     for cause, effect, by in itertools.product(codes, effects, ("alpha", "beta")):
         kind = "task" if cause.startswith("task") else "link" if cause.startswith("link") else "node"
         about = upid if kind == "task" else "beta" if by == "alpha" else "alpha"
-        sentence = "The connection to corosync was lost (it ended)."
+        sentence = LOST
         links = (0, 1) if kind == "link" else (None,)
         earlier = [Placed(by, Recorded(kind, cause, about, sentence, link, user="root@pam", time_s=9.0 + (link or 0)))
                    for link in links]  # fmt: skip
@@ -177,53 +190,40 @@ def supposed() -> Iterator[str]:
                         typed = {"off": ",".join(NAMES[count - gone : count]), "split": split, "links": links}
                         for flags in ({}, {"anew": True}, {"witness": False}):
                             asked = what_if_text.read(configured.nodes, **typed, **flags)  # type: ignore[arg-type]
-                            words = what_if_words.tell(configured, suppose(configured, asked))
+                            words = what_if_words.describe(configured, simulate(configured, asked))
                             yield from (words.sentence, words.step, *words.consequences)
                             yield from itertools.chain.from_iterable(words.sides)
 
 
 @pytest.mark.parametrize("source", [of_states, recorded, causes, supposed], ids=lambda source: source.__name__)
-def test_whatever_the_daemon_says_of_the_cluster_has_a_pattern(source: object) -> None:
-    unknown = sorted({text for text in source() if text and not is_known(text)})  # type: ignore[operator]
-    assert unknown == []
+def test_every_sentence_about_the_cluster_is_translatable(source: object) -> None:
+    assert sorted({part for text in source() for part in english_in(text)}) == []  # type: ignore[operator]
 
 
-def test_the_steps_of_every_workflow_have_a_pattern() -> None:
-    """Each is named by the second argument of a step, or the first of one that undoes."""
-    titles = set()
-    for path in sorted((settings.BASE_DIR / "cluster" / "membership").rglob("*.py")):
-        for call in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
-            if isinstance(call, ast.Call) and isinstance(call.func, ast.Name) and call.func.id in ("Step", "UndoStep"):
-                titles.update(text for each in call.args[:2] if " " in (text := _text(each)))
-    assert len(titles) > 30
-    assert sorted(title for title in titles if not is_known(title)) == []
+def test_the_step_titles_of_every_workflow_are_messages() -> None:
+    """The title is the second argument of a step, or the first of an undo step."""
+    arguments = [
+        argument
+        for path in sorted((settings.BASE_DIR / "cluster" / "membership").rglob("*.py"))
+        for call in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
+        if isinstance(call, ast.Call) and getattr(call.func, "id", "") in ("Step", "UndoStep")
+        for argument in (*call.args[:2], *(each.value for each in call.keywords if each.arg == "title"))
+    ]
+    assert sum(ast.unparse(each).startswith("Message(") for each in arguments) > 30
+    literals = [ast.unparse(each) for each in arguments if isinstance(each, ast.Constant | ast.JoinedStr)]
+    assert [title for title in literals if " " in title] == []
 
 
-def _text(node: ast.expr) -> str:
-    if isinstance(node, ast.JoinedStr):
-        return "".join("corosync" if isinstance(each, ast.FormattedValue) else each.value for each in node.values)  # type: ignore[attr-defined]
-    return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else ""
+def test_the_reason_of_a_starting_store_is_translatable() -> None:
+    """A node that starts slowly records it as an event."""
+    starting = replace(STORE, writable=False, reason=Message("The configuration store is starting."))
+    (event,) = observe.differences(state(node(1)), state(node(1), store=starting))
+    with translation.override("de"):
+        assert "configuration" not in translate(event.sentence)
 
 
-def test_each_refusal_that_has_a_pattern_is_still_said() -> None:
-    source = []
-    for path in sorted((settings.BASE_DIR / "cluster").rglob("*.py")):
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
-            if isinstance(node, ast.Constant) and isinstance(node.value, str):
-                source.append(node.value)
-    text = "\n".join(source)
-    pieces = {piece.strip() for pattern in REFUSALS for piece in HOLE.split(pattern)[::2] if len(piece) > 12}
-    assert len(pieces) > 40
-    assert sorted(piece for piece in pieces if piece not in text) == []
-
-
-def test_what_a_store_says_while_it_starts_has_a_pattern() -> None:
-    """A node that starts slowly keeps it as an event."""
-    assert is_known("The configuration became read-only. Waiting until a majority of the votes holds the latest state.")
-
-
-def test_the_kinds_of_alerts_have_a_pattern() -> None:
-    assert [words for words in KINDS.values() if not is_known(words)] == []
+def test_the_kinds_of_alerts_are_translatable() -> None:
+    assert [words for words in KINDS.values() if not is_translatable(words)] == []
 
 
 def test_a_sentence_is_said_with_its_values_in_the_language_of_the_page() -> None:
@@ -238,48 +238,61 @@ def test_a_sentence_is_said_with_its_values_in_the_language_of_the_page() -> Non
         assert translate(told.sentence) == told.sentence
 
 
-def test_lists_and_sentences_within_a_sentence_are_said_too() -> None:
+def test_lists_and_nested_messages_are_translated() -> None:
+    offline = Message("{names} are offline", names=listed([*NAMES, "eta"], 3))
+    links = [Message("link {link} between {a} and {b}", link=link, a="alpha", b="beta") for link in range(3)]
+    condition = Condition("node-gone/beta", "node-gone", "beta", Message("Node {name} is offline.", name="beta"))
+    resolved = Notification((Send("over", condition, 0.0),))
     with translation.override("de"):
-        assert translate("alpha, beta, gamma and 4 more are offline").startswith("alpha, beta, gamma und 4 weitere")
-        assert translate("Down: link 0 between alpha and beta and 2 more.") == (
+        assert translate(offline).startswith("alpha, beta, gamma und 4 weitere")
+        assert translate(Message("Down: {links}.", links=listed(links, 1))) == (
             "Ausgefallen: Link 0 zwischen alpha und beta und 2 weitere."
         )
-        assert translate("Resolved: Node offline: Node beta is offline. (sent to 1 of 2 targets)") == (
+        assert translate(resolved.outcome(Message("sent to {count} of {total} targets", count=1, total=2))) == (
             "Behoben: Knoten offline: Knoten beta ist offline. (an 1 von 2 Zielen gesendet)"
         )
 
 
-def test_what_no_pattern_fits_stays_and_what_follows_it_is_said() -> None:
+def test_plain_text_and_unknown_templates_stay_as_they_are() -> None:
+    offline = Message("{name} is offline.", name="beta")
     with translation.override("de"):
-        assert translate("Something else happened. beta is gone.") == "Something else happened. beta ist offline."
+        assert translate(joined(["Something else happened.", offline])) == "Something else happened. beta ist offline."
         assert translate("") == "" and translate("x " * 2000) == "x " * 2000
+        assert translate("Healthy") == "Healthy"
+        assert translate(Message("A newer release: {reason}", reason=offline)) == "A newer release: beta ist offline."
 
 
-def test_no_sentence_can_smuggle_a_hole_or_markup_into_another() -> None:
+def test_a_parameter_cannot_inject_a_placeholder_or_markup() -> None:
     with translation.override("de"):
-        assert translate("{0.__class__} is gone.") == "{0.__class__} ist offline."
-        assert "<b>" in translate("<b>x</b> is gone.")  # the template escapes it, as it does the English one
+        assert translate(Message("{name} is offline.", name="{0.__class__}")) == "{0.__class__} ist offline."
+        assert translate(Message.from_template("{name.__class__}", {"name": "x"})) == "{name.__class__}"
+        page = Template("{{ text|translate }}").render(Context({"text": Message("{name} is offline.", name="<b>")}))
+        assert page == "&lt;b&gt; ist offline."
 
 
-@pytest.mark.parametrize("pattern", PATTERNS)
-def test_each_pattern_is_found_by_a_sentence_of_its_form(pattern: str) -> None:
-    assert read(pattern.replace("{", "").replace("}", "")) is not None or "{" in pattern
+def test_a_parameter_error_is_translated_as_a_sentence() -> None:
+    with pytest.raises(InvalidInput) as refused:
+        parameters.read(EventParameters, {"limit": "many"})
+    with translation.override("de"):
+        assert sentence(refused.value.fields["limit"]) == "Muss eine ganze Zahl ab 0 sein."
 
 
-def test_an_alert_of_another_node_is_one_too() -> None:
-    alert = AlertState("disk/beta", "disk", "beta", "The disk of beta is 97 % full.", 1.0)
+def test_an_alert_of_another_node_is_translated() -> None:
+    full = Message("The disk of {node} is {percent} % full.", node="beta", percent=97)
+    alert = AlertState("disk/beta", "disk", "beta", full, 1.0)
     told = health(state(node(1), node(2), node(3), alerts=(alert,)), NOW_S)
     with translation.override("de"):
         assert translate(told.sentence).startswith("Die Disk von beta ist zu 97 % belegt.")
 
 
 def test_an_alert_is_translated_as_a_headline_and_in_the_history() -> None:
-    alert = "High latency on link 0 from alpha to beta (over 10 ms)"
+    (condition,) = link_conditions("alpha", [LinkState(2, 0, True, 11_000)], {2: node(2)}, 10, ())
+    alert = headline(condition.sentence)
+    assert alert == "High latency on link 0 from alpha to beta (over 10 ms)"
+    history = Notification((Send("raised", condition, 0.0),)).outcome(Message("no notification targets"))
     with translation.override("de"):
-        assert translate(alert) == translate(f"{alert}.").removesuffix(".") != alert
-        assert translate(f"High link latency: {alert}. (no notification targets)") == (
-            f"Hohe Link-Latenz: {translate(alert)}. (keine Benachrichtigungsziele)"
-        )
+        assert translate(alert) == translate(condition.sentence).removesuffix(".") != alert
+        assert translate(history) == f"Hohe Link-Latenz: {translate(alert)}. (keine Benachrichtigungsziele)"
 
 
 def test_an_object_s_name_in_a_list_of_choices_is_not_translated() -> None:

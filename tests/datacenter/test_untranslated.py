@@ -101,7 +101,6 @@ def marking(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(known, "pgettext", lambda context, text: say(text))
     monkeypatch.setattr(known, "ngettext", lambda one, many, count: say(one if count == 1 else many))
     monkeypatch.setattr(sentences, "get_language", lambda: "marking")
-    sentences._in.cache_clear()
 
 
 @pytest.fixture

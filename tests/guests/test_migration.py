@@ -11,7 +11,7 @@ from cluster.guests.forecast import SWITCH_S, forecast
 from cluster.guests.migration import Host, Image, Migrant, Plan, Space, plan, storage_map, volumes_of
 from cluster.guests.placement import emptying
 from cluster.guests.processors import Processor, common_model, read_processor
-from datacenter.language.translation import read
+from tests.translatable import is_translatable
 
 MIB = 1 << 20
 DISK = "local:100/vm-100-disk-0.qcow2"
@@ -60,7 +60,7 @@ def planned(text: str, running: bool = True, **beta: object) -> Plan:
 )
 def test_each_hindrance_has_a_way_out_and_a_translation(text: str, beta: dict, told: str, only_running: bool) -> None:
     (found,) = planned(text, **beta).hindrances
-    assert told in str(found) and read(found.cause) and read(found.way_out)
+    assert told in str(found) and is_translatable(found.cause) and is_translatable(found.way_out)
     assert bool(planned(text, running=False, **beta).hindrances) != only_running
 
 

@@ -110,7 +110,7 @@ FOUR = dict.fromkeys(range(1, 5), 1)
 def test_the_tie_breaker_gives_half_of_the_votes_to_one_side(which, present, quorate):
     decided = quorum.decide(FOUR, present, Options(auto_tie_breaker=which))
     assert (decided.quorate, decided.quorum) == (quorate, 3)
-    assert any("broken in its favour" in one for one in quorum.explain(FOUR, [1, 2], Options(auto_tie_breaker="1")))
+    assert quorum.breaks_the_tie(FOUR, [1, 2], Options(auto_tie_breaker="1"))
 
 
 def test_half_that_starts_anew_has_no_tie_to_break():
@@ -136,31 +136,3 @@ def test_the_last_nodes_standing_come_to_expect_fewer_votes_but_not_fewer_than_t
 def test_a_qdevice_beside_a_tie_breaker_counts_for_nothing():
     options = Options(qdevice_votes=1, qdevice_casts=True, auto_tie_breaker="lowest")
     assert quorum.decide(TWO, [1, 2], options) == Quorum(True, 2, 2, 2, 2, ("Quorate", "AutoTieBreaker"))
-
-
-NAMES = {1: "alpha", 2: "beta", 3: "gamma"}
-
-
-def test_a_lost_quorum_is_explained_with_who_is_missing_and_what_would_help():
-    assert quorum.explain({1: 1, 2: 1, 3: 2}, [1], Options(), names=NAMES) == (
-        "1 vote of 4 present; 3 needed.",
-        "The cluster is not quorate.",
-        "Missing: beta (1 vote), gamma (2 votes).",
-        "2 votes more would make it quorate.",
-    )
-
-
-def test_a_full_cluster_is_explained_in_two_sentences():
-    assert quorum.explain(THREE, [1, 2, 3], Options()) == ("3 votes of 3 present; 2 needed.", "The cluster is quorate.")
-
-
-def test_the_special_rules_are_named_when_they_apply():
-    assert "One node is enough, because two_node is on." in quorum.explain(TWO, [1], Options(two_node=True))
-    waiting = quorum.explain(TWO, [1], Options(two_node=True), waiting=True)
-    assert any("waits for all" in sentence for sentence in waiting)
-    assert not any("more would" in sentence for sentence in waiting)
-    assert "The QDevice does not give this side its 1 vote." in quorum.explain(TWO, [1], Options(qdevice_votes=1))
-
-
-def test_nodes_without_a_known_name_are_missing_by_their_id():
-    assert "Missing: node 2 (1 vote), node 3 (1 vote)." in quorum.explain(THREE, [1], Options())

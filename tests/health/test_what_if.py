@@ -5,7 +5,7 @@ import pytest
 from cluster.errors import InvalidInput
 from cluster.health.what_if import report as what_if_words
 from cluster.health.what_if import scenario as what_if_text
-from cluster.health.what_if.outcome import Configured, suppose
+from cluster.health.what_if.outcome import Configured, simulate
 from cluster.health.what_if.quorum import Options
 from cluster.health.what_if.witness import Witness
 from cluster.model import Link, Node
@@ -23,8 +23,8 @@ FOUR = nodes("alpha", "beta", "gamma", "delta")
 
 
 def told(configured, **typed):
-    supposed = suppose(configured, what_if_text.read(configured.nodes, **typed))
-    return supposed, what_if_words.tell(configured, supposed)
+    supposed = simulate(configured, what_if_text.read(configured.nodes, **typed))
+    return supposed, what_if_words.describe(configured, supposed)
 
 
 def sides(configured, **typed):

@@ -1,9 +1,6 @@
-"""What would be if nodes or links were off, or the nodes no longer saw each other: which sides there would be.
+"""Simulates node and link failures, and returns the resulting partitions. Pure.
 
-Pure: a configuration and a supposition in, `Side`s out, reckoned by `quorum.py` (what corosync would say) and by
-`electorate.py` (what our store would say, for which a witness counts for nothing). Nothing is touched. Nodes whose
-links reach some members of a side and not others make a side that cannot be foretold. What it means in words is
-`what_if_words.py`; how one is typed, `what_if_text.py`.
+`quorum.py` predicts corosync's decision, and `electorate.py` the store's, which does not count a QDevice.
 """
 
 from __future__ import annotations
@@ -20,7 +17,7 @@ from cluster.replica import electorate
 
 @dataclass(frozen=True, slots=True)
 class Configured:
-    """What corosync.conf says of votes and who has them."""
+    """The votes in corosync.conf."""
 
     nodes: tuple[Node, ...]
     options: Options = field(default_factory=Options)
@@ -33,9 +30,8 @@ class Configured:
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """`off` are nodes by name. `split` are groups that do not see each other; nodes in none of them stay together.
-    `links_off` are link numbers, by the node whose end is off, or under "" for all. `anew`: every node has just
-    started, as after a power cut."""
+    """`off` names nodes. `split` lists groups that cannot reach each other; all other nodes stay together. `links_off`
+    maps a node, or "" for all nodes, to link numbers. `anew`: every node has just started, as after a power failure."""
 
     off: frozenset[str] = frozenset()
     split: tuple[frozenset[str], ...] = ()
@@ -46,8 +42,8 @@ class Scenario:
 
 @dataclass(frozen=True, slots=True)
 class Side:
-    """Nodes that would see each other. `quorate` and `writable` are None where that cannot be foretold: `apart` are
-    the pairs of its nodes without a link between them. `complete`: has one of its nodes whatever was acknowledged?"""
+    """A partition. `quorate` and `writable` are None if `apart`, the pairs of its nodes without a link, makes them
+    unpredictable. `complete`: one of its nodes has every acknowledged write."""
 
     nodes: tuple[str, ...]
     votes: int
@@ -64,13 +60,13 @@ class Side:
 
     @property
     def spare_votes(self) -> int:
-        """How many more may be lost before nothing can be written."""
+        """How many more votes may be lost before the store becomes read-only."""
         return max(0, self.store_votes - self.store_needed)
 
 
 @dataclass(frozen=True, slots=True)
-class Supposed:
-    """The sides, the one with the most votes first, and the nodes that would be off."""
+class Outcome:
+    """The partitions, with the most votes first, and the offline nodes."""
 
     sides: tuple[Side, ...]
     off: tuple[str, ...]
@@ -78,7 +74,7 @@ class Supposed:
     has_witness: bool
 
 
-def suppose(configured: Configured, scenario: Scenario) -> Supposed:
+def simulate(configured: Configured, scenario: Scenario) -> Outcome:
     on = [node for node in configured.nodes if node.name not in scenario.off]
     groups = list(_sides(on, scenario))
     witness = None if scenario.witness_off else configured.witness
@@ -87,7 +83,7 @@ def suppose(configured: Configured, scenario: Scenario) -> Supposed:
     sides = [_side(configured, scenario, group, number == place) for number, group in enumerate(groups)]
     off = tuple(node.name for node in configured.nodes if node.name in scenario.off)
     ordered = sorted(sides, key=lambda side: (-side.store_votes, -side.votes, side.nodes))
-    return Supposed(tuple(ordered), off, sum(configured.votes.values()), configured.witness is not None)
+    return Outcome(tuple(ordered), off, sum(configured.votes.values()), configured.witness is not None)
 
 
 def _side(configured: Configured, scenario: Scenario, group: Sequence[Node], witness: bool) -> Side:
@@ -113,13 +109,13 @@ def _side(configured: Configured, scenario: Scenario, group: Sequence[Node], wit
 
 
 def _sides(on: Iterable[Node], scenario: Scenario) -> Iterable[tuple[Node, ...]]:
-    """Nodes that see each other, over others too: corosync does not relay, but nor can it part them cleanly."""
+    """Nodes that are connected, even indirectly: corosync does not relay, but cannot separate them cleanly either."""
     rest = list(on)
     while rest:
         side, fresh = [rest[0]], [rest.pop(0)]
         while fresh:
             one = fresh.pop()
-            reached = [other for other in rest if sees(one, other, scenario)]
+            reached = [other for other in rest if _reaches(one, other, scenario)]
             rest = [other for other in rest if other not in reached]
             side += reached
             fresh += reached
@@ -128,11 +124,11 @@ def _sides(on: Iterable[Node], scenario: Scenario) -> Iterable[tuple[Node, ...]]
 
 def _apart(group: Sequence[Node], scenario: Scenario) -> Iterable[tuple[str, str]]:
     for number, one in enumerate(group):
-        yield from ((one.name, other.name) for other in group[number + 1 :] if not sees(one, other, scenario))
+        yield from ((one.name, other.name) for other in group[number + 1 :] if not _reaches(one, other, scenario))
 
 
-def sees(one: Node, other: Node, scenario: Scenario) -> bool:
-    """In the same group, and with a link that is on at both ends. Without any link configured, nodes see each other."""
+def _reaches(one: Node, other: Node, scenario: Scenario) -> bool:
+    """In the same group, with a link that is up at both ends. Nodes without configured links reach each other."""
     if _group(one, scenario) != _group(other, scenario):
         return False
     if not one.links and not other.links:

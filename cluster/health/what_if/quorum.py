@@ -1,17 +1,14 @@
-"""What votequorum decides: given the votes of the configuration and the nodes that are present, is this side quorate?
+"""A model of votequorum: whether a partition is quorate, given the configured votes and the nodes present. Pure.
 
-Pure arithmetic, in corosync's words, and the only one of its kind here. Whether a node still waits for all, and whom
-it was with before, is remembered by the caller and handed in. Not modelled: allow_downscale, which corosync calls
-unfinished. This predicts and explains; with corosync as the engine, what corosync says is what counts. Next:
-`what_if.py` asks it what would be, `witness.py` says whom a QDevice would vote for.
+The caller remembers whether a node still waits for all, and its previous membership. allow_downscale is not modelled:
+corosync calls it unfinished. This only predicts; with corosync as the engine, corosync decides.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 
-from cluster.message import Message
 from cluster.model import Quorum
 
 
@@ -51,8 +48,8 @@ def decide(
     waiting: bool = False,
     before: Collection[int] | None = None,
 ) -> Quorum:
-    """Quorum on the side of the `present` nodes. `votes` is the nodelist; `waiting`: this node waits for all still;
-    `before`: whom it was with until now. corosync never comes to expect less than were there once."""
+    """The quorum of the `present` nodes. `votes` is the nodelist, `waiting` is whether this node still waits for all,
+    and `before` is its previous membership: corosync never expects fewer votes than it has seen."""
     total = total_votes(votes, present, options)
     if before is not None and options.expected_votes:
         seen = total_votes(votes, before, options)
@@ -65,7 +62,7 @@ def decide(
 
 
 def still_waiting(votes: Mapping[int, int], present: Collection[int], options: Options, waiting: bool) -> bool:
-    """Does the wait for all go on? It ends for good when all expected votes were present once."""
+    """wait_for_all ends permanently once all expected votes were present together."""
     missing = total_votes(votes, present, options) != expected_votes(votes, options)
     return waiting and options.waits_for_all and missing
 
@@ -115,36 +112,6 @@ def needed_votes(votes: Mapping[int, int], present: Collection[int], options: Op
     return max(expected_votes(votes, options), total_votes(votes, present, options)) // 2 + 1
 
 
-def explain(
-    votes: Mapping[int, int],
-    present: Collection[int],
-    options: Options,
-    waiting: bool = False,
-    names: Mapping[int, str] | None = None,
-) -> tuple[str, ...]:
-    """The decision in sentences: votes present, expected, needed, who is missing, and what special rule applies."""
-    quorum = decide(votes, present, options, waiting)
-    sentences = [
-        f"{_votes(quorum.total_votes)} of {quorum.expected_votes} present; {quorum.quorum} needed.",
-        "The cluster is quorate." if quorum.quorate else "The cluster is not quorate.",
-    ]
-    missing = sorted(set(votes) - set(present))
-    if missing:
-        sentences.append(Message("Missing: {names}.", names=_names(missing, votes, names or {})))
-    if still_waiting(votes, present, options, waiting):
-        sentences.append("Since its start this node has not seen all nodes at once, and waits for all of them.")
-    elif _two_node_applies(present, options):
-        sentences.append("One node is enough, because two_node is on.")
-    elif quorum.total_votes < quorum.quorum and quorum.quorate:
-        sentences.append("It is half, and the tie is broken in its favour (auto_tie_breaker).")
-    if options.has_qdevice:
-        gives = "gives" if options.qdevice_casts else "does not give"
-        sentences.append(f"The QDevice {gives} this side its {_votes(options.qdevice_votes)}.")
-    if not quorum.quorate and quorum.total_votes < quorum.quorum:
-        sentences.append(f"{_votes(quorum.quorum - quorum.total_votes)} more would make it quorate.")
-    return tuple(sentences)
-
-
 def _two_node_applies(present: Collection[int], options: Options) -> bool:
     """corosync looks at the nodes present, not at those configured: with three, both sides of a split are quorate.
 
@@ -153,7 +120,7 @@ def _two_node_applies(present: Collection[int], options: Options) -> bool:
 
 
 def _tie_breaker(former: Collection[int], which: str) -> int:
-    """The node whose side goes on; 0 for none."""
+    """The node whose partition wins a tie; 0 for none."""
     if which in ("lowest", "highest"):
         return (min if which == "lowest" else max)(former, default=0)
     return next((node_id for node_id in map(int, which.split()) if node_id in former), 0)
@@ -163,18 +130,10 @@ def _flags(options: Options, quorate: bool) -> tuple[str, ...]:
     """In the order and the words of corosync-quorumtool."""
     given = {
         "2Node": options.two_node and not options.has_qdevice,
-        Message("Quorate"): quorate,
+        "Quorate": quorate,
         "WaitForAll": options.waits_for_all,
         "LastManStanding": options.last_man_standing,
         "AutoTieBreaker": bool(options.auto_tie_breaker),
         "Qdevice": options.has_qdevice,
     }
     return tuple(flag for flag, holds in given.items() if holds)
-
-
-def _votes(count: int) -> str:
-    return f"{count} vote" if count == 1 else f"{count} votes"
-
-
-def _names(node_ids: Sequence[int], votes: Mapping[int, int], names: Mapping[int, str]) -> str:
-    return ", ".join(f"{names.get(node_id, f'node {node_id}')} ({_votes(votes[node_id])})" for node_id in node_ids)

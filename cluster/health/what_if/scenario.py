@@ -1,6 +1,6 @@
-"""A supposition as it is typed, in the API and on the command line: `beta,gamma`, `alpha,beta/gamma`, `1,alpha:0`.
+"""Parses a scenario from the API or the command line: `beta,gamma`, `alpha,beta/gamma`, `1,alpha:0`.
 
-Every name and number is held against the configuration, so that a wrong one is told and not silently ignored.
+Unknown nodes and links are refused, not ignored.
 """
 
 from __future__ import annotations
@@ -9,15 +9,14 @@ from collections.abc import Collection, Iterable, Sequence
 
 from cluster.errors import InvalidInput
 from cluster.health.what_if.outcome import Scenario
+from cluster.message import Message
 from cluster.model import Node
-
-HEADLINE = "This cannot be supposed."
 
 
 def read(
     nodes: Sequence[Node], off: str = "", split: str = "", links: str = "", *, witness: bool = True, anew: bool = False
 ) -> Scenario:
-    """`witness`: it can be reached. Raises InvalidInput naming the fields."""
+    """`witness` is whether the QDevice is reachable. Raises InvalidInput with a reason for each field."""
     problems: dict[str, str] = {}
     known = {node.name for node in nodes}
     gone = frozenset(_words(off, ","))
@@ -26,14 +25,14 @@ def read(
     unknown = sorted(gone - known)
     if unknown:
         problems["off"] = _no_node(unknown)
-    strangers = sorted(frozenset().union(*groups) - known)
-    if strangers:
-        problems["split"] = _no_node(strangers)
+    unknown = sorted(frozenset().union(*groups) - known)
+    if unknown:
+        problems["split"] = _no_node(unknown)
     elif sum(map(len, groups)) != len(frozenset().union(*groups)):
-        problems["split"] = "a node stands in two groups"
+        problems["split"] = Message("a node is in two groups")
     links_off = _links(nodes, links, problems)
     if problems:
-        raise InvalidInput(HEADLINE, fields=problems)
+        raise InvalidInput(Message("The scenario is invalid."), fields=problems)
     return Scenario(gone, groups, links_off, not witness, anew)
 
 
@@ -44,7 +43,9 @@ def _links(nodes: Sequence[Node], text: str, problems: dict[str, str]) -> dict[s
     for word in _words(text, ","):
         name, _, number = word.rpartition(":")
         if not (number.isdecimal() and len(number) < 3 and (name, int(number)) in ends):
-            problems["links"] = f"{word} is neither a link's number nor a node's end of one, like alpha:0"
+            problems["links"] = Message(
+                "{link} is not a link number, or a node and link number like alpha:0", link=word
+            )
         else:
             found.setdefault(name, set()).add(int(number))
     return {name: frozenset(numbers) for name, numbers in found.items()}
@@ -55,4 +56,4 @@ def _words(text: str, between: str) -> Iterable[str]:
 
 
 def _no_node(names: Collection[str]) -> str:
-    return f"no node of this cluster has the name {', '.join(names)}"
+    return Message("no node of this cluster has the name {names}", names=", ".join(names))

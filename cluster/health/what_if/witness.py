@@ -1,8 +1,7 @@
-"""Whom a QDevice would give its vote to when nodes no longer see each other: as corosync-qnetd documents it.
+"""Predicts which partition gets the QDevice's vote, as corosync-qnetd documents it.
 
-Both its algorithms choose the side with the most nodes, and where two are alike the one with the tie breaker. They
-differ in how many votes the device has, which is the configuration's to say. Whether the store follows is another
-matter: it does not (docs/decisions/0012).
+Both algorithms choose the largest partition, and among equals the one with the tie breaker. The store's majority does
+not count this vote (docs/decisions/0012).
 """
 
 from __future__ import annotations
@@ -21,12 +20,12 @@ class Witness:
 
 
 def favoured(sides: Sequence[Collection[int]], witness: Witness) -> int | None:
-    """Which of the sides that it sees gets the vote, by its place; None where there is none."""
+    """The index of the partition that gets the vote, if any."""
     largest = max(map(len, sides), default=0)
-    alike = [place for place, side in enumerate(sides) if side and len(side) == largest]
-    if len(alike) < 2:
-        return alike[0] if alike else None
-    return next((place for place in alike if _tie_breaker(sides, witness) in sides[place]), _first(sides, alike))
+    tied = [index for index, side in enumerate(sides) if side and len(side) == largest]
+    if len(tied) < 2:
+        return tied[0] if tied else None
+    return next((index for index in tied if _tie_breaker(sides, witness) in sides[index]), _first(sides, tied))
 
 
 def _tie_breaker(sides: Sequence[Collection[int]], witness: Witness) -> int:
@@ -36,6 +35,6 @@ def _tie_breaker(sides: Sequence[Collection[int]], witness: Witness) -> int:
     return int(witness.tie_breaker) if witness.tie_breaker.isdecimal() else min(everyone)
 
 
-def _first(sides: Sequence[Collection[int]], alike: list[int]) -> int:
-    """Where the tie breaker is on none of the sides that are alike."""
-    return min(alike, key=lambda place: min(sides[place]))
+def _first(sides: Sequence[Collection[int]], tied: list[int]) -> int:
+    """The fallback when the tie breaker is in none of the largest partitions."""
+    return min(tied, key=lambda index: min(sides[index]))

@@ -1,1 +1,1 @@
-"""This node's part in alerts: noticing, agreeing who tells, and telling."""
+"""The alert service: evaluates conditions and delivers notifications."""

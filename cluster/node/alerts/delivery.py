@@ -1,7 +1,7 @@
-"""Carries one alert to one target: SMTP, or HTTP to a webhook, ntfy or Gotify; and says what the target answered.
+"""Sends one notification to one target: SMTP, a webhook, ntfy or Gotify. It blocks, so run it in a thread.
 
-Where a line may go is `cluster/node/outgoing/connection.py`. Nothing is redirected, every wait has a bound, and no
-answer is read beyond a few hundred bytes. It blocks: run it in a thread.
+`cluster/node/outgoing/connection.py` restricts the destinations. Redirects are not followed, and every wait and
+response is bounded.
 """
 
 from __future__ import annotations
@@ -18,9 +18,10 @@ from email.utils import format_datetime, localtime, make_msgid
 from typing import Any
 from urllib.parse import urlsplit
 
-from cluster.alerts.message import shortened
+from cluster.alerts.notification import shortened
 from cluster.alerts.settings import TEMPLATE, fill, recipients
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.node.outgoing.connection import TIMEOUT_S, Resolve, open_line
 
 ANSWER_BYTES_MAX = 300
@@ -28,42 +29,44 @@ NTFY_BYTES_MAX = 4096  # of a message; ntfy makes an attachment of a longer one,
 
 
 @dataclass(frozen=True, slots=True)
-class Told:
-    """What came of it; `answer` is in the target's own words where it said something. `refused` are recipients that a
-    mail server did not take while it took others."""
+class Delivery:
+    """`answer` quotes the target's response. `refused` are the recipients that a mail server rejected, if it accepted
+    others."""
 
     arrived: bool
     answer: str
     refused: tuple[str, ...] = ()
 
     def left(self, target: Section) -> Section | None:
-        """The target as it is to be tried again; None when it was told."""
+        """The target to retry, if any."""
         if self.refused:
             return replace(target, properties={**target.properties, "to": ",".join(self.refused)})
         return None if self.arrived else target
 
 
-def deliver(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve = socket.getaddrinfo) -> Told:
+def deliver(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve = socket.getaddrinfo) -> Delivery:
     """Never raises."""
     try:
-        carry = _smtp if target.kind == "smtp" else _http
-        return carry(target, secret, values, resolve)
+        send = _smtp if target.kind == "smtp" else _http
+        return send(target, secret, values, resolve)
     except smtplib.SMTPRecipientsRefused as error:
-        return Told(False, f"{target.properties['server']} refused {_refusals(error.recipients)}")
+        server, refused = target.properties["server"], _refusals(error.recipients)
+        return Delivery(False, Message("{server} refused {refused}", server=server, refused=refused))
     except smtplib.SMTPException as error:
-        return Told(False, f"The mail server refused: {_plain(str(error))}")
+        return Delivery(False, Message("The mail server refused: {reason}", reason=_plain(str(error))))
     except (OSError, ValueError, http.client.HTTPException) as error:
-        return Told(False, f"{target.name} cannot be reached: {_plain(str(error) or type(error).__name__)}")
+        reason = _plain(str(error) or type(error).__name__)
+        return Delivery(False, Message("{target} cannot be reached: {reason}", target=target.name, reason=reason))
 
 
-def _smtp(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve) -> Told:
+def _smtp(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve) -> Delivery:
     given, mode = target.properties, target.properties.get("mode", "starttls")
     port = int(given.get("port", {"tls": "465", "starttls": "587"}.get(mode, "25")))
     to, context = recipients(given["to"]), ssl.create_default_context()
     mail = EmailMessage()
     mail["Subject"], mail["From"], mail["To"] = values["title"], given["from"], ", ".join(to)
     mail["Date"], mail["Message-ID"] = format_datetime(localtime()), make_msgid(domain=given["from"].rpartition("@")[2])
-    mail["Auto-Submitted"] = "auto-generated"  # so that no holiday notice answers
+    mail["Auto-Submitted"] = "auto-generated"  # suppresses out-of-office replies
     mail.set_content(values["text"])
 
     def connect(host: str, port: int) -> socket.socket:
@@ -75,17 +78,22 @@ def _smtp(target: Section, secret: str, values: Mapping[str, str], resolve: Reso
         if given.get("username"):
             line.login(given["username"], secret)
         refused = line.send_message(mail, to_addrs=to)
-    took = f"{given['server']} accepted the mail for {', '.join(one for one in to if one not in refused)}"
-    return Told(True, f"{took}, and refused {_refusals(refused)}" if refused else f"{took}.", tuple(refused))
+    params = {"server": given["server"], "recipients": ", ".join(one for one in to if one not in refused)}
+    if not refused:
+        return Delivery(True, Message("{server} accepted the mail for {recipients}.", **params))
+    answer = Message(
+        "{server} accepted the mail for {recipients}, and refused {refused}", refused=_refusals(refused), **params
+    )
+    return Delivery(True, answer, tuple(refused))
 
 
 def _refusals(refused: Mapping[str, tuple[int, bytes]]) -> str:
-    said = (f"{who}: {code} {why.decode(errors='replace')}" for who, (code, why) in refused.items())
-    return _plain("; ".join(said))
+    replies = (f"{who}: {code} {why.decode(errors='replace')}" for who, (code, why) in refused.items())
+    return _plain("; ".join(replies))
 
 
 class _MailLine(smtplib.SMTP):
-    """Over a line of ours; STARTTLS asks for the certificate of the name."""
+    """SMTP over a restricted connection. STARTTLS verifies the certificate against `name`."""
 
     def __init__(self, name: str, port: int, connect: Callable[[str, int], socket.socket]) -> None:
         self._connect = connect
@@ -95,7 +103,7 @@ class _MailLine(smtplib.SMTP):
         return self._connect(host, port)
 
 
-def _http(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve) -> Told:
+def _http(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve) -> Delivery:
     parts = urlsplit(target.properties["url"])
     secure = ssl.create_default_context() if parts.scheme == "https" else None
     line = http.client.HTTPConnection(str(parts.hostname), parts.port or (443 if secure else 80))
@@ -108,7 +116,7 @@ def _http(target: Section, secret: str, values: Mapping[str, str], resolve: Reso
         line.request("POST", path, body, {"Host": parts.netloc, "Content-Type": "application/json", **headers})
         answer = line.getresponse()
         text = _plain(answer.read(ANSWER_BYTES_MAX).decode(errors="replace"))
-        return Told(200 <= answer.status < 300, f"{answer.status} {_plain(answer.reason)} {text}".strip())
+        return Delivery(200 <= answer.status < 300, f"{answer.status} {_plain(answer.reason)} {text}".strip())
     finally:
         line.close()
 

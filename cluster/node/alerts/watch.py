@@ -1,7 +1,5 @@
-"""This node's part in alerts: looks once a second, tells the others what it sees, and sends when it is the one to.
-
-What is wrong is decided in `cluster/alerts/conditions.py`, who sends in `dispatch.py`; a message is carried by
-`delivery.py`. What this node saw while it had no quorum is told once it has, and says that it is late.
+"""The alert service: evaluates the conditions every second, shares them with the other nodes, and sends the
+notifications if this node is the sender. The logic is in `cluster/alerts/`.
 """
 
 from __future__ import annotations
@@ -12,21 +10,21 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from typing import Any
 
 from cluster.alerts import conditions, settings
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Dispatcher, Mark
 from cluster.alerts.link_conditions import folded
-from cluster.alerts.message import Message, grouped
+from cluster.alerts.notification import Notification, grouped
 from cluster.alerts.quorum_outage import QuorumOutage
 from cluster.alerts.retries import Retries, Retry
-from cluster.control.request import as_plain
-from cluster.errors import Forbidden, InvalidInput, NotFound
+from cluster.control.alert_requests import AlertOverview
+from cluster.errors import Forbidden, InvalidInput, NotFound, wrong_field
 from cluster.events.recorded import Recorded
 from cluster.formats.sections import Section, parse, render
+from cluster.message import Message, clipped, joined
 from cluster.model import AlertState, ClusterState, TaskState
-from cluster.node.alerts.delivery import Told, deliver
+from cluster.node.alerts.delivery import Delivery, deliver
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.board import Board
@@ -37,15 +35,15 @@ from cluster.replica.tree import AnyOperation
 
 LOOK_EVERY_S = 1.0
 FACTS_EVERY_S = 60.0
-LATE_S = 120.0  # how long something that happened once is there to be told
-SAID_MAX = 100
+LATE_S = 120.0  # how long a one-time condition stays available for sending
+SHARED_MAX = 100
 
-_settings_of = lru_cache(maxsize=2)(settings.read)  # asked for with every look and every alert, and it rarely differs
+_settings_of = lru_cache(maxsize=2)(settings.read)  # read often, and rarely changed
 
 
 @dataclass(slots=True)
 class Passing:
-    """Something that is over and still to be told, until `until_s`."""
+    """A condition that has ended but can still be sent, until `until_s`."""
 
     condition: Condition
     until_s: float
@@ -115,8 +113,11 @@ class Alerting(NodeService):
     def task(self, state: TaskState) -> None:
         if state.end_time_s is None or state.status == "OK" or state.status.startswith("WARNINGS"):
             return
-        sentence = f"Task {state.type} {state.id} on {state.node} failed: {state.status}"
-        self._pass(Condition(f"task-failed/{state.upid}", "task-failed", state.node, sentence[:400], once=True))
+        name = f"{state.type} {state.id}".strip()
+        sentence = clipped(
+            Message("Task {task} on {node} failed: {status}", task=name, node=state.node, status=state.status), 400
+        )
+        self._pass(Condition(f"task-failed/{state.upid}", "task-failed", state.node, sentence, once=True))
 
     def look(self, now_s: float) -> None:
         state, current = self._state(), self.settings
@@ -150,13 +151,20 @@ class Alerting(NodeService):
     def _states(self, now_s: float) -> tuple[AlertState, ...]:
         kept, unsent = self.settings, self.dispatcher.unsent
         return tuple(
-            AlertState(one.condition.key, one.condition.kind, one.condition.node, one.condition.sentence, one.since_s,
-                       not unsent(one.condition.key), kept.is_silenced(one.condition, now_s))
+            AlertState(
+                one.condition.key,
+                one.condition.kind,
+                one.condition.node,
+                one.condition.sentence,
+                one.since_s,
+                not unsent(one.condition.key),
+                kept.is_silenced(one.condition, now_s),
+            )
             for one in self.dispatcher.current.values()
-        )  # fmt: skip
+        )
 
     def _pass(self, condition: Condition) -> None:
-        self._passing = [*self._passing, Passing(condition, time.time() + LATE_S)][-SAID_MAX:]
+        self._passing = [*self._passing, Passing(condition, time.time() + LATE_S)][-SHARED_MAX:]
 
     def _read_facts(self, now_s: float) -> conditions.Facts:
         usage = shutil.disk_usage(self._options.state_dir)
@@ -167,7 +175,7 @@ class Alerting(NodeService):
     # --- the other nodes --------------------------------------------------------------------------------------------
 
     def _say(self, own: bool = False, marks: tuple[Mark, ...] = ()) -> None:
-        self._multicast(encode(AlertsSaid(self._own[:SAID_MAX] if own else None, marks)))
+        self._multicast(encode(AlertsSaid(self._own[:SHARED_MAX] if own else None, marks)))
 
     def _say_marks(self) -> None:
         """Those that are new, in one message."""
@@ -179,59 +187,80 @@ class Alerting(NodeService):
         if node_id == self._local_store.replica.node_id:
             return
         if said.conditions is not None:
-            self._said[node_id] = tuple(one for one in said.conditions[:SAID_MAX] if one.kind in conditions.KINDS)
+            self._said[node_id] = tuple(one for one in said.conditions[:SHARED_MAX] if one.kind in conditions.KINDS)
         self.dispatcher.hear(said.marks)
 
     # --- sending ----------------------------------------------------------------------------------------------------
 
-    async def _send(self, message: Message) -> None:
+    async def _send(self, notification: Notification) -> None:
         targets = tuple(one for one in self.settings.targets if not one.is_on("disable"))
-        told, left = await self._tell(message, targets)
-        arrived, now_s = any(one.arrived for one in told) or not targets, time.time()
-        ended = [self.dispatcher.done(send, arrived, now_s) for send in message.sends]
+        results, left = await self._deliver_all(notification, targets)
+        arrived, now_s = any(one.arrived for one in results) or not targets, time.time()
+        ended = [self.dispatcher.done(send, arrived, now_s) for send in notification.sends]
         if arrived and left:
-            self._retries.add(Retry(message, left), now_s)
+            self._retries.add(Retry(notification, left), now_s)
         self._say_marks()
         if any(ended) or left:
-            where = (
-                f"sent to {len(targets) - len(left)} of {len(targets)} targets"
-                if targets
-                else "no notification targets"
+            where = Message("no notification targets")
+            if targets:
+                where = Message(
+                    "sent to {count} of {total} targets", count=len(targets) - len(left), total=len(targets)
+                )
+            self._record(
+                notification, f"alert-{notification.word}" if any(ended) else "alert-failed", where, targets, results
             )
-            self._record(message, f"alert-{message.word}" if any(ended) else "alert-failed", where, targets, told)
 
     async def _send_again(self, retry: Retry) -> None:
-        """To those whom the others were told without."""
-        told, left = await self._tell(retry.message, retry.targets)
+        results, left = await self._deliver_all(retry.notification, retry.targets)
         if not left:
-            self._record(retry.message, f"alert-{retry.message.word}", "sent after a retry", retry.targets, told)
+            self._record(
+                retry.notification,
+                f"alert-{retry.notification.word}",
+                Message("sent after a retry"),
+                retry.targets,
+                results,
+            )
         elif not self._retries.add(replace(retry, targets=left), time.time()):
-            self._record(retry.message, "alert-failed", "retries exhausted", retry.targets, told)
+            self._record(retry.notification, "alert-failed", Message("retries exhausted"), retry.targets, results)
 
-    async def _tell(self, message: Message, targets: tuple[Section, ...]) -> tuple[list[Told], tuple[Section, ...]]:
-        """What each said, and whom of them there is still to tell."""
-        told = await asyncio.gather(*(self.deliver(one, self._values(message)) for one in targets))
-        left = (one.left(target) for target, one in zip(targets, told, strict=True))
-        return told, tuple(target for target in left if target is not None)
+    async def _deliver_all(
+        self, notification: Notification, targets: tuple[Section, ...]
+    ) -> tuple[list[Delivery], tuple[Section, ...]]:
+        """The results, and the targets to retry."""
+        results = await asyncio.gather(*(self.deliver(one, self._values(notification)) for one in targets))
+        left = (one.left(target) for target, one in zip(targets, results, strict=True))
+        return results, tuple(target for target in left if target is not None)
 
-    def _record(self, message: Message, code: str, where: str, targets: tuple[Section, ...], told: list[Told]) -> None:
-        failed = [f"{target.name}: {one.answer}" for target, one in zip(targets, told, strict=True) if one.left(target)]
-        problem = f" {'; '.join(failed)}" if failed else ""
-        sentence = f"{message.title}: {message.told} ({where}){problem}"[:400]
-        self._record_event(Recorded("alert", code, message.first.key[:400], sentence))
+    def _record(
+        self, notification: Notification, code: str, where: str, targets: tuple[Section, ...], results: list[Delivery]
+    ) -> None:
+        failures = (
+            Message("{target}: {answer}", target=target.name, answer=result.answer)
+            for target, result in zip(targets, results, strict=True)
+            if result.left(target)
+        )
+        sentence = clipped(joined([notification.outcome(where), joined(failures, "; ")]), 400)
+        self._record_event(Recorded("alert", code, notification.first.key[:400], sentence))
 
-    async def deliver(self, target: Section, values: dict[str, str]) -> Told:
+    async def deliver(self, target: Section, values: dict[str, str]) -> Delivery:
         return await asyncio.to_thread(deliver, target, self._secret(target), values)
 
-    def _values(self, message: Message) -> dict[str, str]:
-        one, state = message.first, self._state()
+    def _values(self, notification: Notification) -> dict[str, str]:
+        one, state = notification.first, self._state()
         name = state.name if state is not None else ""
-        title = f"[{name or one.node}] {message.title}"
-        return {"title": title, "text": message.text, "kind": one.kind, "node": one.node, "cluster": name,
-                "word": message.word, "link": self._page()}  # fmt: skip
+        title = f"[{name or one.node}] {notification.title}"
+        return {
+            "title": title,
+            "text": notification.text,
+            "kind": one.kind,
+            "node": one.node,
+            "cluster": name,
+            "word": notification.word,
+            "link": self._page(),
+        }
 
     def _page(self) -> str:
-        """Where this node's site shows alerts."""
+        """The URL of this node's Alerts page."""
         address, port = self._options.address, self._options.port
         return f"https://{f'[{address}]' if ':' in address else address}:{port}/datacenter/alerts"
 
@@ -244,35 +273,35 @@ class Alerting(NodeService):
 
     # --- asked ------------------------------------------------------------------------------------------------------
 
-    def shown(self) -> dict[str, Any]:
-        listed = [
+    def overview(self) -> AlertOverview:
+        listed: list[dict[str, str | bool]] = [
             {"type": one.kind, "id": one.name, **one.properties, "secret": bool(self._secret(one))}
             for one in self.settings.sections
         ]
-        return {"leads": self.leads, "current": as_plain(self._states(time.time())), "settings": listed}
+        return {"leads": self.leads, "current": list(self._states(time.time())), "settings": listed}
 
-    async def test(self, kind: str, name: str) -> Told:
+    async def test(self, kind: str, name: str) -> Delivery:
         """Raises NotFound."""
         target = self.settings.find(kind, name) if kind in settings.TARGETS else None
         if target is None:
-            raise NotFound("There is no such target.")
+            raise NotFound(Message("There is no such target."))
         text = f"This is a test notification for the target {name}, sent by {self._options.name}."
         values = dict.fromkeys(settings.VALUES, "") | {"title": "Test notification", "text": text, "word": "test"}
         return await self.deliver(target, values)
 
     async def change(self, section: Section | None, kind: str, name: str, secret: str | None, user: str) -> None:
-        """Put a section in the place of the one with this name; None takes it away. Raises InvalidInput, NotFound."""
+        """Creates or replaces a setting; None deletes it. Raises InvalidInput, NotFound."""
         if section is not None:
             settings.check(section)
             if section.is_on("local") and user != "root@pam":
-                raise Forbidden("Only root@pam may let a target be on this host or its link.")
+                raise Forbidden(Message("Only root@pam can allow loopback and link-local addresses for a target."))
         tree = self._local_store.tree
         kept = parse(tree.read(settings.PATH) or b"").sections
         others = [one for one in kept if (one.kind, one.name) != (kind, name)]
         if section is None and len(others) == len(kept):
-            raise NotFound("There is no such alert setting.")
+            raise NotFound(Message("There is no such alert setting."))
         if len(others) >= settings.SECTIONS_MAX:
-            raise InvalidInput(f"There are {settings.SECTIONS_MAX} settings of alerts, and no room for more.")
+            raise InvalidInput(Message("The limit of {count} alert settings is reached.", count=settings.SECTIONS_MAX))
         work: list[AnyOperation] = [Write(settings.PATH, render([*others, *([section] if section else [])]))]
         if kind in settings.TARGETS and (secret is not None or section is None):
             hidden = [
@@ -282,9 +311,7 @@ class Alerting(NodeService):
             ]
             if secret and section is not None:
                 if not secret.isprintable() or secret != secret.strip() or len(secret) > 500:
-                    raise InvalidInput(
-                        "This secret cannot be kept.", fields={"secret": "one line, at most 500 characters"}
-                    )
+                    raise wrong_field("secret", Message("must be one line of at most {count} characters", count=500))
                 hidden.append(Section(kind, name, {"secret": secret}))
             work += [Mkdir("priv", parents=True), Write(settings.SECRETS, render(hidden))]
         await self._local_store.driver.propose(work, user=user, door="api")

@@ -1,7 +1,6 @@
-"""Where a node keeps its own events between lives of its daemon: two bounded text files, one event a line.
+"""Stores a node's own events across restarts: two rotated files, with one JSON event on each line.
 
-The newer file becomes the older one when it is full. It may be lost or end in half a line; what can be read is read,
-and nothing waits for the disk.
+Writes are not synced, so a file may be lost or end in a partial line, which is skipped.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ class EventFile:
         return [event for path in (self._older, self._newer) for event in _read(path)]
 
     def append(self, events: Sequence[Recorded]) -> None:
-        """Never raises: a node that cannot write this down goes on."""
+        """Never raises: the node keeps running without the file."""
         try:
             self._folder.mkdir(mode=0o750, parents=True, exist_ok=True)
             descriptor = os.open(self._newer, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW, 0o640)
@@ -42,7 +41,7 @@ class EventFile:
             if size > FILE_BYTES_MAX:
                 self._newer.replace(self._older)
         except OSError as error:
-            log.warning("Events are not written down: %s.", error.strerror)
+            log.warning("Cannot write the event log: %s.", error.strerror)
 
 
 def _read(path: Path) -> list[Recorded]:
@@ -55,7 +54,7 @@ def _read(path: Path) -> list[Recorded]:
         try:
             event = codec.unpack_json(line, Recorded)
         except (msgspec.DecodeError, ValueError):
-            continue  # half a line, from when the power went
+            continue  # a partial line after a power failure
         if is_sound(event):
             found.append(event)
     return found

@@ -1,19 +1,17 @@
-"""The event recorder of a daemon, put together: its own recorder, what the others recorded, and the one time line.
-
-What is decided is decided in `cluster/events/`; here is only who is asked and who is told.
-"""
+"""The event service: this node's recorder, the events of the other nodes, and the timeline of all of them."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import Any
 
 from cluster.control import peer
-from cluster.control.event_requests import ClusterEvents
-from cluster.errors import InvalidInput, PeerError
-from cluster.events import partings, timeline
+from cluster.control.event_requests import ClusterEvents, NodeView, Timeline
+from cluster.errors import PeerError, wrong_field
+from cluster.events import timeline
+from cluster.events.partitions import partitions
 from cluster.events.recorded import KINDS, Recorded
+from cluster.message import Message
 from cluster.model import ClusterState, NodeState, TaskState
 from cluster.node.events import peer_events
 from cluster.node.events.recorder import KEPT, Recorder
@@ -26,7 +24,6 @@ from cluster.node.store.local_store import LocalStore
 from cluster.replica.effects import Committed
 
 CONNECT_S = 0.8
-ANSWER_BYTES_MAX = 4 << 20
 FORMS = ("", "csv", "json")
 
 
@@ -85,57 +82,52 @@ class EventTimeline(NodeService):
     # --- asking -----------------------------------------------------------------------------------------------------
 
     async def _ask(self, node_id: int, body: bytes) -> bytes:
-        said = self._board.card(node_id).announcement
-        if said is None:
-            raise PeerError("This node has not heard yet where it is reached.")
+        announcement = self._board.card(node_id).announcement
+        if announcement is None:
+            raise PeerError(Message("The node has not announced its address yet."))
         return await peer.fetch(
-            said.address, said.port, said.fingerprint, self._local_store.replica.node_id, self._corosync_key(),
-            body, path=peer.EVENTS_PATH, deadline_s=peer_events.ASK_S, size_max=ANSWER_BYTES_MAX, connect_s=CONNECT_S,
-        )  # fmt: skip
+            announcement.address,
+            announcement.port,
+            announcement.fingerprint,
+            self._local_store.replica.node_id,
+            self._corosync_key(),
+            body,
+            path=peer.EVENTS_PATH,
+            deadline_s=peer_events.ASK_S,
+            size_max=peer_events.ANSWER_BYTES_MAX,
+            connect_s=CONNECT_S,
+        )
 
-    async def events(self, asked: ClusterEvents) -> dict[str, Any]:
+    async def events(self, request: ClusterEvents) -> Timeline:
         """Raises InvalidInput."""
-        _check(asked)
+        if unknown := sorted(set(request.kinds).difference(KINDS)):
+            raise wrong_field("kind", f"there is no kind {unknown[0][:40]!r}; use one of {', '.join(KINDS)}")
+        if request.form not in FORMS:
+            raise wrong_field("form", "must be csv or json")
         state = self._publisher.state
         nodes = state.nodes if state is not None else ()
         await self.others.refresh(nodes)
-        own = self._name
-        views = {own: tuple(self.recorder.events)}
+        views = {self._name: tuple(self.recorder.events)}
         views |= {node.name: tuple(self.others.of(node.name).events) for node in nodes if not node.local}
         placed = timeline.place(views)
+        limit = min(request.limit, KEPT)
         chosen = timeline.Chosen(
-            frozenset(asked.kinds), frozenset(asked.nodes), asked.since_s, asked.until_s, min(asked.limit, KEPT)
+            frozenset(request.kinds), frozenset(request.nodes), request.since_s, request.until_s, limit
         )
-        events = timeline.rows(placed, chosen)
-        whole = {
-            "now_s": time.time(),
-            "nodes": [self._standing(node) for node in nodes],
-            "events": events,
-            "partings": [_plain(one) for one in partings.partings(placed)[:20]],
-        }
-        if asked.form:
-            return {"text": timeline.as_csv(events) if asked.form == "csv" else timeline.as_json(whole)}
-        return whole
+        result = Timeline(
+            now_s=time.time(),
+            nodes=[self._view(node) for node in nodes],
+            events=timeline.rows(placed, chosen),
+            partings=partitions(placed)[:20],
+        )
+        if request.form:
+            text = timeline.as_csv(result["events"]) if request.form == "csv" else timeline.as_json(result)
+            return {**result, "events": [], "text": text}
+        return result
 
-    def _standing(self, node: NodeState) -> dict[str, Any]:
+    def _view(self, node: NodeState) -> NodeView:
         if node.local:
-            return {"name": node.name, "online": True, "known": True, "since_s": None, "reason": ""}
-        fellow = self.others.of(node.name)
-        since_s = None if fellow.answers else fellow.heard_s or node.since_s
-        online = bool(node.online)
-        return {"name": node.name, "online": online, "known": fellow.answers, "since_s": since_s,
-                "reason": fellow.reason}  # fmt: skip
-
-
-def _check(asked: ClusterEvents) -> None:
-    unknown = sorted(set(asked.kinds) - KINDS.keys())
-    if unknown:
-        reason = f"there is no kind {unknown[0][:40]!r}; there are {', '.join(KINDS)}"
-        raise InvalidInput("These events cannot be shown.", fields={"kind": reason})
-    if asked.form not in FORMS:
-        raise InvalidInput("These events cannot be shown.", fields={"form": "csv or json"})
-
-
-def _plain(one: partings.Parting) -> dict[str, Any]:
-    parts = [{"nodes": list(part.nodes), "quorate": part.quorate} for part in one.parts]
-    return {"from_s": one.from_s, "to_s": one.to_s, "parts": parts}
+            return NodeView(name=node.name, online=True, known=True, since_s=None, reason="")
+        log = self.others.of(node.name)
+        since_s = None if log.answers else log.heard_s or node.since_s
+        return NodeView(name=node.name, online=bool(node.online), known=log.answers, since_s=since_s, reason=log.reason)

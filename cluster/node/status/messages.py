@@ -14,6 +14,7 @@ import msgspec
 from cluster import codec
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Mark
+from cluster.engine.base import MESSAGE_SIZE_MAX
 from cluster.model import LinkState, MachineState, StorageState, TotemState, WitnessSeen
 from cluster.node.checks.host_messages import HostChecksRequest, HostReport
 from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
@@ -200,7 +201,7 @@ _decoder: msgspec.msgpack.Decoder[AnyMessage] = msgspec.msgpack.Decoder(AnyMessa
 
 
 def encode(message: AnyMessage) -> bytes:
-    return codec.pack_msgpack(message)
+    return codec.pack_msgpack(message, MESSAGE_SIZE_MAX)
 
 
 def messages(payload: bytes) -> Iterator[AnyMessage]:

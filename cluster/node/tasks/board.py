@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from cluster.errors import InvalidInput
+from cluster.message import clipped
 from cluster.model import TaskState
 from cluster.node.status.messages import Working, WorkingTask, encode
 from cluster.node.tasks.task_runner import TaskLines, state_of
@@ -76,7 +77,7 @@ class TaskBoard:
 
     def _own(self) -> tuple[WorkingTask, ...]:
         return tuple(
-            WorkingTask(task.upid, task.end_time_s, task.status[:STATUS_CHARACTERS_MAX])
+            WorkingTask(task.upid, task.end_time_s, clipped(task.status, STATUS_CHARACTERS_MAX))
             for task in self._tasks.list(TASKS_PER_NODE_MAX)
         )
 
@@ -88,4 +89,4 @@ def _state(said: WorkingTask) -> TaskState | None:
         return None
     if said.end_time_s is None:
         return state
-    return replace(state, end_time_s=said.end_time_s, status=said.status[:STATUS_CHARACTERS_MAX], progress=1.0)
+    return replace(state, end_time_s=said.end_time_s, status=clipped(said.status, STATUS_CHARACTERS_MAX), progress=1.0)

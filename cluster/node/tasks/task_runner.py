@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from cluster.errors import Busy, NotFound, QuireError, Unavailable
+from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.lifecycle import NodeService
 from cluster.node.signals import Signal
@@ -111,7 +112,7 @@ class TaskRunner(NodeService):
         """Raises NotFound."""
         state = self._running.get(upid) or self._finished.get(upid)
         if state is None:
-            raise NotFound("There is no such task on this node.")
+            raise NotFound(Message("There is no such task on this node."))
         return state
 
     def log(self, upid: str, start: int = 0, limit: int = 50) -> tuple[int, tuple[tuple[int, str], ...]]:
@@ -127,7 +128,7 @@ class TaskRunner(NodeService):
     def start(self, type_: str, id_: str, user: str, work: Callable[[TaskContext], Awaitable[None]]) -> str:
         """Begin a task and return its UPID. Raises Busy, Unavailable (the log cannot be written)."""
         if len(self._running) >= RUNNING_MAX:
-            raise Busy("Too many tasks are running on this node. Wait for one to end.")
+            raise Busy(Message("Too many tasks are running on this node. Wait for one to end."))
         upid = self._new_upid(type_, id_, user)
         self._files.append(upid, [])
         self._running[str(upid)] = state_of(upid)

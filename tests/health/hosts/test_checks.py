@@ -9,7 +9,8 @@ from cluster.health.findings import Finding
 from cluster.health.hosts.checks import check_host, check_simulated, compare_hosts
 from cluster.health.hosts.facts import FilterTable, GuestSupport, HostFacts, Kvm, Platform, Watchdog
 from cluster.health.hosts.findings import merge
-from datacenter.language.translation import is_known, translate
+from datacenter.language.translation import translate
+from tests.translatable import is_translatable
 
 HEALTHY = HostFacts("alpha", "10.0.0.1", ("10.0.0.1",))
 DROP = ":FORWARD DROP [0:0]\n"
@@ -132,4 +133,4 @@ def test_every_message_is_translated():
     found += [each for other in (INTEL, AMD) for each in compare_hosts({"alpha": INTEL, "beta": other})]
     texts = {text for each in found for text in (each.sentence, each.why, each.advice) if text}
     with translation.override("de"):
-        assert sorted(text for text in texts if not is_known(text) or translate(text) == text) == []
+        assert sorted(text for text in texts if not is_translatable(text) or translate(text) == text) == []

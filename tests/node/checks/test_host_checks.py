@@ -8,10 +8,10 @@ from cluster.control.check_requests import CheckNode
 from cluster.node.checks import host_checks
 from datacenter import gateway
 from datacenter.access import tickets
-from datacenter.language.translation import is_known
 from tests.datacenter.reader import Reader
 from tests.node.alone import alone
 from tests.node.simulation.test_simulated_cluster import shows, simulated
+from tests.translatable import is_translatable
 
 pytestmark = pytest.mark.slow
 
@@ -47,5 +47,5 @@ async def test_older_and_silent_nodes_are_noted_and_the_local_checks_still_run(t
     notes = {each["node"]: each for each in found if each["code"] == "host-checks"}
     assert "runs Quire 0.2.0. Upgrade it" in notes["beta"]["sentence"]
     assert "did not respond in time" in notes["gamma"]["sentence"]
-    assert all(each["severity"] == "info" and is_known(each["sentence"]) for each in notes.values())
+    assert all(each["severity"] == "info" and is_translatable(each["sentence"]) for each in notes.values())
     assert [each["node"] for each in found if each["code"] == "kvm"] == ["alpha"]

@@ -12,7 +12,7 @@ from cluster.control.event_requests import ClusterEvents
 from cluster.control.status_requests import Status
 from cluster.engine import wire, wire_frames
 from cluster.errors import QuireError
-from cluster.events.partings import SHORTEST_S
+from cluster.events.partitions import SHORTEST_S
 from tests.membership.test_killed_daemon import Node, wait_until
 from tests.node.trio import NAMES, SOON_S, trio, write
 

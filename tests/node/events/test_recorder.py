@@ -119,7 +119,7 @@ class Other:
         return self.peer_events.hear("beta", self.events[-1].number)
 
     async def ask(self, node_id: int, body: bytes) -> bytes:
-        self.asked.append(msgspec.msgpack.decode(body, type=peer_events.Asked).after)
+        self.asked.append(msgspec.msgpack.decode(body, type=peer_events.EventsRequest).after)
         if self.silent:
             await asyncio.sleep(60)
         if not self.reachable:

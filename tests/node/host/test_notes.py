@@ -11,7 +11,7 @@ from cluster.health.summary import health
 from cluster.model import ClusterState
 from cluster.node.host import notes as host_notes
 from cluster.node.host.notes import HostNotes
-from datacenter.language.translation import read
+from tests.translatable import is_translatable
 
 MOUNT = Path("/etc/pve")
 
@@ -64,7 +64,4 @@ async def test_a_machine_that_lost_an_address_of_its_links_says_so() -> None:
 def test_pages_know_the_sentences(note: host_notes.HostNote) -> None:
     told = health(ClusterState("alpha", host_notes=(note,)), 0.0)
     for text in (told.word, told.sentence):
-        while text:
-            found = read(text)
-            assert found is not None, text
-            text = text[found[2] :].lstrip()
+        assert is_translatable(text), text

@@ -1,7 +1,4 @@
-"""What is sent of alerts that are due in the same moment: one message for each kind of trouble. Pure.
-
-How a message is carried is `cluster/node/alerts/delivery.py`; when an alert is due, `dispatch.py`.
-"""
+"""Groups the alerts that are due together into one notification for each kind. Pure."""
 
 from __future__ import annotations
 
@@ -12,13 +9,14 @@ from dataclasses import dataclass
 from cluster.alerts.condition import Condition
 from cluster.alerts.conditions import KINDS
 from cluster.alerts.dispatch import Send
+from cluster.message import Message, joined
 
-TOLD_MAX = 20  # sentences of a message
+LINES_MAX = 20
 
 
 @dataclass(frozen=True, slots=True)
-class Message:
-    """Alerts of one kind that are all new, or all over."""
+class Notification:
+    """Alerts of one kind that are all raised or all resolved."""
 
     sends: tuple[Send, ...]
 
@@ -33,32 +31,33 @@ class Message:
     @property
     def title(self) -> str:
         words = KINDS.get(self.first.kind, self.first.kind)
-        return words if self.word == "raised" else f"Resolved: {words}"
+        return words if self.word == "raised" else Message("Resolved: {kind}", kind=words)
 
     @property
     def text(self) -> str:
-        """A line each, up to a number that can be read."""
-        lines = [send.condition.sentence for send in self.sends[:TOLD_MAX]]
+        lines = [send.condition.sentence for send in self.sends[:LINES_MAX]]
         more = len(self.sends) - len(lines)
         return "\n".join([*lines, f"And {more} more."] if more else lines)
 
+    def outcome(self, delivery: str) -> str:
+        """The line for the alert history."""
+        return Message("{title}: {text} ({delivery})", title=self.title, text=self.summary, delivery=delivery)
+
     @property
-    def told(self) -> str:
-        """The first of them in a line."""
+    def summary(self) -> str:
         more = len(self.sends) - 1
-        return f"{self.first.sentence} And {more} more." if more else self.first.sentence
+        return joined([self.first.sentence, Message("And {count} more.", count=more) if more else ""])
 
 
-def grouped(due: Iterable[Send]) -> list[Message]:
-    """In the order in which their first came."""
+def grouped(due: Iterable[Send]) -> list[Notification]:
     found: dict[tuple[str, str], list[Send]] = defaultdict(list)
     for send in due:
         found[send.word, send.condition.kind].append(send)
-    return [Message(tuple(sends)) for sends in found.values()]
+    return [Notification(tuple(sends)) for sends in found.values()]
 
 
 def shortened(text: str, link: str, bytes_max: int) -> bytes:
-    """Whole lines of it as far as they fit, and where the rest is."""
+    """As many whole lines as fit, and a link to the rest."""
     whole = text.encode()
     if len(whole) <= bytes_max:
         return whole

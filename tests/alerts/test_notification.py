@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Send
-from cluster.alerts.message import TOLD_MAX, grouped
+from cluster.alerts.notification import LINES_MAX, grouped
 
 
 def due(kind: str, node: str, word: str = "raised") -> Send:
@@ -13,7 +13,7 @@ def due(kind: str, node: str, word: str = "raised") -> Send:
 
 def test_one_alert_is_a_message_with_its_sentence() -> None:
     (message,) = grouped([due("disk", "beta")])
-    assert (message.title, message.text, message.told) == ("Disk failing or full", "beta has it.", "beta has it.")
+    assert (message.title, message.text, message.summary) == ("Disk failing or full", "beta has it.", "beta has it.")
 
 
 def test_alerts_of_one_kind_are_one_message_and_those_that_are_over_another() -> None:
@@ -23,10 +23,10 @@ def test_alerts_of_one_kind_are_one_message_and_those_that_are_over_another() ->
         ("Clock skew", "beta has it."),
         ("Resolved: Disk failing or full", "alpha has it."),
     ]
-    assert told[0].told == "beta has it. And 1 more."
+    assert told[0].summary == "beta has it. And 1 more."
 
 
 def test_a_message_has_no_more_lines_than_can_be_read() -> None:
-    (message,) = grouped([due("latency", f"n{number:02}") for number in range(TOLD_MAX + 12)])
-    assert len(message.text.splitlines()) == TOLD_MAX + 1
+    (message,) = grouped([due("latency", f"n{number:02}") for number in range(LINES_MAX + 12)])
+    assert len(message.text.splitlines()) == LINES_MAX + 1
     assert message.text.endswith("And 12 more.")

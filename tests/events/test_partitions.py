@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cluster.events.causes import Placed
-from cluster.events.partings import Part, partings
+from cluster.events.partitions import partitions
 from cluster.events.recorded import Recorded
 
 ALL = ("alpha", "beta", "gamma")
@@ -23,38 +23,38 @@ MINORITY = [sees("gamma", 10.2, ("gamma",), False)]
 
 
 def test_a_split_is_told_with_who_was_where_and_who_had_quorum() -> None:
-    (one,) = partings([*TOGETHER, *PAIR, *MINORITY])
-    assert (one.from_s, one.to_s) == (10.2, None)
-    assert one.parts == (Part(("alpha", "beta"), True), Part(("gamma",), False))
+    (one,) = partitions([*TOGETHER, *PAIR, *MINORITY])
+    assert (one["from_s"], one["to_s"]) == (10.2, None)
+    assert one["parts"] == [{"nodes": ["alpha", "beta"], "quorate": True}, {"nodes": ["gamma"], "quorate": False}]
 
 
 def test_it_ends_when_they_see_each_other_again() -> None:
     healed = [sees(name, 20 + place / 10, ALL) for place, name in enumerate(ALL)]
-    (one,) = partings([*TOGETHER, *PAIR, *MINORITY, *healed])
-    assert one.to_s == 20.1  # beta was the last of the pair to see gamma
+    (one,) = partitions([*TOGETHER, *PAIR, *MINORITY, *healed])
+    assert one["to_s"] == 20.1  # beta was the last of the pair to see gamma
 
 
 def test_a_node_that_died_saw_them_to_the_end_and_was_in_no_part() -> None:
-    assert partings([*TOGETHER, *PAIR]) == ()
-    assert partings([*TOGETHER, *PAIR, *MINORITY, ended("gamma", 10.3)]) == ()
+    assert partitions([*TOGETHER, *PAIR]) == []
+    assert partitions([*TOGETHER, *PAIR, *MINORITY, ended("gamma", 10.3)]) == []
 
 
 def test_a_node_that_begins_has_seen_nobody_yet() -> None:
-    assert partings([*TOGETHER, *PAIR, ended("gamma", 12, "started-unclean")]) == ()
+    assert partitions([*TOGETHER, *PAIR, ended("gamma", 12, "started-unclean")]) == []
 
 
 def test_one_that_was_told_in_short_pieces_is_no_shorter_for_it() -> None:
     """Members and quorum change a moment apart, which makes pieces of one time of parts."""
     apart = [sees("alpha", 10, ("alpha", "beta")), sees("beta", 10, ("alpha", "beta")), sees("gamma", 10, ("gamma",))]
     healed = [sees(name, 10.7, ALL) for name in ALL]
-    (one,) = partings([*TOGETHER, *apart, sees("gamma", 10.3, ("gamma",), False), *healed])
-    assert (one.from_s, one.to_s) == (10, 10.7)
-    assert one.parts == (Part(("alpha", "beta"), True), Part(("gamma",), False))
+    (one,) = partitions([*TOGETHER, *apart, sees("gamma", 10.3, ("gamma",), False), *healed])
+    assert (one["from_s"], one["to_s"]) == (10, 10.7)
+    assert one["parts"] == [{"nodes": ["alpha", "beta"], "quorate": True}, {"nodes": ["gamma"], "quorate": False}]
 
 
 def test_what_is_over_in_a_moment_is_none() -> None:
     healed = [sees(name, 10.6, ALL) for name in ALL]
-    assert partings([*TOGETHER, *PAIR, *MINORITY, *healed]) == ()
+    assert partitions([*TOGETHER, *PAIR, *MINORITY, *healed]) == []
 
 
 def test_the_newest_comes_first() -> None:
@@ -64,6 +64,6 @@ def test_the_newest_comes_first() -> None:
         sees("beta", 30, ("beta", "gamma")),
         sees("gamma", 30, ("beta", "gamma")),
     ]
-    first, second = partings([*TOGETHER, *PAIR, *MINORITY, *healed, *again])
-    assert (first.from_s, second.from_s) == (30, 10.2)
-    assert first.parts == (Part(("alpha",), False), Part(("beta", "gamma"), True))
+    first, second = partitions([*TOGETHER, *PAIR, *MINORITY, *healed, *again])
+    assert (first["from_s"], second["from_s"]) == (30, 10.2)
+    assert first["parts"] == [{"nodes": ["alpha"], "quorate": False}, {"nodes": ["beta", "gamma"], "quorate": True}]

@@ -1,0 +1,1 @@
+"""The failure simulator's handler. The logic is in `cluster/health/what_if/`."""
