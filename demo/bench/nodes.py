@@ -77,7 +77,10 @@ class Nodes:
 
     def ticks(self) -> Counter[str]:
         """What `daemon`, `corosync` and `etcd` have used of the processors so far, on all nodes together."""
-        used = Counter(daemon=sum(used_ticks(node.pid) for node in self.visit.nodes.values()))
+        # A killed node is a zombie for a while: its ticks would be in one reading and missing from the next.
+        used = Counter(
+            daemon=sum(used_ticks(each.pid) for each in self.visit.nodes.values() if processes.alive(each.pid))
+        )
         for name in NAMES:
             for pid, command in self.lab.processes(name).items():
                 used.update({one: used_ticks(pid) for one in ("corosync", "etcd") if command.startswith(one)})
