@@ -14,6 +14,7 @@ from typing import NoReturn
 
 from cluster.errors import InvalidInput
 from cluster.formats.addresses import unbracketed
+from cluster.message import Message
 from cluster.model import LINKS_MAX, Link
 
 CLUSTER_NAME_MAX = 15  # characters
@@ -32,30 +33,36 @@ _NUMBER_LAST = re.compile(r"[0-9]+|0[xX][0-9a-fA-F]*")
 
 
 def node_name(value: object, field: str = "node") -> str:
-    return _name(value, field, NODE_NAME_MAX, "A node name")
+    return _name(value, field, NODE_NAME_MAX, Message("A node name"))
 
 
 def cluster_name(value: object, field: str = "clustername") -> str:
-    return _name(value, field, CLUSTER_NAME_MAX, "A cluster name")
+    return _name(value, field, CLUSTER_NAME_MAX, Message("A cluster name"))
 
 
 def node_id(value: object, field: str = "nodeid") -> int:
-    return _whole_number(value, field, 1, NODE_ID_MAX, "The node id")
+    return _whole_number(value, field, 1, NODE_ID_MAX, Message("The node id"))
 
 
 def votes(value: object, field: str = "votes", *, minimum: int = 0) -> int:
-    return _whole_number(value, field, minimum, VOTES_MAX, "The number of votes")
+    return _whole_number(value, field, minimum, VOTES_MAX, Message("The number of votes"))
 
 
 def token_coefficient(value: object, field: str = "token-coefficient") -> int:
-    return _whole_number(value, field, 0, TOKEN_COEFFICIENT_MAX_MS, "The token coefficient")
+    return _whole_number(value, field, 0, TOKEN_COEFFICIENT_MAX_MS, Message("The token coefficient"))
+
+
+def link_priority(value: object, field: str) -> int:
+    return _whole_number(value, field, 0, LINK_PRIORITY_MAX, Message("The link priority"))
 
 
 def fingerprint(value: object, field: str = "fingerprint") -> str:
     """A SHA-256 certificate fingerprint: 32 hexadecimal pairs joined by colons, returned in upper case."""
     text = _text(value, field, "The fingerprint")
     if not _FINGERPRINT.fullmatch(text):
-        _refuse(field, "The fingerprint must be 32 hexadecimal pairs joined by colons, as Join Information shows it.")
+        _refuse(
+            field, Message("The fingerprint must be 32 hexadecimal pairs joined by colons, as in the join information.")
+        )
     return text.upper()
 
 
@@ -67,9 +74,9 @@ def link_address(value: object, field: str = "link0", *, allow_loopback: bool = 
     """
     text = unbracketed(_text(value, field, "The address"))
     if not text:
-        _refuse(field, "An address is needed.")
+        _refuse(field, Message("An address is required."))
     if "%" in text:
-        _refuse(field, "An address with a zone id (%) means something else on every node; give an address without one.")
+        _refuse(field, Message("A zone ID (%) differs from node to node. Enter an address without one."))
     try:
         address = ipaddress.ip_address(text)
     except ValueError:
@@ -91,12 +98,12 @@ def link_string(number: int, value: object, field: str | None = None, *, allow_l
         if key not in ("address", "priority"):
             _refuse(field, "A link is written as address=ADDRESS,priority=NUMBER.")
         if key in parts:
-            _refuse(field, f"A link has one {key}; this one has two.")
+            _refuse(field, f"The link sets {key} twice.")
         parts[key] = rest
     address = link_address(parts.get("address", ""), field, allow_loopback=allow_loopback)
     if "priority" not in parts:
         return Link(number, address)
-    return Link(number, address, _whole_number(parts["priority"], field, 0, LINK_PRIORITY_MAX, "The link priority"))
+    return Link(number, address, link_priority(parts["priority"], field))
 
 
 def links(values: Mapping[int, str], *, allow_loopback: bool = False) -> tuple[Link, ...]:
@@ -108,7 +115,14 @@ def links(values: Mapping[int, str], *, allow_loopback: bool = False) -> tuple[L
             _refuse(field, f"Links are numbered 0 to {LINKS_MAX - 1}.")
         link = link_string(number, values[number], field, allow_loopback=allow_loopback)
         if link.address in found:
-            _refuse(field, f"{link.address} is already the address of link {found[link.address].number}.")
+            _refuse(
+                field,
+                Message(
+                    "{address} is already the address of link {number}.",
+                    address=link.address,
+                    number=found[link.address].number,
+                ),
+            )
         found[link.address] = link
     return tuple(found.values())
 
@@ -117,7 +131,14 @@ def check_distinct(name: str, others: Iterable[str], field: str = "node") -> Non
     """Refuses a node's name that is another's but for capital letters, which mean nothing to DNS."""
     similar = next((one for one in others if one != name and one.lower() == name.lower()), None)
     if similar is not None:
-        _refuse(field, f"{similar} is a node of the cluster. Names that differ in capital letters only are one in DNS.")
+        _refuse(
+            field,
+            Message(
+                "The cluster already has a node {similar}. Names that differ only in capital letters are "
+                "the same in DNS.",
+                similar=similar,
+            ),
+        )
 
 
 def is_literal(address: str) -> bool:
@@ -144,11 +165,11 @@ def _canonical(address: str) -> str:
 def _name(value: object, field: str, length_max: int, what: str) -> str:
     text = _text(value, field, what)
     if not text:
-        _refuse(field, f"{what} is needed.")
+        _refuse(field, Message("{what} is required.", what=what))
     if len(text) > length_max:
-        _refuse(field, f"{what} has at most {length_max} characters.")
+        _refuse(field, Message("{what} has at most {length_max} characters.", what=what, length_max=length_max))
     if not _NAME.fullmatch(text):
-        _refuse(field, f"{what} consists of letters a-z, digits and inner hyphens.")
+        _refuse(field, Message("{what} consists of letters a-z, digits and inner hyphens.", what=what))
     return text
 
 
@@ -156,30 +177,39 @@ def _host_name(text: str, field: str, allow_loopback: bool) -> str:
     labels = text.split(".")
     plausible = len(text) <= 253 and all(_HOST_LABEL.fullmatch(label) for label in labels)
     if not plausible or _NUMBER_LAST.fullmatch(labels[-1]):  # resolvers read 10.1 and 0x7f000001 as IPv4 addresses
-        _refuse(field, "This is neither an IP address nor a host name.")
+        _refuse(field, Message("This is neither an IP address nor a host name."))
     if labels[-1].lower() in ("localhost", "localdomain") and not allow_loopback:
-        _refuse(field, "Other nodes cannot reach a loopback address; choose an address of a network they share.")
+        _refuse(field, Message("Other nodes cannot reach a loopback address. Choose an address on a shared network."))
     return text
 
 
 def _check_address(address: ipaddress.IPv4Address | ipaddress.IPv6Address, field: str, allow_loopback: bool) -> None:
     if isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped is not None:
-        _refuse(field, "Write an IPv4 address in its own form, not wrapped in IPv6.")
+        _refuse(field, Message("Enter a plain IPv4 address, not an IPv4-mapped IPv6 address."))
     if address.is_loopback and not allow_loopback:
-        _refuse(field, "Other nodes cannot reach a loopback address; choose an address of a network they share.")
+        _refuse(field, Message("Other nodes cannot reach a loopback address. Choose an address on a shared network."))
     if address.is_unspecified or address in ipaddress.ip_network("0.0.0.0/8"):
-        _refuse(field, f"{address} means no particular address; choose one of this node's own.")
+        _refuse(
+            field, Message("{address} is an unspecified address. Choose one of this node's addresses.", address=address)
+        )
     if address.is_multicast or address == ipaddress.ip_address("255.255.255.255"):
-        _refuse(field, f"{address} is a multicast or broadcast address; choose one of this node's own.")
+        _refuse(
+            field,
+            Message(
+                "{address} is a multicast or broadcast address. Choose one of this node's addresses.", address=address
+            ),
+        )
     if isinstance(address, ipaddress.IPv6Address) and address.is_link_local:
-        _refuse(field, "An IPv6 link-local address cannot be used without a zone id; choose another address.")
+        _refuse(field, Message("An IPv6 link-local address cannot be used. Choose another address."))
 
 
 def _whole_number(value: object, field: str, least: int, most: int, what: str) -> int:
     if isinstance(value, str) and _DIGITS.fullmatch(value):
         value = int(value)
     if not isinstance(value, int) or isinstance(value, bool) or not least <= value <= most:
-        _refuse(field, f"{what} must be a whole number from {least} to {most}.")
+        _refuse(
+            field, Message("{what} must be a whole number from {least} to {most}.", what=what, least=least, most=most)
+        )
     return value
 
 

@@ -72,12 +72,12 @@ class QdeviceService:
                 await self._certutil("-m", Path(folder, "node.p12"))
             (self._folder / MARK).write_text(mark, encoding="utf-8")
         except OSError as error:
-            raise Unavailable(f"The witness's certificate cannot be kept: {error.strerror}.") from error
+            raise Unavailable(f"The QDevice's certificate cannot be saved: {error.strerror}.") from error
 
     async def _certutil(self, what: str, file: Path) -> None:
         status, said = await run(["corosync-qdevice-net-certutil", what, "-c", str(file)], COMMAND_S)
         if status != 0:
-            raise Unavailable(f"The witness's certificate cannot be kept: {said.strip()[-200:]}")
+            raise Unavailable(f"The QDevice's certificate cannot be saved: {said.strip()[-200:]}")
 
     def remove(self) -> None:
         """What has our mark; by hand made things stay."""
@@ -130,7 +130,7 @@ class QdeviceService:
                     os.kill(pid, how)
             await self._wait_until_gone()
         if self._pid() is not None:
-            raise Unavailable("corosync-qdevice does not end, although it was killed")
+            raise Unavailable("corosync-qdevice is still running after it was killed")
 
     async def _wait_until_gone(self) -> None:
         loop = asyncio.get_running_loop()

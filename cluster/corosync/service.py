@@ -93,7 +93,7 @@ class CorosyncService:
                     os.kill(pid, how)
             await self._wait_until_gone(patience_s)
         if (pid := self._running_pid()) is not None:
-            raise Unavailable(f"corosync (process {pid}) does not end, although it was killed")
+            raise Unavailable(f"corosync (process {pid}) is still running after it was killed")
 
     async def reload(self) -> None:
         """Make the corosync of every member read its corosync.conf again."""
@@ -166,9 +166,9 @@ class CorosyncService:
         while not await answers():
             if self._child is not None and (status := self._child.poll()) is not None:
                 self._child = None
-                raise _Ended(f"corosync ended at once, with status {status}: {self._last_words()}")
+                raise _Ended(f"corosync exited immediately with status {status}: {self._last_words()}")
             if self._child is None and self._running_pid() is None:
-                raise _Ended(f"corosync ended before it answered: {self._last_words()}")
+                raise _Ended(f"corosync exited before it responded: {self._last_words()}")
             if loop.time() > deadline_s:
                 await self._give_up()
                 raise Unavailable(f"corosync does not answer after {START_TIMEOUT_S:g} s: {self._last_words()}")
@@ -195,7 +195,7 @@ class CorosyncService:
                 file.seek(self._log_start)
                 return quoted(file.read(LOG_SIZE_MAX).decode(errors="replace")) or "it said nothing"
         except OSError:
-            return "what it said is in its own log"
+            return "see the corosync log"
 
 
 # --- small questions --------------------------------------------------------------------------------------------------

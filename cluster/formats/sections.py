@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 
 from cluster.formats.section_keys import BOOLEANS, is_typed, value_of
 from cluster.formats.text import read_text
+from cluster.message import Message
 
 _HEAD = re.compile(r"([a-zA-Z][a-zA-Z0-9_-]*)\s*:\s*(\S+)(?:\s+(?:#.*)?)?")
 _PUNCTUATED = re.compile(r"([\w-]+)(?:\s*[:=]|(?=#))\s*(.*)")
@@ -67,7 +68,7 @@ class Note:
     sentence: str
 
     def __str__(self) -> str:
-        return f"Line {self.line} {self.sentence}"
+        return Message("Line {line} {sentence}", line=self.line, sentence=self.sentence)
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +83,7 @@ def parse(data: bytes) -> SectionFile:
     """Never fails."""
     source = read_text(data, code_page="cp1252")
     found: dict[tuple[str, str], Section] = {}
-    notes = [Note(number, "has bytes that are not UTF-8 text.") for number in source.damaged]
+    notes = [Note(number, Message("has bytes that are not UTF-8 text.")) for number in source.damaged]
     current: Section | None = None
     for number, line in enumerate(source.lines, 1):
         if not line.strip() or line.lstrip().startswith("#"):
@@ -90,16 +91,20 @@ def parse(data: bytes) -> SectionFile:
         if head := _HEAD.fullmatch(line):
             current = Section(head[1].lower(), head[2])
             if found.pop((current.kind, current.name), None) is not None:
-                notes.append(Note(number, f"defines {current.name} again; the last definition is used."))
+                notes.append(
+                    Note(number, Message("defines {name} again; the last definition is used.", name=current.name))
+                )
             found[current.kind, current.name] = current
         elif current is not None and line[0].isspace():
             key, value = read_property(current.kind, line)
             if current.properties.setdefault(key, value) != value:
-                notes.append(Note(number, f"sets {key} again; the first value is used."))
+                notes.append(Note(number, Message("sets {key} again; the first value is used.", key=key)))
             elif key in BOOLEANS and not is_boolean(value):
-                notes.append(Note(number, f"has an invalid value for {key}, which is read as 0. Use 0 or 1."))
+                notes.append(
+                    Note(number, Message("has an invalid value for {key}, which is read as 0. Use 0 or 1.", key=key))
+                )
         else:
-            notes.append(Note(number, "is neither `type: name` nor an indented `key value`, and is ignored."))
+            notes.append(Note(number, Message("is neither `type: name` nor an indented `key value`, and is ignored.")))
             if not line[0].isspace():
                 current = None
     return SectionFile(list(found.values()), sorted(notes, key=lambda note: note.line))

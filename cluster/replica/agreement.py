@@ -1,7 +1,6 @@
-"""How the members of a view come to one epoch and one history: COLLECTING, PROMISING, FETCHING, INSTALLING.
+"""How the members of a view agree on an epoch and a history: COLLECTING, PROMISING, FETCHING, INSTALLING.
 
-The first half of the replicated state machine; the second, writing, is `replica.py`, which also has the table of what
-is heard when. What is chosen from the States is `sync.py`, the same on every member.
+This is the first half of the state machine; `replica.py` adds writing. `sync.py` chooses the history.
 """
 
 from __future__ import annotations
@@ -69,11 +68,11 @@ class Agreement:
             return True
         return any(node_id in one.votes for one in machine.electorates())
 
-    def _say_state(self, now: list[Effect]) -> None:
+    def _send_state(self, now: list[Effect]) -> None:
         """Say where we stand, once, and only what is on disk."""
-        if self.work.state_said or self._persisted < self._ticket:
+        if self.work.state_sent or self._persisted < self._ticket:
             return
-        self.work.state_said = True
+        self.work.state_sent = True
         log, claimed = self.machine.log, self.claimed
         electorates = tuple(one for one in self.machine.electorates() if one.since <= claimed.index)
         state = State(
@@ -81,7 +80,7 @@ class Agreement:
         )
         now.append(Multicast(encode(state)))
 
-    def _let_go_of_what_is_not_claimed(self, now: list[Effect]) -> None:
+    def _drop_unclaimed(self, now: list[Effect]) -> None:
         """On disk too, before anything is claimed: a node that starts again could not tell those entries any more."""
         log, claimed = self.machine.log, self.claimed
         if log.last.index > claimed.index:
@@ -98,16 +97,16 @@ class Agreement:
         log = self.machine.log
         return log.point_at(max(self.sure_index, log.commit.index))
 
-    def _hear_state(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_state(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         assert isinstance(message, State)
         self.work.states[sender] = message
         if len(self.work.states) == len(self.work.members):
             self._choose(now)
 
-    def _hear_proceed(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_proceed(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         self._choose(now)
 
-    def _hear_late_state(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_late_state(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         """Somebody who was silent speaks after all: perhaps now there is a majority."""
         assert isinstance(message, State)
         if sender not in self.work.states:
@@ -130,7 +129,7 @@ class Agreement:
             self.work.promise_ticket = self._persist(PromiseRecord(self.promised), now)
             self._become(Phase.PROMISING, AGREEING)
 
-    def _hear_promise(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_promise(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         assert isinstance(message, Promise) and self.work.choice is not None
         if message.epoch != self.work.epoch:
             return
@@ -158,13 +157,13 @@ class Agreement:
         if self.phase is not Phase.FETCHING or choice is None or event.epoch != choice.epoch:
             return
         if not fits(event, choice.want, choice.epoch, () if self.blank else log.points()):
-            self._refuse_history("a history that does not fit", choice, now)
+            self._refuse_history("a history that does not match", choice, now)
         elif event.snapshot is not None:
             dropped = log.after(log.commit.index)
             try:
                 self.machine.adopt(event.snapshot, event.entries)
             except StoreRefusal as refusal:
-                self._refuse_history(f"a store that is not whole ({refusal.message})", choice, now)
+                self._refuse_history(f"an inconsistent store ({refusal.message})", choice, now)
                 return
             now.append(Expose((), whole=True))
             self._install(event.snapshot.point.index, event.snapshot, event.entries, dropped, now)
@@ -173,7 +172,7 @@ class Agreement:
             self._install(event.common.index, None, event.entries, dropped, now)
 
     def _refuse_history(self, what: str, choice: Choice, now: list[Effect]) -> None:
-        now.append(Alarm(f"Node {choice.source} sent {what}; asking again."))
+        now.append(Alarm(f"Node {choice.source} sent {what}; retrying."))
         now.append(SetTimer(f"fetch {choice.epoch}", FETCH_RETRY_MS))
 
     def _on_fetch_failed(self, event: FetchFailed, now: list[Effect]) -> None:
@@ -213,7 +212,7 @@ class Agreement:
         if self.phase is Phase.READ_ONLY:
             now.append(Multicast(encode(Gone(self.work.session, event.node_id))))
 
-    def _hear_gone(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_gone(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         assert isinstance(message, Gone)
         self._choose(now, message.node_id)
 

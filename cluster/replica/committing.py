@@ -1,9 +1,7 @@
-"""What this node has on disk it says; what a majority says is committed. Between proposing and the replica as a whole.
+"""Acknowledges the entries on this node's disk, and commits those that a majority has acknowledged.
 
-What its own disk has a node counts at once: by the time its own Ack came back, nothing about it could have changed. The
-others are told at once where their commit may hang on it, and once in every epoch, so that they know who is up to date;
-what everybody can commit without it is told a little later, together with what follows. What a majority is, and which
-entries it commits, is `machine.py` and `electorate.py`.
+A node counts its own disk immediately. It sends an Ack immediately if a commit may depend on it, and once per epoch to
+show that it is up to date. Other Acks are delayed and batched.
 """
 
 from __future__ import annotations
@@ -30,32 +28,32 @@ class Committing(Proposing):
         if work.held == before:
             return
         work.acked[self.node_id] = work.held.index
-        if work.held.index > self.machine.log.commit.index or not work.said_index:
-            self._say_ack(now)
+        if work.held.index > self.machine.log.commit.index or not work.sent_index:
+            self._send_ack(now)
         elif not work.ack_waits:
             work.ack_waits = True
             now.append(SetTimer(self._ack_timer(), ACK_LATER_MS))
 
-    def _say_ack(self, now: list[Effect]) -> None:
+    def _send_ack(self, now: list[Effect]) -> None:
         work, held = self.work, self.work.held
-        work.said_index = held.index
+        work.sent_index = held.index
         now.append(Multicast(encode(Ack(work.session, work.epoch, held.index, held.hash[:MARK_BYTES]))))
 
     def _on_ack_timer(self, now: list[Effect]) -> None:
         work, self.work.ack_waits = self.work, False
-        if work.held.index > work.said_index:
-            self._say_ack(now)
+        if work.held.index > work.sent_index:
+            self._send_ack(now)
 
     def _ack_timer(self) -> str:
         return f"ack {self.work.view.hex()}"
 
-    def _hear_ack(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_ack(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         assert isinstance(message, Ack)
         if message.epoch != self.work.epoch:
             return
         writing = self.phase in (Phase.INSTALLED, Phase.ACTIVE)
         if writing and not self._agrees(message):
-            now.append(Alarm(f"Node {sender} holds something else than this node at index {message.index}."))
+            now.append(Alarm(f"Node {sender} has a different log entry at index {message.index}."))
             return
         self.work.acked[sender] = max(self.work.acked.get(sender, 0), message.index)
         if sender == self.node_id:

@@ -1,18 +1,18 @@
-"""Everything a replica can ask of the world, and the order in which it must become true.
+"""The outputs of a replica.
 
-The driver performs the effects of one step in the order they are listed, and this is the contract it keeps:
+The driver performs the effects of one step in the order they are listed, and guarantees:
 
-1. `Persist` effects reach the disk in the order of their tickets. `Persisted(t)` is told only when everything up to
+1. `Persist` effects reach the disk in the order of their tickets. `Persisted(t)` is reported only when everything up to
    ticket t would survive a power cut. The replica itself holds back what must wait for it (an `Ack`, a `Promise`).
 2. `Keep` effects reach the disk after every `Persist` before them. They need no flush of their own: what they hold can
    be worked out again from the log.
 3. `Multicast` effects are handed to the engine in order.
-4. `Reply` is told to the asker as soon as it is listed: what it promises is already on a majority of disks.
+4. `Reply` is delivered immediately: the change is already on a majority of disks.
 5. `Expose` comes after the tree has changed; readers may see the new state from then on.
-6. `ReadReady` is told after every `Expose` listed before it, as soon as it is listed.
+6. `ReadReady` is delivered immediately, after every earlier `Expose`.
 7. `Fetch`, `SetTimer`, `Resign` and `Alarm` may be done at any time after the step.
 
-Effects and events are msgspec's structs: a frozen dataclass takes ten times as long to make, and a write makes dozens.
+Effects and events are msgspec structs: a write creates dozens, and a frozen dataclass is ten times slower to create.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Whose votes count, and what a majority of them is. Arithmetic only: no messages, no state.
+"""Vote arithmetic: who votes, and what a majority is.
 
-The voters are the nodes of the committed nodelist that have completed their first synchronisation: a newcomer learns
-before it votes. A change of voters needs a majority of the old *and* of the new, and changes one node at a time; where
-the one that goes was declared gone for good, half of the old is enough (docs/decisions has the reasons).
+The voters are the nodes of the committed nodelist that have completed their first synchronization. A change affects
+one voter at a time, and needs a majority of both the old and the new voters. Half of the old is enough if the
+departing node was declared permanently lost (docs/decisions has the reasons).
 """
 
 from __future__ import annotations

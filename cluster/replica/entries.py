@@ -1,7 +1,6 @@
-"""The tree's maps: every entry by inode and by name, the guests among them, and how a refused command is taken back.
+"""The tree's indexes by inode, name and guest ID, and the rollback of a refused command.
 
-Entries are frozen and replaced, so taking back means putting the old ones where they were. It keeps the maps agreeing
-with each other and knows nothing of commands; `tree.py` decides what may be put where.
+Entries are immutable, so a rollback puts the old ones back. `tree.py` decides which changes are allowed.
 """
 
 from __future__ import annotations
@@ -134,7 +133,7 @@ class Entries:
     def _put(self, entry: Entry) -> None:
         old = self.entries.get(entry.inode)
         if old is None and len(self.entries) >= ENTRIES_MAX:
-            raise refuse(errno.ENOSPC, f"the store holds {ENTRIES_MAX} entries, no more fit")
+            raise refuse(errno.ENOSPC, f"the store is full ({ENTRIES_MAX} entries)")
         self._before.setdefault(entry.inode, old)
         if old is not None:
             self._unlist_guest(old)

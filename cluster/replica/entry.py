@@ -1,7 +1,4 @@
-"""One file or directory of the tree, what a command did to it, the limits, and which names are names.
-
-Values only: what holds them together is `entries.py`, what changes them is `tree.py`.
-"""
+"""A file or directory of the tree, the result of a command, the size limits, and name validation."""
 
 from __future__ import annotations
 
@@ -65,7 +62,7 @@ def parts_of(path: str) -> list[str]:
     parts = [part for part in path.split("/") if part]
     for part in parts:
         if part in (".", "..") or "\0" in part:
-            raise refuse(errno.EINVAL, f"{path!r} has a component that cannot be a name")
+            raise refuse(errno.EINVAL, f"{path!r} has an invalid component")
         try:
             length = len(part.encode())
         except UnicodeEncodeError:

@@ -1,4 +1,4 @@
-"""Everything that can happen to a replica, as values. The driver makes them; `replica.py` answers with effects."""
+"""The inputs of a replica. The driver creates them, and `replica.py` responds with effects."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Guests by their configuration files: which path is one, and the rule that an id belongs to one guest alone.
+"""Recognizes guest configs by path: `nodes/<node>/<qemu-server, lxc or legacy openvz>/<id>.conf`.
 
-`nodes/<node>/qemu-server/<id>.conf` is a virtual machine, `lxc` a container, `openvz` one of old. Two nodes that both
-had a guest 100 would each start it, on the same disks; so the tree refuses the second. A move is a rename.
+Two nodes with the same guest would both start it on the same disks, so the tree refuses a duplicate ID. A guest moves
+by a rename.
 """
 
 from __future__ import annotations

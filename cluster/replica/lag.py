@@ -1,7 +1,4 @@
-"""Who among the members has not confirmed for long what it was sent, and how many bytes that is. Arithmetic only.
-
-Time is handed in. What is done about a member that lags is `lagging.py`.
-"""
+"""Measures which members are late with their acknowledgements, and by how many bytes. `lagging.py` acts on it."""
 
 from __future__ import annotations
 

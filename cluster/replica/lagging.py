@@ -1,11 +1,11 @@
-"""Members that do not keep up: shown as lagging, and past a backlog asked to leave and be brought up to date.
+"""Reports members that lag, and makes them resynchronize once their backlog is too large.
 
-The engine gives no back-pressure to a fast sender: what a slow member has not read yet piles up on its side. How late a
-member is, is `lag.py`; the proposer's own window is `proposals.py`.
+The engine gives a fast sender no back-pressure, so unread messages pile up on a slow member.
 """
 
 from __future__ import annotations
 
+from cluster.message import Message
 from cluster.replica.committing import Committing
 from cluster.replica.effects import Effect, Multicast
 from cluster.replica.events import Looked
@@ -32,13 +32,17 @@ class Lagging(Committing):
         if self.node_id != min(node_id for node_id in (self.node_id, *others) if node_id not in late):
             return  # one asks, the lowest of those who keep up
         for one in self.behind:
-            if one.bytes > BACKLOG_BYTES_MAX and one.node_id not in work.told_to_start_again:
-                work.told_to_start_again.add(one.node_id)
+            if one.bytes > BACKLOG_BYTES_MAX and one.node_id not in work.restarted:
+                work.restarted.add(one.node_id)
                 now.append(Multicast(encode(StartAgain(work.session, work.epoch, one.node_id))))
 
-    def _hear_start_again(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_start_again(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         assert isinstance(message, StartAgain)
         if message.epoch == self.work.epoch and message.node_id == self.node_id:
             self._resign(
-                f"This node is more than {BACKLOG_BYTES_MAX >> 20} MiB behind the others, and starts again.", now
+                Message(
+                    "This node is more than {size} MiB behind the others and is resynchronizing.",
+                    size=BACKLOG_BYTES_MAX >> 20,
+                ),
+                now,
             )

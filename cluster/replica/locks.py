@@ -1,9 +1,8 @@
-"""Lock directories: an entry `priv/lock/<name>` that is a directory is a lock, held by the node that made it.
+"""Locks: a directory `priv/lock/<name>` is a lock, held by the node that created it until it is removed.
 
-Making it takes the lock, removing it releases it, and only the node that wrote it last may refresh its time. Its inode,
-the store's version when it was taken, is the *fencing token*: it rises from holder to holder and a refresh leaves it.
-When a lock is too old is for somebody with a clock to say (`cluster/node/store/lock_ages.py`); here it is gone only
-when an ordered operation names the very version that was too old.
+Only the holder may refresh its time. Its inode is the fencing token, which increases from holder to holder and
+survives a refresh. `cluster/node/store/lock_ages.py` decides when a lock has expired; the lock is then removed by an
+ordered operation that names the expired version.
 """
 
 from __future__ import annotations

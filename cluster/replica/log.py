@@ -1,7 +1,6 @@
-"""The log of a replica: entries chained by hash, split into what is committed and the suffix that is not yet.
+"""A replica's hash-chained log. Only the uncommitted suffix is in memory.
 
-Only the uncommitted suffix is held in memory; committed entries live on disk and in the tree. Invariants: indexes are
-gap-free; each entry's hash covers all before it; the suffix begins right after `commit`.
+Invariants: indexes have no gaps, each hash covers all earlier entries, and the suffix starts right after `commit`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
-"""The part of a replica that is the same in every phase: the tree, the log, commits, outcomes, replies.
+"""The replicated state: the tree, the log and the outcomes of requests. It is independent of views and phases.
 
-`replica.py` decides when entries may be appended and counted; this turns a committed entry into a changed tree, an
-answered request and an effect. It knows nothing of views, promises or epochs' beginnings.
+It applies committed entries and answers their requests; `replica.py` decides when entries are appended and counted.
 """
 
 from __future__ import annotations

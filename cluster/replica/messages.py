@@ -1,7 +1,6 @@
-"""What replicas say to each other in the `config` group: versioned, encoded and decoded here and nowhere else.
+"""The messages between replicas in the `config` group: a version byte, then a tagged msgpack array.
 
-One byte of version, then a tagged msgpack array. A later version may add fields at the end of a message: an older node
-ignores them. Who sent a message is what the engine says, never what the message says.
+A later version may append fields, which older nodes ignore. The sender's identity comes from the engine alone.
 """
 
 from __future__ import annotations
@@ -135,7 +134,7 @@ def encode(message: AnyMessage) -> bytes:
 def decode(data: bytes) -> AnyMessage:
     """Raises `InvalidInput` for anything that is not a message of a version this node speaks."""
     if data[:1] != _VERSION_BYTE:
-        raise InvalidInput(f"a message of version {data[:1].hex() or 'none'} is not understood here")
+        raise InvalidInput(f"a message of unsupported version {data[:1].hex() or 'none'}")
     try:
         return _decoder.decode(data[1:])
     except (msgspec.DecodeError, ValueError, RecursionError) as error:

@@ -1,8 +1,6 @@
-"""What can be asked of the configuration tree, and the bodies a log entry can carry.
+"""The operations on the tree, and the bodies of log entries. The operations of a `Command` are one transaction.
 
-An operation names paths and says what to do; `tree.py` does it or refuses. Several operations in one `Command` are a
-transaction: all or nothing. Encoding is msgpack arrays with a tag, so that a later version may add fields at the end.
-This module knows nothing of order, votes or disks.
+They are encoded as tagged msgpack arrays, so that a later version may append fields.
 """
 
 from __future__ import annotations

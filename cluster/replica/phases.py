@@ -1,4 +1,4 @@
-"""Where a replica is in its work: its phase, and everything it knows of the view it is in. Values, no decisions."""
+"""A replica's phase, and its state within one view."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Phase(enum.Enum):
 class Work:
     """What is going on in one view; a new view begins with a new one. `position` is the index of the last entry of the
     order in this epoch, which on a node that took a snapshot may be behind the log's end; `held` is how far its log is
-    on disk, `said_index` how far it said so; `acked` is node id → index, of this node and of the others as they said;
+    on disk, `sent_index` how far it said so; `acked` is node id → index, of this node and of the others as they said;
     `asked` is the change of the electorate this node asked for last; `own_index` is where its newest message ends in
     the order; `gathers` while what it is asked waits for that message to be committed."""
 
@@ -37,10 +37,10 @@ class Work:
     ring_sequence: int = 0
     members: tuple[int, ...] = ()
     states: dict[int, State] = field(default_factory=dict)
-    state_said: bool = False
+    state_sent: bool = False
     choice: Choice | None = None
     promise_ticket: int = 0
-    promise_said: bool = False
+    promise_sent: bool = False
     promises: set[int] = field(default_factory=set)
     install_ticket: int = 0
     position: int = 0
@@ -49,13 +49,13 @@ class Work:
     unacked: list[tuple[int, Point]] = field(default_factory=list)
     acked: dict[int, int] = field(default_factory=dict)
     held: Point = FIRST
-    said_index: int = 0
+    sent_index: int = 0
     ack_waits: bool = False
     asked: ElectorateChange | None = None
     own_index: int = 0
     gathers: bool = False
     lag: Lag = field(default_factory=Lag)
-    told_to_start_again: set[int] = field(default_factory=set)
+    restarted: set[int] = field(default_factory=set)
     parts: dict[int, bytes] = field(default_factory=dict)
 
     @property

@@ -1,13 +1,14 @@
-"""What this node has asked for and not yet been answered: the proposer's window.
+"""The proposer's window: this node's requests that have no outcome yet.
 
-Bounded in commands and bytes, because the engine itself gives no back-pressure to a fast sender. A few messages are in
-flight at a time; what is asked meanwhile travels together in the next one. Nothing here knows of views or votes.
+It is bounded in commands and bytes, because the engine gives a fast sender no back-pressure. Requests that arrive
+while messages are in flight are batched into the next one.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
+from cluster.message import Message
 from cluster.replica.effects import NotDone, Reply, Unknown
 
 COMMANDS_MAX = 64
@@ -69,7 +70,9 @@ class Proposals:
     def not_done(self, request_id: str, code: str, message: str, errno: int = 0) -> Reply:
         """The answer to a request that cannot be taken on: failed, unless an earlier try of it may still happen."""
         if request_id in self._uncertain:
-            return Reply(request_id, Unknown(f"An earlier try may still happen. {message}"))
+            return Reply(
+                request_id, Unknown(Message("An earlier attempt may still take effect. {reason}", reason=message))
+            )
         return Reply(request_id, NotDone(code, message, errno))
 
     def fill_a_message(self) -> bool:

@@ -1,10 +1,7 @@
-"""Taking on what this node is asked to change, and sending it: the proposer's side of writing (`replica.py`).
+"""Accepts this node's changes and sends them, within the limits of `proposals.py`.
 
-While a message of its own is not committed, a node gathers what it is asked for the next one: every message costs each
-node a flush and an Ack, whatever it carries. Nothing is gathered for longer than GATHER_MS, so slow links and disks
-have several messages under way.
-
-How much may wait at a time is `proposals.py`. What comes of a change is told when it is committed (`machine.py`).
+Every message costs each node a flush and an Ack, so changes are batched while the node's last message is uncommitted.
+A batch waits at most GATHER_MS, which keeps several messages in flight on slow links and disks.
 """
 
 from __future__ import annotations
@@ -34,7 +31,7 @@ class Proposing(Reading):
         if known is not None:
             return outcome_of(known)
         under_way = request_id in self.machine.proposals.pending
-        return Unknown("The change is under way on this node.") if under_way else None
+        return Unknown("The change is in progress on this node.") if under_way else None
 
     def _on_proposed(self, event: Proposed, now: list[Effect]) -> None:
         proposals = self.machine.proposals
@@ -44,7 +41,9 @@ class Proposing(Reading):
         elif event.request_id in proposals.pending:
             return
         elif len(event.body) > COMMAND_BYTES_MAX:
-            now.append(Reply(event.request_id, Refused(errno.EFBIG, f"One change may have {COMMAND_BYTES_MAX} bytes.")))
+            now.append(
+                Reply(event.request_id, Refused(errno.EFBIG, f"A change is limited to {COMMAND_BYTES_MAX} bytes."))
+            )
         elif not may_come_from(event.body, self.node_id):
             now.append(Reply(event.request_id, Refused(errno.EINVAL, "The change is malformed.")))
         elif self.phase is Phase.FAILED:
@@ -56,7 +55,9 @@ class Proposing(Reading):
                 )
             )
         elif not proposals.accepts(event.body):
-            now.append(proposals.not_done(event.request_id, "busy", "Too many changes are waiting on this node."))
+            now.append(
+                proposals.not_done(event.request_id, "busy", Message("Too many changes are waiting on this node."))
+            )
         else:
             proposals.add(event.request_id, event.body)
             self._send_proposals(now)
@@ -64,9 +65,14 @@ class Proposing(Reading):
     def _on_expired(self, event: Expired, now: list[Effect]) -> None:
         pending = self.machine.proposals.give_up(event.request_id)
         if pending is not None and pending.ever_sent:
-            now.append(Reply(event.request_id, Unknown("The nodes have not confirmed the change in time.")))
+            now.append(Reply(event.request_id, Unknown(Message("The nodes have not confirmed the change in time."))))
         elif pending is not None:
-            now.append(Reply(event.request_id, NotDone("no-quorum", f"The change was not sent: {self.reason}")))
+            now.append(
+                Reply(
+                    event.request_id,
+                    NotDone("no-quorum", Message("The change was not sent: {reason}", reason=self.reason)),
+                )
+            )
 
     def _send_proposals(self, now: list[Effect]) -> None:
         work, proposals = self.work, self.machine.proposals

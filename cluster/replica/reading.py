@@ -1,14 +1,13 @@
-"""Reading what is certainly the newest: between agreeing on an epoch (`agreement.py`) and writing in it (`replica.py`).
+"""Linearizable reads, without disk access. docs/decisions/0022 has the full argument.
 
-A node with readers asks all members, once for all who wait: are you still in this epoch (`Barrier`)? Each that writes
-answers `Confirm` with how far its log is on disk. Once a majority of the votes has answered and this
-node has committed that far, its state holds everything that anybody was told is kept before the question: a majority
-that said so has a member in common with the majority that answered, and a later epoch needs a promise of one of them.
-Nothing goes to disk. docs/decisions/0022 has the argument in full.
+A node sends one `Barrier` for all its waiting reads, and each member that is still in the epoch responds with `Confirm`
+and its persisted index. Once a majority has responded and this node has committed that far, it has every write that
+was acknowledged earlier: any two majorities overlap, and a later epoch needs a promise from one of these members.
 """
 
 from __future__ import annotations
 
+from cluster.message import Message
 from cluster.replica import electorate as votes
 from cluster.replica.agreement import Agreement
 from cluster.replica.effects import Effect, Multicast, ReadReady, ReadRefused
@@ -33,28 +32,28 @@ class Reading(Agreement):
         if self.reads.accepts():
             self.reads.add(event.read_id)
         else:
-            now.append(ReadRefused((event.read_id,), "busy", "Too many readers wait on this node."))
+            now.append(ReadRefused((event.read_id,), "busy", "Too many reads are waiting on this node."))
 
     def _on_read_given_up(self, event: ReadGivenUp, now: list[Effect]) -> None:
         self.reads.give_up(event.read_id)
 
-    def _hear_barrier(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_barrier(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         """Asked by a member; a member that asks itself counts itself without."""
         assert isinstance(message, Barrier)
         work = self.work
         if message.epoch == work.epoch and sender != self.node_id:
             now.append(Multicast(encode(Confirm(work.session, work.epoch, sender, message.number, work.held.index))))
 
-    def _hear_confirm(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_confirm(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         assert isinstance(message, Confirm)
         round_ = self.reads.round
         if round_ is not None and message.node_id == self.node_id and round_.is_asked_by(message.epoch, message.number):
             round_.confirmed[sender] = message.index
 
-    def _go_on_reading(self, now: list[Effect]) -> None:
+    def _advance_reads(self, now: list[Effect]) -> None:
         """After each step with readers: let go whoever may, ask for those who wait, refuse where nobody can say."""
         if self.phase in CANNOT_TELL:
-            sentence = f"Nobody can say whether this node's state is the newest: {self.reason}"
+            sentence = Message("This node cannot confirm that its state is current: {reason}", reason=self.reason)
             now.append(ReadRefused(self.reads.take_all(), "no-quorum", sentence))
         elif self.phase is not Phase.ACTIVE:
             self.reads.start_again()

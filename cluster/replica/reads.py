@@ -1,7 +1,6 @@
-"""Who waits to read the newest state, and the round of questions that will let them: values and bounds, no decisions.
+"""The queue of linearizable reads, and the current round of confirmations. `reading.py` completes a round.
 
-Whoever asks while a round is under way waits for the next one, because what was acknowledged after a round's question
-went out is not covered by it. When a round is complete is decided in `reading.py`.
+A read that arrives during a round waits for the next one, because a round does not cover later writes.
 """
 
 from __future__ import annotations

@@ -1,18 +1,17 @@
-"""The replicated state machine: events in, effects out. Start reading at `DELIVERIES`, the table of what is heard when.
+"""The replicated state machine: events in, effects out. `DELIVERIES` lists the messages that each phase handles.
 
-The way of a view (reliability reference §2.3; the choice of epochs is in docs/decisions):
+The phases of a view (docs/decisions explains the choice of epochs):
 
-    COLLECTING  everyone multicasts State; when all (or, after a while, enough) have spoken, all choose alike:
-                the source is the longest history by (epoch, index); no majority of votes → READ_ONLY, which half of
-                them leave by a person's word that one of the others is gone for good
+    COLLECTING  every member multicasts State; once all (after a timeout, enough) have, each chooses the longest history
+    READ_ONLY   no majority; half of the votes may continue if an administrator declares a node permanently lost
     PROMISING   the epoch is promised on disk by a majority before anyone installs it
     FETCHING    a node that lacks part of the source's history gets it, outside the group
     INSTALLING  the chosen history and the epoch's first entry go to disk
     INSTALLED   Ack; once a majority holds the epoch's first entry it is committed, and with it all before it
     ACTIVE      writes: ordered by the engine, appended and flushed by each, acknowledged, committed by majority
 
-Every choice is made at a place in the agreed order, so all members choose alike without a leader. This module reads no
-clock and touches nothing: effects.py says what must become true and when.
+Every choice is made at a place in the agreed order, so all members agree without a leader. This module has no clock
+and does no I/O: `effects.py` defines what the driver must do.
 """
 
 from __future__ import annotations
@@ -78,8 +77,6 @@ __all__ = ["DELIVERIES", "EVENTS", "Phase", "Replica"]
 class Replica(Lagging):
     """One node's replica."""
 
-    # --- what others may ask ----------------------------------------------------------------------------------------
-
     @property
     def writable(self) -> bool:
         return self.phase is Phase.ACTIVE
@@ -96,7 +93,7 @@ class Replica(Lagging):
         if self.phase is not Phase.FAILED or isinstance(event, ASKED):
             EVENTS[type(event)](self, event, now)
         if self.reads:
-            self._go_on_reading(now)
+            self._advance_reads(now)
         return now
 
     def _on_view(self, event: ViewChanged, now: list[Effect]) -> None:
@@ -105,8 +102,8 @@ class Replica(Lagging):
         self.work = Work(view, view + self.uuid.encode()[:8], event.ring.sequence, members)
         self._become(Phase.COLLECTING, AGREEING)
         now.append(SetTimer(f"silence {view.hex()}", SILENCE_MS))
-        self._let_go_of_what_is_not_claimed(now)
-        self._say_state(now)
+        self._drop_unclaimed(now)
+        self._send_state(now)
 
     def _on_view_lost(self, event: ViewLost, now: list[Effect]) -> None:
         self._be_sure_of_all()
@@ -115,16 +112,16 @@ class Replica(Lagging):
         self._fail_unsent(now)
 
     def _on_delivered(self, event: Delivered, now: list[Effect]) -> None:
-        self._hear(event.sender, event.payload, now)
+        self._receive(event.sender, event.payload, now)
 
-    def _hear(self, sender: int, payload: bytes, now: list[Effect], *, in_pieces: bool = False) -> None:
+    def _receive(self, sender: int, payload: bytes, now: list[Effect], *, in_pieces: bool = False) -> None:
         try:
             message = decode(payload)
         except InvalidInput as error:
             now.append(Alarm(f"Node {sender} sent {error.message}."))
             return
         if in_pieces and isinstance(message, Part):
-            now.append(Alarm(f"Node {sender} sent pieces of pieces; they are ignored."))
+            now.append(Alarm(f"Node {sender} sent nested fragments; they are ignored."))
             return
         handler = DELIVERIES.get(self.phase, {}).get(type(message))
         expected = self.work.view if isinstance(message, (State, Proceed)) else self.work.session
@@ -135,9 +132,9 @@ class Replica(Lagging):
         self._persisted = max(self._persisted, event.ticket)
         work = self.work
         if self.phase in (Phase.COLLECTING, Phase.READ_ONLY):
-            self._say_state(now)
-        elif self.phase is Phase.PROMISING and not work.promise_said and self._persisted >= work.promise_ticket:
-            work.promise_said = True
+            self._send_state(now)
+        elif self.phase is Phase.PROMISING and not work.promise_sent and self._persisted >= work.promise_ticket:
+            work.promise_sent = True
             now.append(Multicast(encode(Promise(work.session, work.epoch))))
         elif self.phase is Phase.INSTALLING and self._persisted >= work.install_ticket:
             self._finish_install(now)
@@ -182,17 +179,17 @@ class Replica(Lagging):
         self.work.queue.append((sender, message))
         self.work.queue_bytes += sum(map(len, message.bodies))
         if self.work.queue_bytes > QUEUE_BYTES_MAX:
-            self._resign("This node fell too far behind and starts again.", now)
+            self._resign(Message("This node fell too far behind and is resynchronizing."), now)
 
-    def _hear_part(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def _receive_part(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         assert isinstance(message, Part)
         whole = self.work.parts.pop(sender, b"") + message.data
         if message.last:
-            self._hear(sender, whole, now, in_pieces=True)
+            self._receive(sender, whole, now, in_pieces=True)
         elif len(whole) <= WHOLE_BYTES_MAX:
             self.work.parts[sender] = whole
         else:
-            now.append(Alarm(f"Node {sender} sent a message without an end; it is ignored."))
+            now.append(Alarm(f"Node {sender} sent an oversized message; it is ignored."))
 
     def _append(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
         assert isinstance(message, Append)
@@ -216,31 +213,31 @@ class Replica(Lagging):
             self._send_proposals(now)
 
 
-ASKED = Proposed | Expired | ReadAsked | ReadGivenUp  # what is answered even when the disk has failed
+ASKED = Proposed | Expired | ReadAsked | ReadGivenUp  # answered even after the disk has failed
 
 Handler = Callable[[Replica, int, AnyMessage, list[Effect]], None]
 
-# What is heard in which phase; anything else is ignored and leaves no trace.
+# Any other message is ignored.
 DELIVERIES: dict[Phase, dict[type[AnyMessage], Handler]] = {
-    Phase.COLLECTING: {State: Replica._hear_state, Proceed: Replica._hear_proceed},
-    Phase.READ_ONLY: {State: Replica._hear_late_state, Gone: Replica._hear_gone},
-    Phase.PROMISING: {Promise: Replica._hear_promise},
-    Phase.FETCHING: {Append: Replica._queue_append, Ack: Replica._hear_ack, Part: Replica._hear_part},
-    Phase.INSTALLING: {Append: Replica._queue_append, Ack: Replica._hear_ack, Part: Replica._hear_part},
+    Phase.COLLECTING: {State: Replica._receive_state, Proceed: Replica._receive_proceed},
+    Phase.READ_ONLY: {State: Replica._receive_late_state, Gone: Replica._receive_gone},
+    Phase.PROMISING: {Promise: Replica._receive_promise},
+    Phase.FETCHING: {Append: Replica._queue_append, Ack: Replica._receive_ack, Part: Replica._receive_part},
+    Phase.INSTALLING: {Append: Replica._queue_append, Ack: Replica._receive_ack, Part: Replica._receive_part},
     Phase.INSTALLED: {
         Append: Replica._append,
-        Ack: Replica._hear_ack,
-        Part: Replica._hear_part,
-        Barrier: Replica._hear_barrier,
-        StartAgain: Replica._hear_start_again,
+        Ack: Replica._receive_ack,
+        Part: Replica._receive_part,
+        Barrier: Replica._receive_barrier,
+        StartAgain: Replica._receive_start_again,
     },
     Phase.ACTIVE: {
         Append: Replica._append,
-        Ack: Replica._hear_ack,
-        Part: Replica._hear_part,
-        Barrier: Replica._hear_barrier,
-        StartAgain: Replica._hear_start_again,
-        Confirm: Replica._hear_confirm,
+        Ack: Replica._receive_ack,
+        Part: Replica._receive_part,
+        Barrier: Replica._receive_barrier,
+        StartAgain: Replica._receive_start_again,
+        Confirm: Replica._receive_confirm,
     },
 }
 

@@ -1,7 +1,4 @@
-"""A replica's committed state as one value: what a newcomer, or a node too far behind, starts from.
-
-Holds the tree, where in the log it stands, whose votes count there, and the outcomes remembered for retries.
-"""
+"""A replica's committed state as one value, for a new node or one that is too far behind."""
 
 from __future__ import annotations
 

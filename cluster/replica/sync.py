@@ -1,8 +1,7 @@
-"""Who is ahead, and what each member lacks: the choice every member of a view makes alike from the same States.
+"""Chooses a view's epoch and history from its members' States, with the same result on every member.
 
-The source is the longest history, by (epoch of the last entry, index): an epoch is promised by a majority on disk
-before anybody writes in it, so a minority, an old database or a restored backup cannot be ahead. Pure arithmetic; what
-is done with a choice is `replica.py`.
+The source is the longest history, by (epoch of the last entry, index). A majority promises an epoch on disk before
+any write in it, so a minority, an old database or a restored backup cannot be ahead.
 """
 
 from __future__ import annotations

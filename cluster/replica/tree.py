@@ -1,8 +1,7 @@
-"""The configuration tree: files and directories with versions, and `apply`, which changes it or refuses.
+"""The configuration tree: versioned files and directories, changed only by `apply`.
 
-Deterministic: the same commands in the same order give the same tree on every node, inode numbers included (an
-entry's inode is the tree's version when it was made, as in pmxcfs). What an operation may do is decided here; the maps
-are `entries.py`. It knows nothing of epochs, votes, disks or who may ask.
+The same commands in the same order give the same tree on every node, including the inode numbers: as in pmxcfs, an
+entry's inode is the tree's version at its creation.
 """
 
 from __future__ import annotations
@@ -135,7 +134,7 @@ class Tree(Entries):
     def _rename(self, operation: Rename, command: Command) -> list[PathChange]:
         source = self._existing(operation.source)
         if source.is_dir and self.children[source.inode]:
-            raise refuse(errno.ENOTEMPTY, f"{operation.source} is a directory with something in it")
+            raise refuse(errno.ENOTEMPTY, f"{operation.source} is a directory that is not empty")
         if self._lock(operation.source) is not None:
             raise refuse(errno.EACCES, f"{operation.source} is a lock, which cannot be renamed")
         parent, name = self._place(operation.target)
@@ -165,14 +164,14 @@ class Tree(Entries):
         if source.is_dir and not target.is_dir:
             raise refuse(errno.ENOTDIR, f"{path} is a file")
         if target.is_dir and self.children[target.inode]:
-            raise refuse(errno.ENOTEMPTY, f"{path} is a directory with something in it")
+            raise refuse(errno.ENOTEMPTY, f"{path} is a directory that is not empty")
 
     def _remove(self, operation: Remove) -> list[PathChange]:
         if operation.missing_ok and self.find(operation.path) is None:
             return []
         entry = self._existing(operation.path)
         if entry.is_dir and self.children[entry.inode]:
-            raise refuse(errno.ENOTEMPTY, f"{operation.path} is a directory with something in it")
+            raise refuse(errno.ENOTEMPTY, f"{operation.path} is a directory that is not empty")
         self.version += 1
         self._drop(entry)
         return [PathChange(clean(operation.path), "removed")]
@@ -190,7 +189,7 @@ class Tree(Entries):
     def _expire(self, operation: Expire) -> list[PathChange]:
         entry = self._lock(operation.path)
         if entry is None or entry.version != operation.version:
-            raise refuse(errno.ESTALE, f"{operation.path} is another lock by now, or was refreshed")
+            raise refuse(errno.ESTALE, f"the lock {operation.path} was replaced or refreshed")
         return self._remove(Remove(operation.path))
 
     def _check(self, condition: Expect | Holding) -> None:

@@ -1,8 +1,7 @@
-"""Joins what the group says and what quorum says into one view, on the ring id both name.
+"""Combines group and quorum notifications into one view.
 
-The two arrive on separate ways, in either order, and one may be behind. A view is settled while both speak of the same
-ring; until then nobody may rely on it. The member list is trusted as it stands, never computed from who came and went.
-Pure; the daemon feeds it. Next: `quorum.py` says what the numbers in a `Quorum` mean.
+They arrive separately and in either order. A view is settled, and reliable, only while both name the same ring. The
+member list is taken as reported, never derived from joins and leaves.
 """
 
 from __future__ import annotations

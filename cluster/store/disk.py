@@ -88,7 +88,7 @@ class SqliteDisk:
                 return None
             entries = tuple(read_log(connection, common.index, want.index))
             if not is_chain(common, entries) or (entries and entries[-1].point != want):
-                raise StoreDamaged("The log does not hold what was written to it.")
+                raise StoreDamaged("The log is corrupt.")
             return common, entries
 
     def changes(self, path: str | None = None, limit: int = 100, before: int | None = None) -> tuple[Change, ...]:

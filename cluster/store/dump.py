@@ -49,7 +49,7 @@ def unpack(source: Path, target: Path) -> bool:
                 else:
                     _copy(plain, target)
         except (EOFError, gzip.BadGzipFile, zlib.error):
-            raise InvalidInput(f"{source} is packed with gzip and damaged, or not all of it is there.") from None
+            raise InvalidInput(f"The gzip file {source} is damaged or truncated.") from None
     return True
 
 
@@ -61,7 +61,7 @@ def _is_text(file: BinaryIO | gzip.GzipFile) -> bool:
 
 def _copy(plain: BinaryIO | gzip.GzipFile, target: Path) -> None:
     if plain.read(len(DATABASE)) != DATABASE:
-        raise InvalidInput("What is packed there is neither a database nor one written as SQL text.")
+        raise InvalidInput("The compressed file is neither a database nor an SQL dump.")
     plain.seek(0)
     with target.open("wb") as out:
         while piece := plain.read(PIECE_BYTES):
@@ -81,15 +81,15 @@ def _run(plain: BinaryIO | gzip.GzipFile, target: Path) -> None:
                 continue
             end = _END.match(statement)
             if end is not None and end[1].upper() == "ROLLBACK":
-                raise InvalidInput("The database was damaged when it was written as text: the text takes itself back.")
+                raise InvalidInput("The SQL dump ends with a rollback: the database was damaged when it was dumped.")
             if end is not None:
                 break
             try:
                 connection.execute(statement)
             except sqlite3.Error as error:
-                raise InvalidInput(f"The SQL text is not that of a config.db, in line {number}: {error}.") from None
+                raise InvalidInput(f"The SQL dump is not a config.db, in line {number}: {error}.") from None
         else:
-            raise InvalidInput("The SQL text has no end: it was cut off.")
+            raise InvalidInput("The SQL dump is truncated.")
         connection.set_authorizer(None)
         connection.execute("COMMIT")
 
@@ -118,9 +118,9 @@ def _statements(plain: BinaryIO | gzip.GzipFile) -> Iterator[tuple[int, str]]:
             try:
                 yield number, b"".join(lines).decode()
             except UnicodeDecodeError:
-                raise InvalidInput(f"The SQL text is not UTF-8, in line {number}.") from None
+                raise InvalidInput(f"The SQL dump is not UTF-8, in line {number}.") from None
             lines, size, quotes = [], 0, 0
 
 
 def _too_large() -> InvalidInput:
-    return InvalidInput(f"It is larger than a full store, which has {TREE_SIZE_MAX >> 20} MiB of content at most.")
+    return InvalidInput(f"The file is larger than the store's limit of {TREE_SIZE_MAX >> 20} MiB.")

@@ -87,9 +87,9 @@ def read(path: Path) -> Foreign:
             connection.text_factory = bytes
             rows = list(_rows(connection))
     except sqlite3.OperationalError as error:
-        raise InvalidInput(f"The file is no config.db: {error}.") from None
+        raise InvalidInput(f"The file is not a config.db: {error}.") from None
     except sqlite3.DatabaseError as error:
-        raise InvalidInput(f"The file is damaged, or no database: {error}.") from None
+        raise InvalidInput(f"The file is damaged or is not a database: {error}.") from None
     root = next((one for one in rows if one.inode == 0), None)
     entries = tuple(one for one in rows if one.inode != 0)
     foreign = Foreign(entries, root.version, root.mtime_s, root.writer) if root else Foreign(entries, 1, 0, 0)
@@ -103,7 +103,7 @@ def _rows(connection: sqlite3.Connection) -> Iterator[Entry]:
     for inode, parent, version, writer, mtime, kind, raw, data in rows:
         where = f"The entry with inode {inode}"
         if not all(isinstance(number, int) for number in (inode, parent, version, writer, mtime, kind)):
-            raise InvalidInput(f"{where} has something other than a number where there should be one.")
+            raise InvalidInput(f"{where} has a non-numeric value in a numeric column.")
         if not raw or not isinstance(raw, bytes):
             raise InvalidInput(f"{where} has no name.")
         if inode == 0:
@@ -133,7 +133,7 @@ def _name(raw: bytes, where: str) -> str:
     except UnicodeDecodeError:
         raise InvalidInput(f"{where} has a name that is not UTF-8: {raw[:64]!r}.") from None
     if "/" in name or "\0" in name or name in (".", "..") or len(raw) > NAME_BYTES_MAX:
-        raise InvalidInput(f"{where} has a name that no file can have: {name[:64]!r}.")
+        raise InvalidInput(f"{where} has an invalid name: {name[:64]!r}.")
     return name
 
 
@@ -143,16 +143,16 @@ def _check_tree(foreign: Foreign) -> None:
     for one in foreign.entries:
         parent = by_inode.get(one.parent)
         if one.parent and (parent is None or not parent.is_dir):
-            raise InvalidInput(f"{one.name} (inode {one.inode}) lies in {one.parent}, which is not a directory there.")
+            raise InvalidInput(f"{one.name} (inode {one.inode}) has the parent {one.parent}, which is not a directory.")
         if (one.parent, one.name) in seen:
             raise InvalidInput(f"There are two entries named {one.name} in one directory.")
         seen.add((one.parent, one.name))
     if len(foreign.entries) >= ENTRIES_MAX or sum(one.size for one in foreign.entries) > TREE_SIZE_MAX:
-        raise InvalidInput(f"It holds more than {ENTRIES_MAX} entries, or more than {TREE_SIZE_MAX >> 20} MiB.")
+        raise InvalidInput(f"The file has more than {ENTRIES_MAX} entries, or more than {TREE_SIZE_MAX >> 20} MiB.")
     try:
         tree = Tree.from_entries(foreign.entries, foreign.version)
     except StoreRefusal as refusal:
-        raise InvalidInput(f"The entries make no tree: {refusal.message}.") from None
+        raise InvalidInput(f"The entries do not form a tree: {refusal.message}.") from None
     _check_guests(tree)
 
 
@@ -188,7 +188,7 @@ def as_store(path: Path, foreign: Foreign, uuid: str) -> tuple[str, ...]:
             msgspec.structs.replace(one, name=SET_ASIDE) if one.name == CONFIGURATION and not one.parent else one
             for one in entries
         )
-        notes.append(f"{CONFIGURATION} is kept as {SET_ASIDE}: this node stands alone.")
+        notes.append(f"{CONFIGURATION} is kept as {SET_ASIDE}, because this node is standalone.")
     begin = first_point(uuid)
     schema.make(path)
     header = schema.Header(uuid, 0, False, 0, begin, begin, 1, 0, 0, {0: 1})

@@ -17,6 +17,8 @@ from pathlib import Path
 import msgspec
 
 from cluster.errors import NotFound, StoreDamaged, Unavailable
+from cluster.message import Message
+from cluster.replica.entry import clean
 from cluster.replica.messages import Point
 from cluster.replica.operations import Command, Mkdir, Remove, Rename, Write, decode_body
 from cluster.store.base import Change
@@ -80,10 +82,6 @@ class History:
         most = before - 1 if before is not None else INDEX_MAX
         return tuple(islice(self._rows(path, 0, most, newest_first=True), limit))
 
-    def change_at(self, index: int) -> Change | None:
-        """The change with this index, if it changed the tree."""
-        return next(self._rows("", index, index), None)
-
     def changed_since(self, index: int) -> frozenset[str]:
         """Every path that some change after this index touched."""
         return frozenset(path for change in self._rows("", index + 1, INDEX_MAX) for path, _ in change.paths)
@@ -92,7 +90,7 @@ class History:
         """The place that `epoch.index`, or the index alone, names. Raises NotFound, NotHeld."""
         epoch, _, index = revision.strip().rpartition(".")
         if not (_is_number(index) and (not epoch or _is_number(epoch))):
-            raise NotFound(f"{revision} is not a revision; they look like 4.17.")
+            raise NotFound(Message("{revision} is not a revision, like 4.17.", revision=revision))
         wanted = int(index)
         row = self._db.execute(
             "SELECT epoch, hash FROM log WHERE idx = ?1 UNION SELECT epoch, hash FROM history WHERE idx = ?1", (wanted,)
@@ -100,9 +98,9 @@ class History:
         if wanted == self.first.index:
             row = (self.first.epoch, self.first.hash)
         if wanted > self.last.index or (row is not None and epoch and row[0] != int(epoch)):
-            raise NotFound(f"There is no revision {revision} in this store.")
+            raise NotFound(Message("There is no revision {revision} in this store.", revision=revision))
         if row is None:
-            raise self._gone(f"Revision {revision}")
+            raise self._too_old(Message("Revision {revision}", revision=revision))
         return Point(row[0], wanted, row[1])
 
     def _rows(self, path: str, least: int, most: int, *, newest_first: bool = False) -> Iterator[Change]:
@@ -122,7 +120,7 @@ class History:
     def at(self, path: str, index: int) -> State:
         """What was at `path` right after this index. Raises NotHeld."""
         if index < self.first.index:
-            raise self._gone(f"Revision {index}")
+            raise self._too_old(Message("Revision {revision}", revision=index))
         if not path:
             return DIRECTORY
         for place in self._touching(path, self.first.index + 1, index, newest_first=True):
@@ -162,7 +160,7 @@ class History:
         columns = "is_dir, data, checksum"
         row = self._db.execute(f"SELECT {columns} FROM past WHERE idx = ? AND path = ?", (place, name)).fetchone()
         if row is not None and row[1] is not None and past_checksum(place, name, row[1]) != row[2]:
-            raise StoreDamaged(f"What was in {path} then does not have its checksum.")
+            raise StoreDamaged(f"The earlier content of {path} does not match its checksum.")
         if row is not None and (row[0] or row[1] is not None):
             return DIRECTORY if row[0] else State("file", row[1])
         if row is None:
@@ -170,7 +168,7 @@ class History:
             kind = dict(earlier.paths).get(name, "dir") if earlier is not None else "removed"
             if kind != "file":
                 return DIRECTORY if kind == "dir" else ABSENT
-        raise self._gone(f"What was in {path} then")
+        raise self._too_old(Message("The earlier content of {path}", path=path))
 
     def _content(self, inode: int) -> bytes:
         row = self._db.execute(TREE_ROWS, (inode - 1, 1)).fetchone()
@@ -194,9 +192,11 @@ class History:
             raise StoreDamaged(f"Log entry {index} is not the change it is listed as.")
         return body
 
-    def _gone(self, what: str) -> NotHeld:
+    def _too_old(self, what: str) -> NotHeld:
         began = f"{self.first.epoch}.{self.first.index}"
-        return NotHeld(f"{what} is older than what this node keeps; it can look back to {began}.")
+        return NotHeld(
+            Message("{what} is older than this node's history, which starts at {first}.", what=what, first=began)
+        )
 
 
 # --- one command and one path -----------------------------------------------------------------------------------------
@@ -205,16 +205,16 @@ class History:
 def _backward(command: Command, name: str) -> State | str:
     """What is at `name` after this command; or, when it says nothing about that, what it was called before."""
     for operation in reversed(command.operations):
-        if isinstance(operation, Write) and _clean(operation.path) == name:
+        if isinstance(operation, Write) and clean(operation.path) == name:
             return State("file", operation.data)
-        if isinstance(operation, Mkdir) and (_clean(operation.path) + "/").startswith(name + "/"):
+        if isinstance(operation, Mkdir) and (clean(operation.path) + "/").startswith(name + "/"):
             return DIRECTORY
-        if isinstance(operation, Remove) and _clean(operation.path) == name:
+        if isinstance(operation, Remove) and clean(operation.path) == name:
             return ABSENT
-        if isinstance(operation, Rename) and _clean(operation.source) != _clean(operation.target):
-            if _clean(operation.target) == name:
-                name = _clean(operation.source)
-            elif _clean(operation.source) == name:
+        if isinstance(operation, Rename) and clean(operation.source) != clean(operation.target):
+            if clean(operation.target) == name:
+                name = clean(operation.source)
+            elif clean(operation.source) == name:
                 return ABSENT
     return name
 
@@ -222,20 +222,16 @@ def _backward(command: Command, name: str) -> State | str:
 def _forward(command: Command, name: str) -> str | None:
     """What the thing at `name` is called after this command; None when something else is in its place."""
     for operation in command.operations:
-        if isinstance(operation, Write | Remove) and _clean(operation.path) == name:
+        if isinstance(operation, Write | Remove) and clean(operation.path) == name:
             return None
-        if isinstance(operation, Mkdir) and (_clean(operation.path) + "/").startswith(name + "/"):
+        if isinstance(operation, Mkdir) and (clean(operation.path) + "/").startswith(name + "/"):
             return None
-        if isinstance(operation, Rename) and _clean(operation.source) != _clean(operation.target):
-            if _clean(operation.source) == name:
-                name = _clean(operation.target)
-            elif _clean(operation.target) == name:
+        if isinstance(operation, Rename) and clean(operation.source) != clean(operation.target):
+            if clean(operation.source) == name:
+                name = clean(operation.target)
+            elif clean(operation.target) == name:
                 return None
     return name
-
-
-def _clean(path: str) -> str:
-    return "/".join(part for part in path.split("/") if part)
 
 
 def _is_number(text: str) -> bool:

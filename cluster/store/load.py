@@ -74,7 +74,7 @@ def _load(connection: sqlite3.Connection) -> tuple[Durable, Header]:
     try:
         Tree.from_entries(entries, header.version)
     except StoreRefusal as refusal:
-        raise StoreDamaged(f"The tree is not whole: {refusal.message}.") from None
+        raise StoreDamaged(f"The tree is inconsistent: {refusal.message}.") from None
     snapshot = Snapshot(
         header.kept, header.version, header.mtime_s, entries, dict(header.electorate), remembered, header.writer
     )
@@ -172,7 +172,7 @@ def verified_entry(row: tuple[Any, ...], logged: Callable[[Place], bytes | None]
         raise StoreDamaged(f"The content of entry {inode} ({name}) is missing.")
     entry = TreeEntry(inode, parent, name, version, writer, mtime_s, data, content_version)
     if tree_checksum(entry) != checksum or size != entry.size:
-        raise StoreDamaged(f"Entry {inode} ({name}) does not have its checksum.")
+        raise StoreDamaged(f"Entry {inode} ({name}) does not match its checksum.")
     return entry, checksum
 
 
@@ -184,5 +184,5 @@ def read_remembered(connection: sqlite3.Connection) -> Iterator[Remembered]:
     for request_id, epoch, index, errno, message, time_ms, checksum in rows:
         one = Remembered(request_id, epoch, index, errno, message, time_ms)
         if remembered_checksum(one) != checksum:
-            raise StoreDamaged(f"The remembered outcome of log entry {index} does not have its checksum.")
+            raise StoreDamaged(f"The remembered outcome of log entry {index} does not match its checksum.")
         yield one

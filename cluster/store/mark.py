@@ -69,7 +69,7 @@ def objection(mark: Mark | None, durable: Durable) -> str:
     if mark is None:
         return ""
     if (durable.uuid, durable.node_id) != (mark.uuid, mark.node_id):
-        return "The store is that of another node or cluster."
+        return "The store belongs to another node or cluster."
     last = durable.suffix[-1].point if durable.suffix else durable.snapshot.point
     if not durable.blank and ((last.epoch, last.index) < (mark.epoch, mark.index) or durable.promised < mark.promised):
         return (

@@ -57,7 +57,7 @@ def set_aside(store: Path, reason: str, now_s: int) -> tuple[Quarantined, ...]:
         for folder in (place, place.parent, store.parent):
             _flush(folder)
     except OSError as error:
-        raise Unavailable(f"The store {store} cannot be set aside: {error.strerror}.") from None
+        raise Unavailable(f"The store {store} cannot be quarantined: {error.strerror}.") from None
     return _make_room(store)
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from cluster.errors import InvalidInput
+from cluster.message import Message
 from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation
 from cluster.store.history import History, State, is_within
@@ -31,7 +32,11 @@ def plan(history: History, index: int, path: str, left_alone: Callable[[str], bo
     kept = [one for one in concerned if left_alone(one) and history.now(one).kind != "absent"]
     operations = [*_removals(then, now, kept), *_additions(then)]
     if sum(len(one.data) for one in operations if isinstance(one, Write)) > BYTES_MAX:
-        raise InvalidInput(f"More than {BYTES_MAX >> 20} MiB would change at once. Restore folder by folder.")
+        raise InvalidInput(
+            Message(
+                "The restore would change more than {size} MiB. Restore one directory at a time.", size=BYTES_MAX >> 20
+            )
+        )
     touched = {one.path for one in operations if isinstance(one, Write | Remove)}
     return [*(_expect(one, now[one]) for one in sorted(touched)), *operations]
 

@@ -143,7 +143,7 @@ def read_header(connection: sqlite3.Connection) -> Header:
     """Raises `StoreDamaged`."""
     row = connection.execute("SELECT body, checksum FROM header WHERE id = 1").fetchone()
     if row is None or digest(row[0]) != row[1]:
-        raise StoreDamaged("The store's header does not have its checksum.")
+        raise StoreDamaged("The store's header does not match its checksum.")
     try:
         return _decode_header(row[0])
     except (msgspec.DecodeError, ValueError) as error:

@@ -130,7 +130,7 @@ class Scrub:
         """The disk follows what is in memory: where both have the same version, they have the same."""
         known = self._memory(entry.inode)
         if known is not None and known.version == entry.version and known != entry:
-            raise StoreDamaged(f"Entry {entry.inode} ({entry.name}) is not what this node has in memory.")
+            raise StoreDamaged(f"Entry {entry.inode} ({entry.name}) differs from the copy in memory.")
 
     # --- what is left -----------------------------------------------------------------------------------------------
 

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from cluster.formats.key_values import lines_of, read_pair
 from cluster.formats.section_keys import BOOLEANS
 from cluster.formats.sections import is_boolean, read_property
+from cluster.message import Message
 
 SECTIONS = {
     "storage.cfg", "jobs.cfg", "replication.cfg", "domains.cfg", "status.cfg", "notifications.cfg",
@@ -58,7 +59,7 @@ def check(path: str, data: bytes) -> tuple[Finding, ...]:
     try:
         text = data.decode()
     except UnicodeDecodeError as error:
-        return (Finding(data[: error.start].count(b"\n") + 1, "This line is not text in UTF-8."),)
+        return (Finding(data[: error.start].count(b"\n") + 1, Message("This line is not valid UTF-8.")),)
     checks = {"sections": _sections, "JSON": _json}
     return tuple(checks[kind](text))
 
@@ -73,18 +74,18 @@ def _sections(text: str) -> Iterator[Finding]:
             continue
         elif line[0] in " \t":
             if not inside:
-                yield Finding(number, "This line is indented, but no section begins above it.")
+                yield Finding(number, Message("This line is indented, but no section begins above it."))
             elif not _SECTION_LINE.fullmatch(line):
-                yield Finding(number, "A line of a section is a key, and its value after a space.")
+                yield Finding(number, Message("Expected a key, a space and a value."))
             elif (pair := read_property("", line))[0] in BOOLEANS and not is_boolean(pair[1]):
-                yield Finding(number, f"The value of {pair[0]} is invalid. Use 0 or 1.")
+                yield Finding(number, Message("The value of {key} is invalid. Use 0 or 1.", key=pair[0]))
         elif header := _HEADER.fullmatch(line):
             inside, name = True, header[1]
             if name in seen:
-                yield Finding(number, f"{name} is there already, in line {seen[name]}.")
+                yield Finding(number, Message("{name} is already defined in line {line}.", name=name, line=seen[name]))
             seen.setdefault(name, number)
         else:
-            yield Finding(number, "A section begins with its type, a colon and its name, as in “dir: local”.")
+            yield Finding(number, Message("Expected a section header, like “dir: local”."))
             inside = True
 
 
@@ -95,9 +96,11 @@ def _key_values(data: bytes) -> Iterator[Finding]:
             continue
         pair = read_pair(line)
         if pair is None:
-            yield Finding(number, "A line is a key, a colon and its value, as in “keyboard: de”.")
+            yield Finding(number, Message("Expected a key and a value, like “keyboard: de”."))
         elif pair[0] in seen:
-            yield Finding(number, f"{pair[0]} is there already, in line {seen[pair[0]]}.")
+            yield Finding(
+                number, Message("{name} is already defined in line {line}.", name=pair[0], line=seen[pair[0]])
+            )
         else:
             seen[pair[0]] = number
 
@@ -106,7 +109,7 @@ def _json(text: str) -> Iterator[Finding]:
     try:
         json.loads(text or "{}")
     except ValueError as error:
-        yield Finding(getattr(error, "lineno", 0), "This is not JSON.")
+        yield Finding(getattr(error, "lineno", 0), Message("This is not JSON."))
 
 
 def _lines(text: str) -> Iterator[tuple[int, str]]:

@@ -604,7 +604,7 @@ def with_witness(
         (with_witness(beta_votes=2, votes="", algorithm="lms"), "beta has 2 votes"),
         (with_witness("  expected_votes: 2\n"), "expected_votes is set to 2"),
         (with_witness("  expected_votes: 3\n", votes="", algorithm="lms"), "expected_votes is set to 3"),
-        (with_witness("  two_node: 1\n"), "beside two_node"),
+        (with_witness("  two_node: 1\n"), "together with two_node"),
         (with_witness("  auto_tie_breaker: 1\n  last_man_standing: 1\n"), "auto_tie_breaker, last_man_standing"),
     ],
 )

@@ -61,7 +61,7 @@ def test_a_configuration_that_corosync_refuses_is_told_in_its_words(hosts: Lab, 
 
     async def work() -> None:
         service = CorosyncService(conf, state)
-        with pytest.raises(Unavailable, match=r"ended at once, with status \d+: .*No interfaces defined"):
+        with pytest.raises(Unavailable, match=r"exited immediately with status \d+: .*No interfaces defined"):
             await service.start()
         assert not await service.is_running()
 

@@ -115,7 +115,7 @@ def test_acks_of_other_entries_commit_nothing_here() -> None:
         deliver(table, node_id, ALPHA, *others)
     assert table[ALPHA].read("datacenter.cfg") is None and table[BETA].read("user.cfg") == b"acknowledged"
     alarms = [effect.message for effect in table[ALPHA].effects if isinstance(effect, Alarm)]
-    assert alarms[0] == f"Node {BETA} holds something else than this node at index 2."
+    assert alarms[0] == f"Node {BETA} has a different log entry at index 2."
     table[ALPHA].outbox.clear()
     table.seat((ALPHA, *others))
     table.settle()

@@ -46,7 +46,7 @@ def test_the_tree_holds_256_k_entries_its_root_counted() -> None:
     tree = Tree.from_entries(files, ENTRIES_MAX)
     do(tree, Write("the last", b""))
     assert len(tree.entries) == ENTRIES_MAX == 262_144
-    with pytest.raises(Exception, match="no more fit") as refusal:
+    with pytest.raises(Exception, match="the store is full") as refusal:
         do(tree, Mkdir("one more"))
     assert getattr(refusal.value, "errno", 0) == errno.ENOSPC
     do(tree, Write("f1", b"still changes"), Touch("f2", 5), Rename("f3", "renamed"))

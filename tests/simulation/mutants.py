@@ -82,16 +82,16 @@ def drop_while_installing(stack: ExitStack) -> None:
 
 def merge_by_mtime(stack: ExitStack) -> None:
     """The history that was written to last goes on, by the clocks of those who wrote."""
-    say_state = Agreement._say_state
+    send_state = Agreement._send_state
 
     def with_mtime(self: Agreement, now: list[Effect]) -> None:
         bodies = [body_of(entry) for entry in self.machine.log.suffix]
         times = [body.time_ms for body in bodies if isinstance(body, Command)]
         remembered = list(self.machine.remembered.values())
         self.contact = str(max(times + [one.time_ms for one in remembered[-1:]], default=0))
-        say_state(self, now)
+        send_state(self, now)
 
-    _set(stack, Agreement, "_say_state", with_mtime)
+    _set(stack, Agreement, "_send_state", with_mtime)
     _prefer(stack, lambda state: int(state.contact))
 
 
@@ -104,7 +104,7 @@ def stale_read(stack: ExitStack) -> None:
     def at_once(self: Reading, now: list[Effect]) -> None:
         now.append(ReadReady(self.reads.take_all()))
 
-    _set(stack, Reading, "_go_on_reading", at_once)
+    _set(stack, Reading, "_advance_reads", at_once)
 
 
 def double_apply(stack: ExitStack) -> None:
@@ -148,7 +148,7 @@ def epoch_is_max_plus_one(stack: ExitStack) -> None:
         self.promised = 0
         choose_and_go_on(self, now, gone)
         if self.phase is Phase.PROMISING and self.work.choice is not None:
-            self.work.promise_said = True
+            self.work.promise_sent = True
             self._take_history(self.work.choice, now)
 
     _set(stack, agreement, "choose", counting)

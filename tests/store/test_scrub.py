@@ -47,11 +47,11 @@ def test_a_store_that_is_well_has_no_findings_and_every_row_was_read(scribe: Scr
 @pytest.mark.parametrize(
     ("statement", "told"),
     [
-        ("UPDATE tree SET mtime_s = 0 WHERE name = 'file-50'", "does not have its checksum"),
-        ("UPDATE content SET data = x'00' WHERE length(data) > 9", "does not have its checksum"),
+        ("UPDATE tree SET mtime_s = 0 WHERE name = 'file-50'", "does not match its checksum"),
+        ("UPDATE content SET data = x'00' WHERE length(data) > 9", "does not match its checksum"),
         ("UPDATE log SET body = x'00' WHERE idx = 45", "Log entry 45 does not follow"),
         ("UPDATE remembered SET errno = 17 WHERE idx = 40", "remembered outcome of log entry 40"),
-        ("UPDATE header SET body = x'00'", "header does not have its checksum"),
+        ("UPDATE header SET body = x'00'", "header does not match its checksum"),
         ("DELETE FROM tree WHERE name = 'file-7'", "Rows of the store are missing."),
         ("DROP TABLE content", "no such table"),
     ],
@@ -90,7 +90,7 @@ def test_a_row_forged_with_its_checksum_is_not_what_is_in_memory(scribe: Scribe)
     one = Scrub(forged.path, scribe.machine.tree.entries.get)
     while one.next_slice():
         pass
-    assert "is not what this node has in memory" in one.findings[0]
+    assert "differs from the copy in memory" in one.findings[0]
 
 
 def test_writing_trimming_and_replacing_the_log_meanwhile_is_no_finding(

@@ -141,7 +141,7 @@ def test_a_node_in_no_cluster_has_nobody_to_fill_it_and_is_left_alone(tmp_path: 
             wake(path)
     assert path.read_bytes() == b"rubbish" * 1000 and quarantine.listed(path) == ()
     path.unlink()
-    with pytest.raises(StoreDamaged, match=r"file is gone\. This node is in no cluster"):
+    with pytest.raises(StoreDamaged, match=r"file is missing\. This node is in no cluster"):
         wake(path)
 
 

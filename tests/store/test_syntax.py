@@ -25,5 +25,6 @@ def test_options_that_can_be_read_are_not_found_fault_with(data: bytes) -> None:
 def test_a_line_of_options_that_is_passed_over_is_named() -> None:
     found = check("datacenter.cfg", b"keyboard: de\nkeyboard de\nKEYBOARD: fr\n: x\n")
     assert [(one.line, one.sentence.split(",")[0]) for one in found] == [
-        (2, "A line is a key"), (3, "keyboard is there already"), (4, "A line is a key"),
+        (2, "Expected a key and a value"), (3, "keyboard is already defined in line 1."),
+        (4, "Expected a key and a value"),
     ]  # fmt: skip

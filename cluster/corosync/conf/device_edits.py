@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from cluster.corosync.conf.document import Document, Section
+from cluster.message import Message
 
 ALGORITHMS = ("ffsplit", "lms")
 DEFAULT_ALGORITHM = "ffsplit"  # corosync-qdevice(8)
@@ -32,15 +33,22 @@ def device_errors(document: Document) -> Iterator[str]:
         return
     against = [key for key in AGAINST_A_DEVICE if quorum.get(key, "0") != "0"]
     if against:
-        yield f"corosync takes no witness beside {', '.join(against)} in its quorum section."
+        yield Message("corosync does not support a QDevice together with {options}.", options=", ".join(against))
     nodes, own = document.nodes(), device.get("votes")
     algorithm = (device.only("net") or Section()).get("algorithm", DEFAULT_ALGORITHM)
     uneven = next((node for node in nodes if node.votes != 1), None)
     if uneven is not None and (algorithm == "ffsplit" or not own):
-        yield f"{uneven.name} has {uneven.votes} votes: beside a witness every node needs exactly one."
+        yield Message(
+            "{name} has {votes} votes, but with a QDevice every node needs exactly one.",
+            name=uneven.name,
+            votes=uneven.votes,
+        )
     expected = quorum.get("expected_votes")
     if expected and (not own.isdecimal() or expected != str(sum(node.votes for node in nodes) + int(own))):
-        yield f"expected_votes is set to {expected}: beside a witness corosync has to reckon it. Take that line out."
+        yield Message(
+            "expected_votes is set to {expected}, but with a QDevice corosync must calculate it. Remove that line.",
+            expected=expected,
+        )
 
 
 def with_device(document: Document, host: str, algorithm: str) -> Document:

@@ -12,7 +12,7 @@ from cluster.corosync import names
 from cluster.corosync.conf.document import Document, Section, node_key
 from cluster.corosync.conf.renderer import render
 from cluster.errors import Conflict, InvalidInput, NotFound
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import LINKS_MAX, Link, Node
 
 TOKEN_COEFFICIENT_MS = 125
@@ -62,7 +62,7 @@ def plan_node(
     else:
         kept_id, kept_votes = node_id or listed.node_id, listed.votes if votes is None else votes
         if not replace or (kept_id, kept_votes) != (listed.node_id, listed.votes):
-            sentence = f"A node named {name} is already part of the cluster."
+            sentence = Message("A node named {name} is already part of the cluster.", name=name)
             raise Conflict(sentence, fields={"node": sentence})
         node = Node(name, kept_id, kept_votes, tuple(links))
     _check_node(node)
@@ -73,14 +73,14 @@ def plan_node(
 def add_node(document: Document, node: Node, *, replace: bool = False) -> Document:
     """With this node in the nodelist, version raised. Raises as `plan_node` does."""
     node = plan_node(document, node.name, node.links, node.node_id, node.votes, replace=replace)
-    others = [section for section in _listed(document) if node_key(section) != node.name]
+    others = [section for section in node_sections(document) if node_key(section) != node.name]
     return _with_nodes(document, [*others, _node_section(node)])
 
 
 def remove_node(document: Document, name: str) -> Document:
     """Without this node, version raised; `totem.interface` stays. Raises `NotFound`, `Conflict` for the last node."""
-    remaining = [section for section in _listed(document) if node_key(section) != name]
-    if len(remaining) == len(_listed(document)):
+    remaining = [section for section in node_sections(document) if node_key(section) != name]
+    if len(remaining) == len(node_sections(document)):
         raise NotFound(Message("No node named {name} is part of the cluster.", name=name))
     if not remaining:
         raise Conflict(Message("{name} is the last node of the cluster and cannot be removed.", name=name))
@@ -91,11 +91,11 @@ def rename_node(document: Document, former: str, name: str) -> Document:
     """The node by its new name, all else as it was; version raised. Raises `NotFound`, `Conflict`."""
     name = names.node_name(name)
     if document.node(name) is not None:
-        raise Conflict(f"A node named {name} is part of the cluster already.")
+        raise Conflict(Message("A node named {name} is already part of the cluster.", name=name))
     if document.node(former) is None:
-        raise NotFound(Message("No node named {former} is part of the cluster.", former=former))
+        raise NotFound(Message("No node named {name} is part of the cluster.", name=former))
     return _with_nodes(
-        document, [one.with_value("name", name) if node_key(one) == former else one for one in _listed(document)]
+        document, [one.with_value("name", name) if node_key(one) == former else one for one in node_sections(document)]
     )
 
 
@@ -128,7 +128,7 @@ def _with_nodes(document: Document, nodes: Sequence[Section]) -> Document:
     return changed
 
 
-def _listed(document: Document) -> tuple[Section, ...]:
+def node_sections(document: Document) -> tuple[Section, ...]:
     nodelist = document.root.only("nodelist")
     return nodelist.all("node") if nodelist else ()
 
@@ -169,21 +169,24 @@ def _check_against(document: Document, node: Node) -> None:
     others = [listed for listed in document.nodes() if listed.name != node.name]
     holder = next((other for other in others if other.node_id == node.node_id), None)
     if holder is not None:
-        sentence = f"Node id {node.node_id} already belongs to {holder.name}."
+        sentence = Message("Node id {id} already belongs to {name}.", id=node.node_id, name=holder.name)
         raise Conflict(sentence, fields={"nodeid": sentence})
     _check_addresses_unused(others, node)
     wanted, given = set(document.link_numbers()), {link.number for link in node.links}
     if wanted and given != wanted:
-        fields = {f"link{n}": f"The cluster uses link {n}; give this node's address on it." for n in wanted - given}
-        fields |= {f"link{n}": f"The cluster has no link {n}." for n in given - wanted}
-        raise InvalidInput(" ".join(fields[field] for field in sorted(fields)), fields=fields)
+        fields = {
+            f"link{n}": Message("The cluster uses link {number}. Enter this node's address on it.", number=n)
+            for n in wanted - given
+        }
+        fields |= {f"link{n}": Message("The cluster has no link {number}.", number=n) for n in given - wanted}
+        raise InvalidInput(joined(fields[field] for field in sorted(fields)), fields=fields)
 
 
 def _check_addresses_unused(others: Sequence[Node], node: Node) -> None:
     taken = [(link.address, other.name) for other in others for link in other.links]
-    taken += [(link.address, "another link of this node") for link in node.links]
+    taken += [(link.address, Message("another link of this node")) for link in node.links]
     for link in node.links:
         same = [holder for address, holder in taken if names.same_address(address, link.address)]
         if len(same) > 1:  # once is the link itself
-            sentence = f"{link.address} is already the address of {same[0]}."
+            sentence = Message("{address} is already the address of {owner}.", address=link.address, owner=same[0])
             raise Conflict(sentence, fields={f"link{link.number}": sentence})

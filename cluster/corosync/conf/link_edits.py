@@ -10,9 +10,10 @@ from collections.abc import Mapping
 
 from cluster.corosync import names
 from cluster.corosync.conf.document import Document, Section, link_number, node_key
-from cluster.corosync.conf.edits import raise_version
+from cluster.corosync.conf.edits import node_sections, raise_version
 from cluster.corosync.conf.renderer import render
 from cluster.errors import Conflict, InvalidInput, NotFound
+from cluster.message import Message
 from cluster.model import LINKS_MAX
 
 
@@ -24,14 +25,14 @@ def set_link(document: Document, number: int, addresses: Mapping[str, str], prio
         raise InvalidInput(f"Links are numbered 0 to {LINKS_MAX - 1}.", fields={field: "There is no such link."})
     unknown = sorted(set(addresses) - {node.name for node in document.nodes()})
     if unknown:
-        sentence = f"{unknown[0]} is not a node of this cluster."
+        sentence = Message("{name} is not a node of this cluster.", name=unknown[0])
         raise InvalidInput(sentence, fields={field: sentence})
     nodes = []
-    for section in _listed(document):
+    for section in node_sections(document):
         name = node_key(section)
         address = addresses.get(name) or section.get(f"ring{number}_addr")
         if not address:
-            sentence = f"{name} needs an address on link {number}."
+            sentence = Message("{name} needs an address on link {number}.", name=name, number=number)
             raise InvalidInput(sentence, fields={field: sentence})
         address = names.link_address(address, field, allow_loopback=True)
         nodes.append(section.with_value(f"ring{number}_addr", address))
@@ -44,20 +45,15 @@ def remove_link(document: Document, number: int) -> Document:
     """No node has link `number`. Raises NotFound, Conflict for the last link."""
     numbers = document.link_numbers()
     if number not in numbers:
-        raise NotFound(f"The cluster has no link {number}.")
+        raise NotFound(Message("The cluster has no link {number}.", number=number))
     if len(numbers) == 1:
-        raise Conflict(f"Link {number} is the only one; add another before you remove it.")
+        raise Conflict(Message("Link {number} is the only one; add another before you remove it.", number=number))
     nodes = [
         Section.of({key: value for key, value in section.values if link_number(key) != number}, section.sections)
-        for section in _listed(document)
+        for section in node_sections(document)
     ]
     interfaces = {known: section for known, section in _interfaces(document).items() if known != number}
     return _changed(document, nodes, interfaces)
-
-
-def _listed(document: Document) -> tuple[Section, ...]:
-    nodelist = document.root.only("nodelist")
-    return nodelist.all("node") if nodelist else ()
 
 
 def _interfaces(document: Document) -> dict[int, Section]:
@@ -73,10 +69,7 @@ def _interface(document: Document, number: int, priority: int | None) -> Section
     section = _interfaces(document).get(number, Section.of({"linknumber": str(number)}))
     if priority is None:
         return section
-    if not 0 <= priority <= names.LINK_PRIORITY_MAX:
-        sentence = f"The link priority must be a whole number from 0 to {names.LINK_PRIORITY_MAX}."
-        raise InvalidInput(sentence, fields={f"link{number}": sentence})
-    return section.with_value("knet_link_priority", str(priority))
+    return section.with_value("knet_link_priority", str(names.link_priority(priority, f"link{number}")))
 
 
 def _changed(document: Document, nodes: list[Section], interfaces: Mapping[int, Section]) -> Document:
@@ -92,8 +85,13 @@ def _check_apart(document: Document, field: str) -> None:
     taken: dict[str, str] = {}
     for node in document.nodes():
         for link in node.links:
-            holder = f"link {link.number} of {node.name}"
+            holder = Message("link {number} of {name}", number=link.number, name=node.name)
             if link.address.lower() in taken:
-                sentence = f"{link.address} is given to {taken[link.address.lower()]} and to {holder}."
+                sentence = Message(
+                    "{address} is used by both {first} and {second}.",
+                    address=link.address,
+                    first=taken[link.address.lower()],
+                    second=holder,
+                )
                 raise Conflict(sentence, fields={field: sentence})
             taken[link.address.lower()] = holder

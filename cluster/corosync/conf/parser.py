@@ -16,7 +16,7 @@ from cluster.corosync.conf.document import DOCUMENT_SIZE_MAX, Document, Section,
 from cluster.errors import InvalidInput
 from cluster.formats.sections import Note
 from cluster.formats.text import read_text
-from cluster.message import Message
+from cluster.message import Message, joined
 
 DEPTH_MAX = 6
 LINE_MAX = 510  # bytes, comments as well: corosync reads no longer ones
@@ -50,11 +50,7 @@ def parse(text: bytes | str) -> Document:
     """Read a corosync.conf. Empty text is an empty document. Raises `InvalidInput` naming the line."""
     source = text.encode() if isinstance(text, str) else bytes(text)
     if len(source) > DOCUMENT_SIZE_MAX:
-        raise InvalidInput(
-            Message(
-                "corosync.conf is larger than {document_size_max} KiB.", document_size_max=DOCUMENT_SIZE_MAX // 1024
-            )
-        )
+        raise InvalidInput(Message("corosync.conf is larger than {size} KiB.", size=DOCUMENT_SIZE_MAX // 1024))
     read = read_text(source)
     if read.oddity:
         _refuse(
@@ -75,7 +71,8 @@ def as_corosync_reads(data: bytes) -> bytes:
     return read.text.encode() if read.oddity else data
 
 
-def _refuse(line: int, sentence: str) -> NoReturn:
+def _refuse(line: int, sentence: str, text: str = "") -> NoReturn:
+    sentence = joined((sentence, _odd_character(text)))
     raise InvalidInput(Message("corosync.conf, line {line}: {sentence}", line=line, sentence=sentence))
 
 
@@ -102,9 +99,9 @@ class _Reader:
         elif content == "}":
             self._close(number)
         elif content.startswith("}"):
-            _refuse(number, f"a closing brace needs a line of its own, without a comment.{_stranger(content)}")
+            _refuse(number, Message("a closing brace needs a line of its own, without a comment."), content)
         else:
-            _refuse(number, f"expected a section, a closing brace or key: value.{_stranger(content)}")
+            _refuse(number, Message("expected a section, a closing brace or key: value."), content)
 
     def end(self) -> Section:
         if len(self._stack) > 1:
@@ -122,9 +119,9 @@ class _Reader:
             _refuse(
                 number,
                 Message(
-                    "{name} begins inside {name2} (line {line}): a closing brace is missing.",
+                    "{name} begins inside {outer} (line {line}): a closing brace is missing.",
                     name=name,
-                    name2=around.name,
+                    outer=around.name,
                     line=around.line,
                 ),
             )
@@ -149,7 +146,7 @@ class _Reader:
         if not value:
             _refuse(number, Message("key {key} has no value.", key=key))
         if not VALUE.fullmatch(given):
-            _refuse(number, f"the value of {key} cannot be read.{_stranger(given)}")
+            _refuse(number, Message("the value of {key} cannot be read.", key=key), given)
         if len(value) > VALUE_MAX:
             _refuse(
                 number,
@@ -164,26 +161,31 @@ class _Reader:
             _refuse(number, Message("{key} is both a key and a section.", key=key))
         section.values[key] = value
         if value != given:
-            sentence = f"gives {key} the value “{given}”: for corosync a comment needs a line of its own."
+            sentence = Message(
+                "gives {key} the value “{given}”: for corosync a comment needs a line of its own.", key=key, given=given
+            )
             self.notes.append(Note(number, sentence))
 
     def _check_name(self, number: int, name: str) -> None:
         if not KEY.fullmatch(name):
-            _refuse(number, f"a name may contain only letters, digits and underscores.{_stranger(name)}")
+            _refuse(number, Message("a name may contain only letters, digits and underscores."), name)
         small = name.lower()
         if name != small and (small in SMALL or link_number(small) is not None):
-            self.notes.append(Note(number, f"has {name}; corosync accepts only the lowercase {small}."))
+            self.notes.append(
+                Note(
+                    number, Message("has {name}; corosync accepts only the lowercase {small}.", name=name, small=small)
+                )
+            )
 
 
-def _stranger(text: str) -> str:
-    """What in a text is no printable ASCII, by name: nobody sees a zero-width space."""
+def _odd_character(text: str) -> str:
+    """Names the first character that is not printable ASCII: it may be invisible, like a zero-width space."""
     found = next((char for char in text if not VALUE.fullmatch(char)), "")
     if not found:
         return ""
     if found.isprintable():
-        return Message(" It has the character “{found}”.", found=found)
+        return Message("It has the character “{character}”.", character=found)
     return Message(
-        " It has an invisible character: U+{found}, {found2}.",
-        found=f"{ord(found):04X}",
-        found2=unicodedata.name(found, "a control character"),
+        "It has an invisible character: {character}.",
+        character=f"U+{ord(found):04X}, {unicodedata.name(found, 'a control character')}",
     )

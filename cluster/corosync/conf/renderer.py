@@ -19,7 +19,7 @@ def render(document: Document) -> str:
     if len(text) > DOCUMENT_SIZE_MAX:
         raise InvalidInput(f"corosync.conf would be larger than {DOCUMENT_SIZE_MAX // 1024} KiB.")
     if _ordered(parse(text).root) != _ordered(document.root):
-        raise InvalidInput("corosync.conf would not read back as it was meant; nothing was written.")
+        raise InvalidInput("The new corosync.conf does not parse back to the same settings, so it was not written.")
     return text
 
 
@@ -62,7 +62,7 @@ def _checked_value(key: str, value: str) -> str:
         raise InvalidInput(
             f"The value of {key} cannot be written to corosync.conf: it may have no braces, comment or control "
             f"characters, no blanks at its ends, and at most {VALUE_MAX} characters.",
-            fields={key: "This has characters that cannot stand in corosync.conf."},
+            fields={key: "Contains characters that corosync.conf does not allow."},
         )
     return value
 

@@ -6,7 +6,6 @@ and ours beside: no two nodes alike, never without encryption, never a version t
 
 from __future__ import annotations
 
-import ipaddress
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
@@ -14,7 +13,9 @@ from typing import TypeVar
 
 from cluster.corosync.conf.device_edits import device_errors
 from cluster.corosync.conf.document import Document, Section
+from cluster.corosync.names import is_literal
 from cluster.errors import InvalidInput
+from cluster.message import Message
 from cluster.model import Node
 
 _T = TypeVar("_T")
@@ -53,23 +54,29 @@ def verify(
 def host_names(document: Document) -> tuple[str, ...]:
     """The link addresses that are names, for the caller to resolve before `verify`."""
     addresses = {link.address for node in document.nodes() for link in node.links}
-    return tuple(sorted(address for address in addresses if not _is_ip(address)))
+    return tuple(sorted(address for address in addresses if not is_literal(address)))
 
 
 def _totem_errors(totem: Section | None, version: int, current_version: int) -> Iterator[str]:
     if totem is None:
-        yield "There is no totem section."
+        yield Message("There is no totem section.")
         return
     if not totem.get("cluster_name"):
-        yield "The cluster has no name."
+        yield Message("The cluster has no name.")
     if version == 0:
-        yield "There is no config_version."
+        yield Message("There is no config_version.")
     elif version < current_version:
-        yield f"config_version {version} is lower than the active one, {current_version}."
+        yield Message(
+            "config_version {version} is lower than the active one, {current_version}.",
+            version=version,
+            current_version=current_version,
+        )
     if totem.get("transport", "knet") != "knet":
-        yield f"Transport {totem.get('transport')} cannot encrypt; only knet can."
+        yield Message("Transport {transport} cannot encrypt; only knet can.", transport=totem.get("transport"))
     elif not encrypts(totem.get):
-        yield "Cluster traffic is not encrypted: secauth must be on, and crypto_cipher and crypto_hash not none."
+        yield Message(
+            "Cluster traffic is not encrypted: secauth must be on, and crypto_cipher and crypto_hash not none."
+        )
 
 
 def encrypts(totem: Callable[[str, str], str]) -> bool:
@@ -83,15 +90,15 @@ def encrypts(totem: Callable[[str, str], str]) -> bool:
 
 def _node_errors(nodes: tuple[Node, ...]) -> Iterator[str]:
     if not nodes:
-        yield "There are no nodes."
+        yield Message("There are no nodes.")
     for name in _repeated(node.name for node in nodes):
-        yield f"The name {name or '(none)'} is used by more than one node."
+        yield Message("The name {name} is used by more than one node.", name=name or "(none)")
     for node_id in _repeated(node.node_id for node in nodes):
-        yield f"Node id {node_id} is used by more than one node."
+        yield Message("Node id {node_id} is used by more than one node.", node_id=node_id)
     for address in _repeated(link.address for node in nodes for link in node.links):
-        yield f"The address {address} is used more than once."
+        yield Message("The address {address} is used more than once.", address=address)
     if nodes and not any(node.votes for node in nodes):
-        yield "No node has a vote."
+        yield Message("No node has a vote.")
 
 
 def _link_errors(document: Document, nodes: tuple[Node, ...]) -> Iterator[str]:
@@ -99,22 +106,26 @@ def _link_errors(document: Document, nodes: tuple[Node, ...]) -> Iterator[str]:
     for node in nodes:
         given = {link.number for link in node.links}
         for number in sorted(wanted - given):
-            yield f"Node {node.name} has no address for link {number}."
+            yield Message("Node {name} has no address for link {number}.", name=node.name, number=number)
         for number in sorted(given - wanted):
-            yield f"Node {node.name} has an address for link {number}, which has no interface section."
+            yield Message(
+                "Node {name} has an address for link {number}, which has no interface section.",
+                name=node.name,
+                number=number,
+            )
 
 
 def _quorum_errors(quorum: Section | None, nodes: tuple[Node, ...]) -> Iterator[str]:
     if quorum is None or quorum.get("provider") != "corosync_votequorum":
-        yield "There is no quorum provider; it must be corosync_votequorum."
+        yield Message("There is no quorum provider; it must be corosync_votequorum.")
     elif quorum.get("two_node", "0") != "0" and len(nodes) > 2:
-        yield "two_node is on with more than two nodes: after a split each side could be quorate."
+        yield Message("two_node is on with more than two nodes: after a split each side could be quorate.")
 
 
 def _name_warnings(nodes: tuple[Node, ...], resolved: Mapping[str, str | None]) -> Iterator[str]:
     for node in nodes:
         for link in node.links:
-            if _is_ip(link.address):
+            if is_literal(link.address):
                 continue
             address = resolved.get(link.address)
             if link.address in resolved and address is None:
@@ -126,11 +137,3 @@ def _name_warnings(nodes: tuple[Node, ...], resolved: Mapping[str, str | None]) 
 
 def _repeated(values: Iterable[_T]) -> list[_T]:
     return [value for value, count in Counter(values).items() if count > 1]
-
-
-def _is_ip(address: str) -> bool:
-    try:
-        ipaddress.ip_address(address)
-    except ValueError:
-        return False
-    return True

@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 from cluster.corosync import conf
 from cluster.errors import InvalidInput
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import Node
 
 log = logging.getLogger(__name__)
@@ -37,18 +37,17 @@ class HeldConfiguration:
         before = self.document or self._own_copy()
         try:
             self.document = members_of(text)
-            self.fault = " ".join(Message("corosync.conf: {note}", note=note) for note in self.document.notes)
+            self.fault = joined(Message("corosync.conf: {note}", note=note) for note in self.document.notes)
         except InvalidInput as error:
             self.document = before
             meanwhile = (
                 Message(
-                    "Version {config_version} stays in effect until the file is fixed.",
-                    config_version=self.document.config_version,
+                    "Version {version} stays in effect until the file is fixed.", version=self.document.config_version
                 )
                 if self.document
                 else Message("The file is ignored until it is fixed.")
             )
-            self.fault = f"{error.message} {meanwhile}"
+            self.fault = joined((error.message, meanwhile))
         self.own = self._entry(self.document, before)
         if self.fault:
             log.error("%s", self.fault)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from cluster.corosync import conf
 from cluster.errors import Forbidden, InvalidInput, QuireError
+from cluster.message import Message, joined
 from cluster.node.engine.configuration import members_of
 from cluster.replica.entry import clean
 from cluster.replica.machine import CONFIGURATION
@@ -45,15 +46,14 @@ class ConfigurationCheck:
         if active is not None and document.root == active.root:
             return Verdict(tuple(map(str, document.notes)))
         if active is not None and document.config_version <= active.config_version:
-            sentence = (
-                f"config_version must be greater than the active one, {active.config_version}: otherwise no node"
-                " takes this configuration."
+            sentence = Message(
+                "config_version must be greater than the active one, {version}.", version=active.config_version
             )
             return Verdict((sentence,))
         verified = conf.verify(document)
         refusal = "" if verified.errors else await self._backend.check(data)
         if refusal:
-            return Verdict((f"corosync would not take this configuration: {refusal}",))
+            return Verdict((Message("corosync rejects this configuration: {refusal}", refusal=refusal),))
         return Verdict(verified.errors, (*verified.warnings, *_no_longer_listed(active, document)))
 
     async def admit(self, operations: Sequence[AnyOperation]) -> list[AnyOperation]:
@@ -67,12 +67,14 @@ class ConfigurationCheck:
             if not self._local_store.clustered:
                 return admitted
             raise Forbidden(
-                "corosync.conf says who the members of this cluster are, and is not removed. To take this node out, let"
-                " it leave the cluster."
+                Message(
+                    "corosync.conf defines the cluster's members and cannot be deleted. To take this node out, "
+                    "leave the cluster."
+                )
             )
         verdict = await self.judge(data)
         if verdict.errors:
-            raise InvalidInput(" ".join(verdict.errors), fields={"text": verdict.errors[0]})
+            raise InvalidInput(joined(verdict.errors), fields={"text": verdict.errors[0]})
         for one in operations:  # what is moved there is what was looked at
             if isinstance(one, Rename) and clean(one.target) == CONFIGURATION and tree.read(one.source) == data:
                 admitted.insert(0, Expect(one.source, digest_of(data)))
@@ -102,7 +104,10 @@ def _after(tree: Tree, operations: Sequence[AnyOperation]) -> bytes | None:
 def _no_longer_listed(active: conf.Document | None, document: conf.Document) -> list[str]:
     gone = [node.name for node in (active.nodes() if active is not None else ()) if document.node(node.name) is None]
     return [
-        f"{name} is no longer listed, which is no removal: it stays out until its name is there again. To take a node"
-        " out for good, remove it on the page of the cluster."
+        Message(
+            "{name} is no longer listed, but is not removed: it rejoins when its entry is restored. To "
+            "remove a node permanently, use the Cluster page.",
+            name=name,
+        )
         for name in gone
     ]

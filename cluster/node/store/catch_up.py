@@ -14,6 +14,7 @@ import msgspec
 from cluster import codec
 from cluster.control import peer
 from cluster.errors import FingerprintMismatch, InvalidInput, PeerError, StoreDamaged
+from cluster.message import Message
 from cluster.replica.effects import Fetch
 from cluster.replica.events import HistoryFetched
 from cluster.replica.log import Entry
@@ -78,7 +79,9 @@ class PeerHistories:
         try:
             history = msgspec.msgpack.decode(data, type=History)
         except (msgspec.DecodeError, ValueError):
-            raise PeerError(f"Node {wanted.source} at {address} answered with something that is no history.") from None
+            raise PeerError(
+                Message("Node {node} at {address} sent an invalid history.", node=wanted.source, address=address)
+            ) from None
         return HistoryFetched(wanted.epoch, history.common, history.snapshot, history.entries)
 
 
@@ -96,5 +99,5 @@ def contact_of(address: str, port: int, fingerprint: str) -> str:
 def _split(contact: str) -> tuple[str, int, str]:
     parts = contact.split("|")
     if len(parts) != 3 or not parts[1].isdigit():
-        raise PeerError("The node that has the history has not said how it is reached.")
+        raise PeerError(Message("The source node has not announced its address."))
     return parts[0], int(parts[1]), parts[2]

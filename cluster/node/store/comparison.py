@@ -12,6 +12,7 @@ import logging
 from collections import deque
 from collections.abc import Callable, Mapping
 
+from cluster.message import Message
 from cluster.node.status.messages import Compared
 from cluster.replica import electorate as votes
 from cluster.replica.effects import Committed
@@ -118,8 +119,15 @@ class Comparison:
             self._later(JUDGE_AFTER_S, lambda: self._judge(index, repeats - 1))
             self._say(Compared(index, own))
         elif most is None:
-            self._differs(f"The nodes do not agree on the content of revision {index}, and no majority does.", False)
+            self._differs(
+                Message(
+                    "The nodes disagree on the content of revision {index}, and no version has a majority.", index=index
+                ),
+                False,
+            )
         elif self._node_id() not in most:
-            self._differs(f"This node's tree is not what a majority has at revision {index}.", True)
+            self._differs(
+                Message("This node's files differ from the majority's at revision {index}.", index=index), True
+            )
         else:
             log.error("Nodes %s do not have what a majority has at revision %d.", sorted(said.keys() - most), index)

@@ -18,6 +18,7 @@ from typing import Protocol
 from cluster.deadline import within
 from cluster.engine import base as engine_base
 from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, StoreRefusal, Unavailable
+from cluster.message import Message
 from cluster.model import Revision
 from cluster.node.store.reading import BARRIER_TIMEOUT_S, Readers
 from cluster.replica.effects import (
@@ -112,7 +113,7 @@ class Driver:
         await asyncio.gather(*self._tasks, return_exceptions=True)
         self.readers.close()
         for request_id in list(self._waiting):
-            self._reply(Reply(request_id, Unknown("The store changed hands while the change was under way.")))
+            self._reply(Reply(request_id, Unknown(Message("The store was closed while the change was in progress."))))
 
     def fail(self, reason: str, errno: int = EIO) -> None:
         """This node's store cannot be relied on from now on."""
@@ -202,7 +203,7 @@ class Driver:
         if waiting.done() or self._closed:  # `close` answers whoever still waits
             return
         self.feed(Expired(request_id))
-        self._reply(Reply(request_id, NotDone("unavailable", "The store gave no answer.")))
+        self._reply(Reply(request_id, NotDone("unavailable", Message("The store did not respond."))))
 
     def _set_timer(self, effect: SetTimer) -> None:
         old = self._timers.pop(effect.name, None)
@@ -220,7 +221,9 @@ class Driver:
         except QuireError as error:
             self.feed(FetchFailed(wanted.epoch, error.message))
         except TimeoutError:
-            self.feed(FetchFailed(wanted.epoch, f"no answer within {FETCH_TIMEOUT_S:.0f} s"))
+            self.feed(
+                FetchFailed(wanted.epoch, Message("no response within {seconds} s", seconds=int(FETCH_TIMEOUT_S)))
+            )
         else:
             self.feed(fetched)
 
@@ -262,7 +265,7 @@ class Driver:
         nobody can say within `timeout_s`: asking again with the same request id is then safe.
         """
         if self._closed:
-            raise Unavailable("The store is being opened anew; try again.")
+            raise Unavailable(Message("The store is being reopened. Try again."))
         request_id = request_id or secrets.token_hex(16)
         command = Command(request_id, self.replica.node_id, int(time.time() * 1000), user, door, tuple(operations))
         waiting: asyncio.Future[Outcome] = self._loop.create_future()

@@ -19,6 +19,7 @@ from cluster.corosync import conf
 from cluster.engine.base import Engine, EngineEvent, EngineLost
 from cluster.engine.standalone import StandaloneEngine
 from cluster.errors import QuireError, Unavailable
+from cluster.message import Message
 from cluster.model import Node
 from cluster.node.engine.configuration import HeldConfiguration
 from cluster.node.engine.connection import Connection, NoService, Service
@@ -158,7 +159,7 @@ class LocalStore(NodeService):
         self.is_open = False
         await self.driver.close()
         await self.connection.disconnect(stop_service=False)
-        self.engine_event.emit(EngineLost("The store is changing hands."))
+        self.engine_event.emit(EngineLost(Message("The store is being closed.")))
         await asyncio.to_thread(self.disk.close)  # may take as long as the disk does
 
     async def begin(self) -> None:
@@ -192,12 +193,12 @@ class LocalStore(NodeService):
         disk, durable = await asyncio.to_thread(*waking)
         if self.replica is not old or not self.is_open:
             disk.close()
-            raise Unavailable("The store changed hands meanwhile.")
+            raise Unavailable("The store was replaced while it was being reopened.")
         if durable.blank:  # shown until the others have sent theirs: it was verified when it was read
             durable = replace(durable, snapshot=old.machine.snapshot(), suffix=tuple(old.machine.log.suffix))
         await self.driver.close()
         await self.connection.disconnect(stop_service=False)
-        self.engine_event.emit(EngineLost("The store is opened anew."))
+        self.engine_event.emit(EngineLost(Message("The store is being reopened.")))
         self._live(disk, durable)
         await self.begin()
         self.committed.emit((), True)

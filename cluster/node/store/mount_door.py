@@ -65,7 +65,7 @@ class MountDoor:
         try:
             admitted = await self._check.admit(operations)
         except QuireError as error:
-            self._tell(f"corosync.conf stays as it was, although uid {uid} changed it at the mount: {error.message}")
+            self._tell(f"rejected a change to corosync.conf by uid {uid} through the mount: {error.message}")
             raise
         await self._local_store.driver.propose(admitted, user=f"uid {uid}", door="mount", timeout_s=TIMEOUT_S)
 

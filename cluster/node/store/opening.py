@@ -32,7 +32,7 @@ def wake(path: Path, known: Mark | None = None) -> tuple[Disk, Durable]:
         if mark is None and not was_interrupted(path):
             store.create(path, str(uuid.uuid4()), ALONE_NODE_ID, 1)
         else:
-            begin_again(path, "The store's file is gone.", mark, int(time.time()))
+            begin_again(path, "The store's file is missing.", mark, int(time.time()))
     try:
         return _opened(path)
     except StoreTooNew:

@@ -14,6 +14,7 @@ from collections.abc import Callable
 
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NoQuorum, Unavailable
+from cluster.message import Message
 from cluster.replica.effects import ReadReady, ReadRefused
 from cluster.replica.events import Event, ReadAsked, ReadGivenUp
 from cluster.replica.replica import Replica
@@ -46,7 +47,7 @@ class Readers:
     def close(self) -> None:
         """The store changes hands: whoever waits asks the next one."""
         for read_id in self._asked:
-            self.hear(ReadRefused((read_id,), "unavailable", "The store changed hands; ask again."))
+            self.hear(ReadRefused((read_id,), "unavailable", "The store was closed. Try again."))
 
     # --- waiting ------------------------------------------------------------------------------------------------------
 
@@ -59,7 +60,7 @@ class Readers:
             async with time_limit(timeout_s):
                 refused = await waiting
         except TimeoutError:
-            sentence = f"A majority has not confirmed within {timeout_s:g} s what the newest state is."
+            sentence = f"A majority did not confirm the latest state within {timeout_s:g} s."
             raise Unavailable(sentence) from None
         finally:
             del self._asked[read_id]
@@ -80,8 +81,10 @@ class Readers:
                 await waiting
         except TimeoutError:
             raise Unavailable(
-                "This node has not caught up yet with what this session has seen. Ask again in a second, or ask"
-                " another node."
+                Message(
+                    "This node has not caught up with the changes that this session has seen. Retry in a "
+                    "second, or use another node."
+                )
             ) from None
         finally:
             del self._behind[waiting]

@@ -64,8 +64,11 @@ class Recovery:
         self._stopped = True
         self._local_store.fail(sentence, damaged=False)
         self._tell(
-            f"{sentence} This node has stopped writing. Compare the nodes with 'pvecm verify', set the store of those"
-            " that are wrong aside, and start all again."
+            Message(
+                "{reason} This node has stopped writing. Compare the nodes with 'pvecm verify', move the "
+                "incorrect stores away, and restart all nodes.",
+                reason=sentence,
+            )
         )
 
     def _room_was_made(self) -> bool:
@@ -81,8 +84,10 @@ class Recovery:
         self._again_s = self._now_s() + self._delay_s
         if self._local_store.damage:
             self._tell(
-                f"This node's configuration store is damaged. {self._local_store.damage} It is quarantined and "
-                "resynchronized."
+                Message(
+                    "This node's configuration store is damaged. {reason} It is quarantined and resynchronized.",
+                    reason=self._local_store.damage,
+                )
             )
         else:
             self._tell_advice(self._local_store.replica.failed_errno)
@@ -117,7 +122,7 @@ class Recovery:
 
     def _tell(self, trouble: str) -> None:
         if trouble != self.trouble:
-            log.warning("%s", trouble or "The store was opened again, and is well.")
+            log.warning("%s", trouble or "The store was reopened and is healthy.")
             self.trouble = trouble
             self._told(trouble)
 
@@ -133,7 +138,12 @@ def advice(number: int, reason: str, folder: str) -> str:
             folder=folder,
             goes_on=goes_on,
         )
-    return f"The store in {folder} failed. {reason} Check the kernel log for disk errors. {goes_on}"
+    return Message(
+        "The store in {folder} failed. {reason} Check the kernel log for disk errors. {goes_on}",
+        folder=folder,
+        reason=reason,
+        goes_on=goes_on,
+    )
 
 
 def has_room(folder: str) -> bool:

@@ -83,17 +83,15 @@ class Channel:
     def greet(self) -> None:
         """Agree with the kernel on the protocol. Raises Unavailable."""
         if not self._waiting.poll(GREETING_TIMEOUT_S * 1000):
-            raise Unavailable(f"The kernel did not begin to use the file system within {GREETING_TIMEOUT_S:.0f} s.")
+            raise Unavailable(f"The kernel did not initialize the file system within {GREETING_TIMEOUT_S:.0f} s.")
         received = self.receive(0)
         if received is None:
-            raise Unavailable("The kernel gave the file system up before it was used.")
+            raise Unavailable("The kernel unmounted the file system before it was initialized.")
         request = protocol.parse(received)
         major, minor, readahead, flags = protocol.INIT_IN.unpack_from(request.body)
         if request.opcode != protocol.INIT or major != protocol.MAJOR or minor < protocol.MINOR_MIN:
             self.reply(request.unique, failure=errno.EPROTO)
-            raise Unavailable(
-                f"The kernel speaks version {major}.{minor} of FUSE, and 7.{protocol.MINOR_MIN} is needed."
-            )
+            raise Unavailable(f"The kernel has FUSE {major}.{minor}, but 7.{protocol.MINOR_MIN} is required.")
         minor = min(minor, protocol.MINOR)
         self.reply(
             request.unique,
@@ -132,5 +130,5 @@ def mount(path: Path) -> Channel:
         with contextlib.suppress(BlockingIOError):
             _, devices, _, _ = socket.recv_fds(ours, 1, 1)
     if done.returncode or not devices:
-        raise Unavailable(done.stderr.strip() or "fusermount3 handed over no device")
+        raise Unavailable(done.stderr.strip() or "fusermount3 did not return a device")
     return Channel(devices[0])

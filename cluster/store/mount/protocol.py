@@ -59,9 +59,8 @@ HANDLE_IN = Struct("=Q")  # of FLUSH, FSYNC, RELEASE: the handle comes first
 READ_IN = Struct("=QQI")  # handle, offset, size
 WRITE_IN = Struct("=QQI20x")  # handle, offset, size
 WRITE_OUT = Struct("=II")
-MKDIR_IN, MKNOD_IN = Struct("=II"), Struct("=IIII")
-RENAME_IN, RENAME2_IN = Struct("=Q"), Struct("=QII")  # new directory, flags, -
-LINK_IN = Struct("=Q")
+MKDIR_IN = Struct("=II")
+RENAME_IN = Struct("=Q")  # new directory
 FORGET_IN, FORGET_COUNT, FORGET_ONE = Struct("=Q"), Struct("=II"), Struct("=QQ")
 STATFS_OUT = Struct("=QQQQQIIII24x")  # blocks, free, available, files, free, block size, name length, fragment, -
 

@@ -91,7 +91,7 @@ async def test_a_damaged_configuration_comes_through_no_door(tmp_path: Path) -> 
 async def test_a_member_is_never_without_a_configuration(tmp_path: Path) -> None:
     async with member(tmp_path / "alpha") as node:
         for through in (Remove(CONFIGURATION), Rename(CONFIGURATION, f"{CONFIGURATION}.old")):
-            with pytest.raises(Forbidden, match="let it leave the cluster") as refusal:
+            with pytest.raises(Forbidden, match="To take this node out, leave the cluster") as refusal:
                 await at_the_mount(node, through)
             assert errno_of(refusal.value) == errno.EPERM
 

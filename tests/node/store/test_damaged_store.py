@@ -192,7 +192,7 @@ def test_a_store_tampered_with_by_somebody_who_knows_the_checksums_convinces_nob
         wait_until(lambda: bool(quarantine.listed(path_of(gamma))), SOON_S, f"{harm.__name__} is noticed")
         wait_until(lambda: one_store(nodes), SOON_S, "one store again")
         assert {read(node, "datacenter.cfg") for node in nodes} == {f"keyboard: true {number}\n"}
-        assert "not what a majority has" in quarantine.listed(path_of(gamma))[0].reason
+        assert "differ from the majority's" in quarantine.listed(path_of(gamma))[0].reason
         shutil.rmtree(quarantine.folder_of(path_of(gamma)))
 
 

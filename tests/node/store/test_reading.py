@@ -65,7 +65,7 @@ async def test_a_reader_waits_for_a_bounded_time_and_is_forgotten(tmp_path: Path
     async with alone(tmp_path / "alpha") as node:
         driver = node.daemon.local_store.driver
         driver.replica.phase = drivers.Phase.FETCHING  # unlike INSTALLED, a late flush does not end it
-        with pytest.raises(Unavailable, match="majority has not confirmed"):
+        with pytest.raises(Unavailable, match="majority did not confirm"):
             await driver.barrier(timeout_s=0.01)
         assert not driver.replica.reads
         driver.replica.phase = drivers.Phase.ACTIVE
@@ -80,5 +80,5 @@ async def test_a_reader_who_waits_when_the_store_changes_hands_is_told(tmp_path:
         await asyncio.sleep(0)
         driver.replica.phase = drivers.Phase.ACTIVE
         await driver.close()
-        with pytest.raises(Unavailable, match="changed hands"):
+        with pytest.raises(Unavailable, match="was closed"):
             await waiting

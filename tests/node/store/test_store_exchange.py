@@ -134,8 +134,8 @@ WRONG = {
     "a file in place of containers": ([*GOOD, (10, 8, 10, 1, 1, 8, "lxc", b"")], "nodes/alpha/lxc is a file"),
     "a file in place of old containers": ([*GOOD, (10, 8, 10, 1, 1, 8, "openvz", b"")], "nodes/alpha/openvz is a file"),
     "a negative version": ([*GOOD, (10, 0, -1, 1, 1, 8, "x", b"x")], "negative number"),
-    "a slash in a name": ([*GOOD, (10, 0, 10, 1, 1, 8, "a/b", b"x")], "no file can have"),
-    "a name of 256 bytes": ([*GOOD, (10, 0, 10, 1, 1, 8, "n" * 256, b"x")], "no file can have"),
+    "a slash in a name": ([*GOOD, (10, 0, 10, 1, 1, 8, "a/b", b"x")], "invalid name"),
+    "a name of 256 bytes": ([*GOOD, (10, 0, 10, 1, 1, 8, "n" * 256, b"x")], "invalid name"),
     "a name that is not UTF-8": ([*GOOD, (10, 0, 10, 1, 1, 8, b"\xff\xfe", b"x")], "not UTF-8"),
     "a file beyond 1 MiB": ([*GOOD, (10, 0, 10, 1, 1, 8, "big", bytes((1 << 20) + 1))], "larger than 1048576"),
     "a circle": ([*GOOD, (10, 11, 10, 1, 1, 4, "x", None), (11, 10, 11, 1, 1, 4, "y", None)], "contain each other"),
@@ -158,7 +158,7 @@ async def test_a_text_where_a_number_should_be_is_refused(column: int, tmp_path:
     lax = TABLE.replace("CHECK(typeof", "CHECK(1 OR typeof")
     source = make(tmp_path / "config.db", [*GOOD, (*row[:column], "ten", *row[column + 1 :])], lax)
     ran = await store(node, "import", source)
-    assert ran.code != 0 and "inode 10 has something other than a number" in ran.err
+    assert ran.code != 0 and "inode 10 has a non-numeric value" in ran.err
 
 
 @pytest.mark.parametrize("root", [(), ((0, 0, 0, 0, 0, 8, "__version__", None),)])
@@ -205,11 +205,11 @@ async def test_a_backup_as_proxmox_ve_makes_it_is_read_by_its_content_whatever_i
 
 HEAD = f"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n{TABLE};\nINSERT INTO tree VALUES(7,0,1,1,1,8,'a',X'00');\n"
 BAD_TEXTS = {
-    "cut off": (HEAD, "has no end: it was cut off"),
-    "of a damaged database": (f"{HEAD}ROLLBACK; -- due to errors\n", "was damaged when it was written as text"),
+    "truncated": (HEAD, "is truncated"),
+    "of a damaged database": (f"{HEAD}ROLLBACK; -- due to errors\n", "was damaged when it was dumped"),
     "another table": (
         "BEGIN;\nCREATE TABLE other(a);\nCOMMIT;\n",
-        "not that of a config.db, in line 2: not authorized",
+        "not a config.db, in line 2: not authorized",
     ),
     "another file": (f"{HEAD}ATTACH '/tmp/x' AS x;\nCOMMIT;\n", "in line 12: not authorized"),
     "work without end": (
@@ -219,7 +219,7 @@ BAD_TEXTS = {
     ),
     "a line too long": (
         f"{HEAD}INSERT INTO tree VALUES(9,0,1,1,1,8,'b',X'{'00' * (2 << 20)}');\n",
-        "larger than a full",
+        "larger than the store's limit",
     ),
     "not UTF-8": (f"{HEAD}INSERT INTO tree VALUES(9,0,1,1,1,8,'\udcff',NULL);\nCOMMIT;\n", "not UTF-8, in line 12"),
 }
@@ -238,10 +238,10 @@ def test_what_is_packed_is_bounded_in_size_and_whole_or_refused(
 ) -> None:
     monkeypatch.setattr("cluster.store.dump.UNPACKED_BYTES_MAX", 1 << 20)
     packed = {
-        "database": (gzip.compress(DATABASE + bytes(2 << 20)), "larger than a full store"),
-        "text": (gzip.compress(HEAD.encode() + b"\n" * (1 << 20)), "larger than a full store"),
-        "cut off": (gzip.compress(HEAD.encode())[:-9], "damaged, or not all of it is there"),
-        "something else": (gzip.compress(b"a letter"), "neither a database nor one written as SQL text"),
+        "database": (gzip.compress(DATABASE + bytes(2 << 20)), "larger than the store's limit"),
+        "text": (gzip.compress(HEAD.encode() + b"\n" * (1 << 20)), "larger than the store's limit"),
+        "truncated": (gzip.compress(HEAD.encode())[:-9], "damaged or truncated"),
+        "something else": (gzip.compress(b"a letter"), "neither a database nor an SQL dump"),
     }
     for what, (data, reason) in packed.items():
         (tmp_path / "packed").write_bytes(data)
@@ -253,7 +253,7 @@ async def test_what_is_no_config_db_is_refused(node: Alone, tmp_path: Path) -> N
     (tmp_path / "text").write_text("not a database at all, but long enough to be looked at" * 40)
     assert "not a database" in (await store(node, "import", tmp_path / "text")).err
     make(tmp_path / "other.db", [], "CREATE TABLE tree (a, b, c, d, e, f, g, h)")
-    assert "no config.db" in (await store(node, "import", tmp_path / "other.db")).err
+    assert "not a config.db" in (await store(node, "import", tmp_path / "other.db")).err
     assert "There is no file" in (await store(node, "import", tmp_path / "none")).err
 
 

@@ -151,10 +151,10 @@ async def test_what_is_too_old_to_be_held_is_plainly_said(node: Alone) -> None:
     node.daemon.local_store.disk.trim(0, 0)
     await node.write("a.cfg", "four\n")
     for revision in (first, second):
-        with pytest.raises(NotFound, match="older than what this node keeps") as caught:
+        with pytest.raises(NotFound, match="older than this node's history") as caught:
             await content(node, "a.cfg", revision)
         assert caught.value.http_status == 404
-    with pytest.raises(NotFound, match="older than what this node keeps"):
+    with pytest.raises(NotFound, match="older than this node's history"):
         await node.ask(StoreRestore("a.cfg", first))
 
 
