@@ -97,7 +97,7 @@ def own_xml(config: GuestConfig, paths: Mapping[str, str]) -> str:
     try:
         domain = ET.fromstring(unquote(config.special[SECTION].get(XML, "")))
     except ET.ParseError:
-        raise Conflict(f"{XML} in the machine's file is damaged: put an earlier version back.") from None
+        raise Conflict(f"{XML} in the VM's config is damaged. Restore an earlier version.") from None
     now = {key: paths.get(parse_properties(value, "file").get("file", "")) for key, value in config.main.items()}
     for key, disk in _disks(domain):
         if (source := disk.find("source[@file]")) is not None and (path := now.get(key)):

@@ -9,6 +9,7 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.guests import boot_order, nics, snapshots
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind, is_drive, series_of
+from cluster.message import Message
 
 # What the machine does not see, and what it can be told at any time.
 _AT_ONCE = {
@@ -126,9 +127,13 @@ def pending_rows(config: GuestConfig) -> list[dict[str, object]]:
     return rows
 
 
-def check_protected(config: GuestConfig, what: str) -> None:
+def check_protected(config: GuestConfig, action: str) -> None:
     if config.main.get("protection") == "1":
-        raise Conflict(f"can't {what} - protection mode enabled")
+        raise Conflict(Message("can't {action} - protection mode enabled", action=action))
+
+
+def check_removable(config: GuestConfig, name: str) -> None:
+    check_protected(config, Message("remove {name}", name=name))
 
 
 def _prune_boot_order(config: GuestConfig, deleted: set[str], running: bool) -> None:

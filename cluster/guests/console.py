@@ -27,7 +27,9 @@ def serial_of(values: Values, wanted: str = "") -> str:
     ports = [key for key in ports if values[key] == "socket"]
     vga = parse_properties(values.get("vga", ""), "type").get("type", "")
     if wanted and wanted not in ports:
-        raise InvalidInput(f"The machine has no {wanted}.", fields={"serial": f"one of {', '.join(ports) or 'none'}"})
+        raise InvalidInput(
+            Message("The VM has no {device}.", device=wanted), fields={"serial": f"one of {', '.join(ports) or 'none'}"}
+        )
     if not ports:
         raise Conflict(Message("The VM has no serial port. Add one under Hardware and restart the VM."))
     return wanted or (vga if vga in ports else ports[0])

@@ -12,6 +12,7 @@ from cluster.guests.config import Values
 from cluster.guests.drives import GIB, DriveWish, Wish
 from cluster.guests.keys import Kind, is_mount, series_of
 from cluster.guests.properties import Properties, parse_properties, render_properties
+from cluster.message import Message
 
 MEMORY_MIB, SWAP_MIB, VOLUME_MIB_MIN = 512, 512, 8
 _NUMBER = r"[0-9]{1,9}(\.[0-9]+)?"
@@ -33,7 +34,7 @@ def checked(
     for key, value in values.items():
         try:
             if key != "description" and not (value.replace("\0", "") if key == "env" else value).isprintable():
-                raise ValueError("has a character that cannot be printed")
+                raise ValueError(Message("has a character that cannot be printed"))
             if is_mount(key):
                 values[key] = _mount(key, value)
             elif (series_of(key) or ("",))[0] == "net":
@@ -94,7 +95,7 @@ def _mount(key: str, value: str) -> str:
         raise ValueError("volume must be STORAGE:SIZE, a .raw or .subvol volume of a container, or a path without =")
     wish = wish_of(key, value)
     if wish.wish is Wish.NEW and wish.size < VOLUME_MIB_MIN << 20:
-        raise ValueError(f"must be at least {VOLUME_MIB_MIN} MiB")
+        raise ValueError(Message("must be at least {size} MiB", size=VOLUME_MIB_MIN))
     return render_properties(parse_properties(value, "volume"), "volume")
 
 

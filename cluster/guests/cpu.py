@@ -11,6 +11,7 @@ from cluster.guests.machine_type import WINDOWS
 from cluster.guests.numa import NumaNode, describe_numa
 from cluster.guests.properties import Properties, is_true, parse_properties
 from cluster.guests.values import Warn, optional, whole
+from cluster.message import Message
 
 DEFAULT_MODEL, CUSTOM = "kvm64", "custom-"
 _LEVEL_2 = ("cx16", "lahf_lm", "pni", "popcnt", "sse4.1", "sse4.2", "ssse3")
@@ -127,8 +128,8 @@ def _topology(values: Mapping[str, str]) -> tuple[int, int, int]:
     online = whole("vcpus", values.get("vcpus", str(sockets * cores)))
     if not 0 < online <= sockets * cores:
         raise InvalidInput(
-            "More processors are to be there at the start than the machine has.",
-            fields={"vcpus": f"1 to {sockets * cores}, which is sockets × cores"},
+            Message("vcpus exceeds the VM's total number of cores."),
+            fields={"vcpus": Message("must be from 1 to {max} (sockets × cores)", max=sockets * cores)},
         )
     return sockets, cores, online
 

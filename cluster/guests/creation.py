@@ -15,6 +15,7 @@ from cluster.guests.keys import Kind, is_drive, series_of
 from cluster.guests.properties import Properties, parse_properties, render_properties
 from cluster.guests.schema.formats import suggestion
 from cluster.guests.schema.vm_devices import NIC
+from cluster.message import Message, joined
 
 MAC_PREFIX = "BC:24:11"
 
@@ -52,7 +53,7 @@ def _checked_stored(kind: Kind, key: str, text: str) -> str:
     """A backup can come from anywhere, so values that could reach the host are checked even then."""
     setting = schema.find(kind, key)
     if guarded := [problem.reason for problem in (setting.read(text)[1] if setting else ()) if problem.guarded]:
-        raise ValueError("; ".join(guarded))
+        raise ValueError(joined(guarded, "; "))
     return text
 
 
@@ -68,10 +69,10 @@ def _checked_new(kind: Kind, key: str, text: str) -> str:
     elif key == "tags":
         text = ";".join(sorted({tag.lower() for tag in re.split(r"[;,\s]+", text) if tag}))
     if "\n" in text or "\r" in text:
-        raise ValueError("has a line break")
+        raise ValueError(Message("has a line break"))
     value, problems = setting.read(text)
     if problems:
-        raise ValueError("; ".join(problem.reason for problem in problems[:5]))
+        raise ValueError(joined((problem.reason for problem in problems[:5]), "; "))
     return parse_properties(value, "file").popitem()[1] if key.startswith("unused") else value
 
 
@@ -86,7 +87,8 @@ def _check_custom_model(value: str, cpu_models: bytes) -> None:
     model = parse_properties(value, "cputype").get("cputype", "")
     defined = [f"custom-{each.name}" for each in sections.parse(cpu_models).sections if each.kind == "cpu-model"]
     if model.startswith("custom-") and model not in defined:
-        raise ValueError(f"{model} is not defined in virtual-guest/cpu-models.conf{suggestion(model, defined)}")
+        reason = Message("{model} is not defined in virtual-guest/cpu-models.conf", model=model)
+        raise ValueError(joined([reason, suggestion(model, defined)]))
 
 
 def completed(values: Values, random: Random, now_s: int, qemu: str = "", mac_prefix: str = MAC_PREFIX) -> Values:

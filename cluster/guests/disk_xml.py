@@ -79,7 +79,7 @@ def device_name(disk: Disk) -> str:
 def add_controller(devices: ET.Element, controller: Controller) -> None:
     model = _SCSI.get(controller.model)
     if model is None:
-        raise InvalidInput("Such a SCSI controller is not offered.", fields={"scsihw": f"one of {', '.join(_SCSI)}"})
+        raise InvalidInput("This SCSI controller is not supported.", fields={"scsihw": f"one of {', '.join(_SCSI)}"})
     element = add(devices, "controller", type="scsi", index=str(controller.index), model=model)
     driver = {"iothread": controller.iothread, "queues": controller.queues}
     if any(driver.values()):

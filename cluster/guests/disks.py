@@ -84,7 +84,7 @@ def describe_disk(
     volume = given.get("file", "none")
     is_cdrom = given.get("media") == "cdrom"
     if not is_cdrom and volume in ("none", "cdrom"):
-        raise InvalidInput(f"{key} has no volume, and is no optical drive.", fields={key: "a volume is needed"})
+        raise InvalidInput(f"{key} has no volume and is not a CD/DVD drive.", fields={key: "needs a volume"})
     if volume == "cdrom":
         volume = "/dev/cdrom"
     source = None if volume == "none" else source_of(volume)

@@ -143,7 +143,7 @@ def _screen(devices: ET.Element, machine: Machine) -> None:
     video = add(devices, "video")
     model = "none" if has_none else _VGA.get(machine.vga)
     if model is None:
-        raise InvalidInput("Such a display is not offered.", fields={"vga": f"one of {', '.join(_VGA)}"})
+        raise InvalidInput("This display type is not supported.", fields={"vga": f"one of {', '.join(_VGA)}"})
     add(video, "model", type=model, **({"vram": str(machine.vga_mib * 1024)} if machine.vga_mib else {}))
     if not has_none:
         add_address(video, slot_of("vga", machine.q35))

@@ -18,6 +18,7 @@ from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.properties import Properties, parse_properties, render_properties, size_bytes, size_text
 from cluster.guests.snapshots import STATE_KEYS
+from cluster.message import Message
 
 GIB = 1 << 30
 BLOCK = 4096  # QEMU refuses an uncached disk that ends within one
@@ -120,13 +121,13 @@ def read_wish(key: str, value: str) -> DriveWish:
             )  # fmt: skip
         size = {"efidisk0": EFI_BYTES, "tpmstate0": TPM_BYTES}.get(key, size)
         if not size:
-            raise InvalidInput(f"{key} has no size.", fields={key: "a size in GiB is needed: STORE:32"})
+            raise InvalidInput(f"{key} has no size.", fields={key: "needs a size in GiB, like STORAGE:32"})
         format_ = format_ or ("raw" if key in STATE_DISKS else "")
         return DriveWish(key, Wish.NEW, storage, size, format=format_, options=options)
     if source:
-        raise InvalidInput(f"{key} cannot be made of an image.", fields={key: "write STORE:0,import-from=VOLUME"})
+        raise InvalidInput(f"{key} cannot be imported from an image.", fields={key: "write STORE:0,import-from=VOLUME"})
     if not volume:
-        raise InvalidInput(f"{key} names no volume.", fields={key: "a volume, or STORE:SIZE for a new one"})
+        raise InvalidInput(f"{key} names no volume.", fields={key: "must be a volume, or STORAGE:SIZE for a new one"})
     kept = options | ({"format": format_} if format_ else {})
     return DriveWish(key, Wish.THERE, storage, source=volume, options=kept, checksum=given.get("checksum", ""))
 
@@ -135,8 +136,11 @@ def grown(before: int, size: str) -> int:
     """`size` is the new one, or begins with `+`. Raises InvalidInput, also for a smaller one."""
     wanted = size_bytes(size.removeprefix("+"))
     if wanted is None:
-        raise InvalidInput("That is no size.", fields={"size": "like 32G, or +8G"})
+        raise InvalidInput(Message("The size is invalid."), fields={"size": Message("must be like 32G or +8G")})
     wanted += before if size.startswith("+") else 0
     if wanted < before:
-        raise InvalidInput("shrinking disks is not supported", fields={"size": f"at least {size_text(before)}"})
+        raise InvalidInput(
+            Message("shrinking disks is not supported"),
+            fields={"size": Message("must be at least {size}", size=size_text(before))},
+        )
     return wanted if wanted == before else math.ceil(wanted / BLOCK) * BLOCK

@@ -12,6 +12,7 @@ from itertools import takewhile
 
 from cluster.errors import NotFound
 from cluster.formats.key_values import read_key_values
+from cluster.message import Message
 
 DEFAULT = range(100, 1_000_000)
 TOLD_FOR_S = 120.0
@@ -35,7 +36,9 @@ class Identifiers:
         if free is None:
             free = next((each for each in self._told if each in within and each not in taken), None)
         if free is None:
-            raise NotFound(f"every id from {within.start} to {within.stop - 1} is taken")
+            raise NotFound(
+                Message("All guest IDs from {first} to {last} are in use.", first=within.start, last=within.stop - 1)
+            )
         self.reserve(free, now_s)
         return free
 

@@ -22,7 +22,7 @@ from cluster.guests.processors import OLDEST, Processor, common_model
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.snapshots import STATE_KEYS
 from cluster.guests.vlans import vlans_of
-from cluster.message import Message
+from cluster.message import Message, joined
 
 _STORAGE = r"[A-Za-z][A-Za-z0-9_.-]*"
 LOCAL = "local"  # where files of an adopted machine go
@@ -113,7 +113,7 @@ class Hindrance:
     way_out: str = ""
 
     def __str__(self) -> str:
-        return f"{self.cause} {self.way_out}".strip()
+        return joined([self.cause, self.way_out])
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,6 +126,10 @@ class Plan:
     hindrances: tuple[Hindrance, ...] = ()
     warnings: tuple[Hindrance, ...] = ()
     missing_storages: tuple[str, ...] = ()
+
+    @property
+    def refusal(self) -> str:
+        return joined(map(str, self.hindrances))
 
     @property
     def disk_bytes(self) -> int:
@@ -164,7 +168,7 @@ def storage_map(text: str) -> dict[str, str]:
         if match := re.fullmatch(rf"(?:({_STORAGE}):)?({_STORAGE})", part):
             found[match[1] or ""] = match[2]
         elif part not in ("", "1"):
-            reason = "must be a storage, or pairs like local:fast"
+            reason = Message("must be a storage, or pairs like local:fast")
             raise InvalidInput("Parameter verification failed.", fields={"targetstorage": reason})
     return found
 
@@ -265,7 +269,7 @@ def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
         way_out = (
             Message("Resume it first.") if lock == "suspended" else Message("Wait for the running task to finish.")
         )
-        yield Hindrance(f"{config.kind.title} is locked ({lock}).", way_out)
+        yield Hindrance(Message("{kind} is locked ({lock}).", kind=config.kind.title, lock=lock), way_out)
     for key in devices_of(config):
         yield Hindrance(Message("{key} is a local device.", key=key), Message("Remove it from the VM."))
     cards = (value for key, value in config.main.items() if (series_of(key) or ("",))[0] == "net")
@@ -351,7 +355,7 @@ def _of_storages(migrant: Migrant, moved: Plan, target: Host, missing: tuple[str
     way_out = Message("Choose another storage, or change this one at Datacenter → Storage.")
     for name in missing:
         yield Hindrance(
-            Message("The storage '{name}' is not available on node '{name2}'.", name=name, name2=target.name), way_out
+            Message("The storage '{name}' is not available on node '{node}'.", name=name, node=target.name), way_out
         )
     for name in sorted({storage_of(each.to) for each in moved.transfers} - set(missing)):
         if migrant.config.kind is Kind.CONTAINER:
@@ -362,11 +366,11 @@ def _of_storages(migrant: Migrant, moved: Plan, target: Host, missing: tuple[str
     for name, size in moved.room().items():
         if name not in missing and (room := target.storages[name].room) is not None and size > room:
             cause = Message(
-                "The disks take {size} MiB, and {name} has {room} MiB left on {name2}.",
+                "The disks take {size} MiB, and {name} has {room} MiB left on {node}.",
                 size=size >> 20,
                 name=name,
                 room=room >> 20,
-                name2=target.name,
+                node=target.name,
             )
             yield Hindrance(cause, Message("Free up space there, or choose another storage."))
 
@@ -385,7 +389,7 @@ def _of_processor(migrant: Migrant, source: Host, target: Host) -> Iterator[Hind
     elif target.kvm and (live and is_less if model in ("host", "max") else not there.has(model)):
         yield Hindrance(
             Message("The CPU of {name} lacks features of the CPU type {model}.", name=target.name, model=model),
-            Message("Set the CPU type to {value} and reboot the VM.", value=common_model([here, there])),
+            Message("Set the CPU type to {model} and reboot the VM.", model=common_model([here, there])),
         )
 
 

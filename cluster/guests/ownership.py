@@ -14,6 +14,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.drives import base_of, is_address, is_base, is_memory, owner_of, volume_in
 from cluster.guests.keys import Kind, is_drive, is_mount
 from cluster.guests.properties import is_true, parse_properties
+from cluster.message import Message, joined
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,10 +34,14 @@ class Reference:
         return self.guest_id == guest_id and not (self.snapshot or self.trash or self.as_base)
 
     def __str__(self) -> str:
-        guest = f"{self.kind.title} {self.guest_id}{' in the trash' if self.trash else ''}"
+        guest = f"{self.kind.title} {self.guest_id}"
+        if self.trash:
+            guest = Message("{guest} in the trash", guest=guest)
         if self.as_base:
-            return f"{guest}, a linked clone"
-        return f"snapshot '{self.snapshot}' of {guest}" if self.snapshot else f"{guest} ({self.key})"
+            return Message("{guest}, a linked clone", guest=guest)
+        if self.snapshot:
+            return Message("snapshot '{name}' of {guest}", name=self.snapshot, guest=guest)
+        return joined([guest, f"({self.key})"])
 
 
 def references(config: GuestConfig, guest_id: int, trash: str = "") -> Iterator[Reference]:
@@ -68,11 +73,11 @@ def obstacle(volume: str, guest_id: int | None, users: Iterable[Reference]) -> s
     """
     owner, users = owner_of(volume), list(users)
     if guest_id is not None and owner is None:
-        return "it is not a guest's disk image"
+        return Message("it is not a guest's disk image")
     if guest_id is not None and owner != guest_id:
         kind = next((each.kind.title for each in users if each.guest_id == owner), "guest")
-        return f"it belongs to {kind} {owner}"
-    return f"it is used by {users[0]}" if users else ""
+        return Message("it belongs to {kind} {owner}", kind=kind, owner=owner)
+    return Message("it is used by {user}", user=users[0]) if users else ""
 
 
 def attachment_faults(values: Mapping[str, str], guest_id: int | None) -> dict[str, str]:

@@ -14,6 +14,7 @@ from cluster.guests.config import GuestConfig, Values, is_snapshot_name
 from cluster.guests.firmware import EFI_DISK, STATE_DISKS, TPM_DISK
 from cluster.guests.keys import DRIVES, Kind, series_of
 from cluster.guests.properties import parse_properties
+from cluster.message import Message
 
 NO_MEMORY = "A container's memory cannot be kept in a snapshot."
 
@@ -34,7 +35,7 @@ def check_unlocked(config: GuestConfig, *but: str) -> None:
     """Raises Conflict in the words programs look for."""
     lock = config.main.get("lock")
     if lock is not None and lock not in but:
-        raise Conflict(f"{config.kind.title} is locked ({lock})")
+        raise Conflict(Message("{kind} is locked ({lock})", kind=config.kind.title, lock=lock))
 
 
 def volumes(config: GuestConfig, values: Values) -> Iterator[tuple[str, str]]:
@@ -94,13 +95,17 @@ def prepare(config: GuestConfig, name: str, now_s: int, description: str = "", m
     check_unlocked(config)
     if not is_snapshot_name(name):
         raise InvalidInput(
-            "That is no name for a snapshot.",
-            fields={"snapname": "a letter, then letters, digits, - and _; at most 40; not 'current' or 'pending'"},
+            Message("The snapshot name is invalid."),
+            fields={
+                "snapname": Message(
+                    "must start with a letter, have at most 40 letters, digits, - and _, and not be 'current' or 'pending'"
+                )
+            },
         )
     if memory and config.kind is Kind.CONTAINER:
-        raise InvalidInput(NO_MEMORY, fields={"vmstate": "a container has none"})
+        raise InvalidInput(NO_MEMORY, fields={"vmstate": "is not supported for containers"})
     if name in config.snapshots:
-        raise Conflict(f"snapshot name '{name}' already used")
+        raise Conflict(Message("snapshot name '{name}' already used", name=name))
     kept = {
         key: value
         for key, value in config.main.items()
@@ -125,7 +130,7 @@ def commit(config: GuestConfig, name: str) -> None:
 
 def find(config: GuestConfig, name: str) -> Values:
     if name not in config.snapshots:
-        raise NotFound(f"snapshot '{name}' does not exist")
+        raise NotFound(Message("snapshot '{name}' does not exist", name=name))
     return config.snapshots[name]
 
 

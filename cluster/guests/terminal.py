@@ -33,7 +33,7 @@ class TerminalMessages:
             if len(self._received) < len(self._greeting) and self._greeting.startswith(self._received):
                 return b""
             if not self._received.startswith(self._greeting):
-                raise InvalidInput("The terminal did not say who it is.")
+                raise InvalidInput("The terminal did not authenticate.")
             del self._received[: len(self._greeting)]
             self._greeting = None
         return b"".join(iter(self._next, b""))
@@ -44,7 +44,7 @@ class TerminalMessages:
             head = _HEAD.match(self._received)
             if head is None:
                 if len(self._received) > _HEAD_BYTES_MAX or not re.match(rb"[01](:|$)", self._received):
-                    raise InvalidInput("The terminal said something that is no message.")
+                    raise InvalidInput("The terminal sent an invalid message.")
                 return b""
             size = int(head[1] or 0)
             end = head.end() + size

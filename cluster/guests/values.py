@@ -28,5 +28,5 @@ def optional(values: Mapping[str, str], name: str, pattern: str, warn: Warn, key
 def whole(key: str, text: str) -> int:
     """A number that the VM cannot start without. Raises InvalidInput."""
     if not re.fullmatch(NUMBER, text):
-        raise InvalidInput(f"{key} is no whole number.", fields={key: "a whole number"})
+        raise InvalidInput(f"{key} is not a whole number.", fields={key: "must be a whole number"})
     return int(text)

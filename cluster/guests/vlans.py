@@ -15,6 +15,7 @@ from cluster.errors import InvalidInput
 from cluster.guests.config import Values
 from cluster.guests.keys import Kind, series_of
 from cluster.guests.properties import Properties, parse_properties
+from cluster.message import Message, joined
 
 ID_MAX, NAME_MAX = 4094, 15
 _RANGE = re.compile(r"([0-9]{1,9})(?:-([0-9]{1,9}))?")
@@ -56,7 +57,7 @@ def vlan_of(key: str, nic: Properties) -> Vlan | None:
         return None
     tag = nic.get("tag", "0")
     if not re.fullmatch("[0-9]{1,9}", tag) or int(tag) > ID_MAX:
-        raise _invalid(key, f"tag must be a whole number from 0 to {ID_MAX}")
+        raise _invalid(key, "tag", Message("must be a whole number from 0 to {max}", max=ID_MAX))
     trunks = {_range(key, item.strip()) for item in nic.get("trunks", "").split(";") if item.strip()}
     return Vlan(nic["bridge"], int(tag), tuple(sorted(trunks))) if int(tag) or trunks else None
 
@@ -86,9 +87,10 @@ def _range(key: str, text: str) -> tuple[int, int]:
     match = _RANGE.fullmatch(text)
     first, last = sorted((int(match[1]), int(match[2] or match[1]))) if match else (0, 0)
     if first < 1 or last > ID_MAX:
-        raise _invalid(key, f"trunks must be VLAN IDs from 1 to {ID_MAX}, like 10;20-29")
+        raise _invalid(key, "trunks", Message("must be VLAN IDs from 1 to {max}, like 10;20-29", max=ID_MAX))
     return first, last
 
 
-def _invalid(key: str, reason: str) -> InvalidInput:
-    return InvalidInput(f"{key}: {reason}.", fields={key: reason})
+def _invalid(key: str, option: str, fault: str) -> InvalidInput:
+    reason = joined([option, fault])
+    return InvalidInput(Message("{key}: {reason}.", key=key, reason=reason), fields={key: reason})

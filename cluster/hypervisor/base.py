@@ -201,7 +201,7 @@ async def snapshot_disks(hypervisor: Hypervisor, guest_id: int, keys: list[str],
     """Of a running machine, all at the same moment."""
     nodes = await nodes_of(hypervisor, guest_id)
     if missing := [key for key in keys if key not in nodes]:
-        raise TaskFailed(f"The running machine does not have {', '.join(missing)}. Stop it, and try again.")
+        raise TaskFailed(f"The running VM does not have {', '.join(missing)}. Stop it and try again.")
     actions = [
         {"type": "blockdev-snapshot-internal-sync", "data": {"device": nodes[key], "name": name}} for key in keys
     ]

@@ -43,7 +43,7 @@ async def frozen(
             count = await ask("guest-fsfreeze-freeze", FREEZE_S)
             process.stdin.write(FROZEN)
         except QuireError as error:
-            warn(f"The guest's agent does not freeze: {error.message.rstrip('.')}. {UNFROZEN}")
+            warn(f"The guest agent failed to freeze the file systems: {error.message.rstrip('.')}. {UNFROZEN}")
         yield
     finally:
         try:
@@ -51,7 +51,7 @@ async def frozen(
                 warn(Message("The guest's file systems were thawed after a timeout. {unfrozen}", unfrozen=UNFROZEN))
             process.stdin.write(THAWED)
         except QuireError as error:
-            warn(f"The guest's agent does not thaw: {error.message.rstrip('.')}. It is asked again for ten minutes.")
+            warn(f"The guest agent failed to thaw: {error.message.rstrip('.')}. Retrying for ten minutes.")
         else:
             await process.wait()
         finally:

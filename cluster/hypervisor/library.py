@@ -10,9 +10,9 @@ from functools import cache
 from typing import Any, NamedTuple
 
 from cluster.errors import Unavailable
+from cluster.message import Message
 
 LIBRARY, QEMU_LIBRARY = "libvirt.so.0", "libvirt-qemu.so.0"
-PACKAGES = "libvirt-daemon-system and qemu-system-x86"
 
 # virErrorNumber
 NO_DOMAIN, OPERATION_TIMEOUT, AGENT_UNRESPONSIVE, NO_BACKUP = 42, 68, 86, 104
@@ -155,7 +155,9 @@ def load() -> Libvirt:
     try:
         main, qemu = ffi.dlopen(LIBRARY), ffi.dlopen(QEMU_LIBRARY)
     except OSError:
-        raise Unavailable(f"This node cannot run machines: install {PACKAGES}.") from None
+        raise Unavailable(
+            Message("This node cannot run VMs: install libvirt-daemon-system and qemu-system-x86.")
+        ) from None
     if main.virInitialize() < 0:
-        raise Unavailable("libvirt's library does not start.")
+        raise Unavailable("The libvirt library failed to initialize.")
     return Libvirt(main, qemu, ffi)

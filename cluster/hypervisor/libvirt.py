@@ -34,6 +34,7 @@ from cluster.hypervisor.libvirt_statistics import run_of, usage
 from cluster.hypervisor.migrator import Migrator
 from cluster.hypervisor.nfs_disks import regain_ownership, take_ownership
 from cluster.hypervisor.terminal import open_terminal
+from cluster.message import Message
 
 URI = "qemu:///system"
 SOCKETS = (Path("/run/libvirt/libvirt-sock"), Path("/run/libvirt/virtqemud-sock"))  # Debian 12's, Debian 13's
@@ -64,7 +65,11 @@ class LibvirtHypervisor:
 
     async def abilities(self) -> Abilities:
         if self._uri == URI and not any(socket.exists() for socket in SOCKETS):
-            return Abilities(problem=f"libvirt is not running on this node: install {c.PACKAGES}.")
+            return Abilities(
+                problem=Message(
+                    "libvirt is not running on this node: install libvirt-daemon-system and qemu-system-x86."
+                )
+            )
         try:
             return await self._libvirt.call(self._abilities, START_TIMEOUT_S)
         except QuireError as error:
@@ -136,7 +141,7 @@ class LibvirtHypervisor:
         await self._device(guest_id, "virDomainDetachDeviceFlags", device_xml)
         left = {alias.get("name") for alias in (await self._libvirt.on(guest_id, description)).iter("alias")}
         if any(alias.get("name") in left for alias in ET.fromstring(device_xml).iter("alias")):
-            raise TaskFailed("the system inside does not let go of the device")
+            raise TaskFailed("the guest OS did not release the device")
 
     async def change(self, guest_id: int, device_xml: str) -> None:
         await self._device(guest_id, "virDomainUpdateDeviceFlags", device_xml)
@@ -224,9 +229,7 @@ class LibvirtHypervisor:
             async with time_limit(CALL_TIMEOUT_S):
                 return StreamLine(*await asyncio.open_unix_connection(socket))
         except (OSError, TimeoutError):
-            raise Unavailable(
-                f"QEMU does not answer at {socket}. Was the machine started by another program?"
-            ) from None
+            raise Unavailable(f"QEMU does not answer at {socket}. Was the VM started by another program?") from None
 
     async def usage(self) -> list[Usage]:
         return await self._libvirt.call(partial(usage, self._libvirt))
@@ -348,7 +351,7 @@ def _is_mirrored(lib: c.Libvirt, domain: Any, device: bytes) -> bool:
     """Raises TaskFailed when the copying has ended by itself: the image had no room, say."""
     job = lib.ffi.new("virDomainBlockJobInfo *")
     if not checked(lib, lib.main.virDomainGetBlockJobInfo(domain, device, job, 0)):
-        raise TaskFailed("QEMU could not write the whole disk to its new place. Is the storage full?")
+        raise TaskFailed("QEMU could not write the whole disk to the target. Is the storage full?")
     return bool(job.end) and job.cur == job.end
 
 

@@ -44,7 +44,7 @@ class LibvirtBackups:
     ) -> dict[str, Export]:
         disks = await self._disks(guest_id)
         if missing := [key for key, path in paths.items() if path not in disks]:
-            raise TaskFailed(f"The running machine does not have {', '.join(missing)}. Stop it, and try again.")
+            raise TaskFailed(f"The running VM does not have {', '.join(missing)}. Stop it and try again.")
         written = {key: disks[path] for key, path in paths.items() if disks[path].find("readonly") is None}
         if not written:
             return {}
@@ -90,7 +90,7 @@ class LibvirtBackups:
                     break
                 await asyncio.sleep(LOOK_S)
             else:
-                raise Unavailable("libvirt does not end the backup.")
+                raise Unavailable("libvirt did not abort the backup.")
         await self._forget(guest_id, lambda name: name == f"{owner}-changes")
 
     async def forget(self, guest_id: int, is_unwanted: Callable[[str], bool], owner: str = OWNER) -> None:
@@ -138,7 +138,7 @@ class LibvirtBackups:
         try:
             return await asyncio.to_thread(file.read_bytes)
         except FileNotFoundError:
-            raise TaskFailed("The machine has ended.") from None
+            raise TaskFailed("The VM has stopped.") from None
 
     async def _disks(self, guest_id: int) -> dict[str, ET.Element]:
         """By their paths."""

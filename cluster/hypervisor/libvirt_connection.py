@@ -64,7 +64,7 @@ class Connection:
 
     async def call(self, act: Callable[[c.Libvirt, Any], T], timeout_s: float = CALL_TIMEOUT_S) -> T:
         if self._waiting >= WAITING_MAX:
-            raise Unavailable("libvirt has too many calls under way; try again.")
+            raise Unavailable("libvirt has too many calls in progress. Try again.")
         self._loop = asyncio.get_running_loop()
         self._by_uuid = {uuid: guest_id for guest_id, uuid in self.adopted().items()}
         self._waiting += 1
@@ -91,7 +91,7 @@ class Connection:
             return act(lib, connection)
         except TaskFailed:
             if lib.main.virConnectIsAlive(connection) != 1:
-                raise Unavailable("libvirt ended before it had answered.") from None
+                raise Unavailable("libvirt exited before it responded.") from None
             raise
         finally:
             lib.main.virConnectClose(connection)
@@ -170,9 +170,9 @@ def checked(lib: c.Libvirt, found: Any) -> Any:
 def _error(lib: c.Libvirt) -> QuireError:
     code, reason = lib.main.virGetLastErrorCode(), _reason(lib)
     if code == c.NO_DOMAIN:
-        return NotFound("The machine is not running.")
+        return NotFound("The VM is not running.")
     if code == c.OPERATION_TIMEOUT:
-        return Busy(f"The machine is busy with something else: {reason}")
+        return Busy(f"The VM is busy with another operation: {reason}")
     if code == c.AGENT_UNRESPONSIVE:
         return Unavailable("QEMU guest agent is not running")
     return TaskFailed(reason)

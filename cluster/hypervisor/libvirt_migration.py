@@ -72,7 +72,7 @@ class LibvirtMigrator:
             await asyncio.sleep(LOOK_S)
             if (rate := await self._libvirt.on(guest_id, sampled_dirty_rate)) is not None:
                 return int(rate)
-        raise TaskFailed("QEMU does not tell how fast the memory changes.")
+        raise TaskFailed("QEMU did not report the dirty page rate.")
 
     async def mark(self, guest_id: int) -> None:
         def define(lib: c.Libvirt, domain: Any) -> None:
@@ -132,7 +132,7 @@ class LibvirtMigrator:
         try:
             return list(await self._libvirt.on(guest_id, migrate, SEND_S))
         except NotFound:
-            raise TaskFailed("QEMU has ended on one of the two nodes.") from None
+            raise TaskFailed("QEMU exited on one of the two nodes.") from None
 
     async def progress(self, guest_id: int) -> Progress | None:
         found: Progress | None = await self._libvirt.on(guest_id, _progress)
@@ -151,7 +151,7 @@ class LibvirtMigrator:
             except NotFound:
                 return False
             await asyncio.sleep(LOOK_S)
-        raise Unavailable("libvirt does not end the migration.")
+        raise Unavailable("libvirt did not abort the migration.")
 
     async def unmark(self, guest_id: int) -> None:
         def undefine(lib: c.Libvirt, domain: Any) -> None:
@@ -171,11 +171,11 @@ class LibvirtMigrator:
         try:
             reader, writer = await asyncio.open_unix_connection(path)
         except OSError as error:
-            raise Unavailable(f"Nothing takes the machine at {path}: {error.strerror}.") from None
+            raise Unavailable(f"Cannot connect to the incoming VM at {path}: {error.strerror}.") from None
         peer = writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, CREDENTIALS.size)
         if channel != "control" and CREDENTIALS.unpack(peer)[1] != self._qemu_uid:  # its folder may hold any link
             writer.close()
-            raise Unavailable(f"It is not QEMU that listens at {path}.")
+            raise Unavailable(f"The process listening at {path} is not QEMU.")
         return StreamLine(reader, writer)
 
     async def _uid(self) -> int:
@@ -253,7 +253,7 @@ def _devices(machine: ET.Element, paths: frozenset[str]) -> list[str]:
         if (source := disk.find("source")) is not None and (target := disk.find("target")) is not None
     }
     if missing := sorted(paths - found.keys()):
-        raise TaskFailed(f"The running machine does not use {missing[0]}. Reboot it, or move it while it is stopped.")
+        raise TaskFailed(f"The running VM does not use {missing[0]}. Reboot it, or migrate it offline.")
     return [found[path] for path in sorted(paths)]
 
 

@@ -143,7 +143,7 @@ class SimulatedHypervisor:
         return []
 
     async def define(self, xml: str, *, autostart: bool) -> None:
-        raise TaskFailed("This node has no libvirt that could keep the machine.")
+        raise TaskFailed("This node has no libvirt to return the VM to.")
 
     def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]:
         self._callbacks.append(callback)
@@ -177,7 +177,7 @@ class SimulatedHypervisor:
 
     def _found(self, guest_id: int) -> _Machine:
         if guest_id not in self._machines:
-            raise NotFound("The machine is not running.")
+            raise NotFound("The VM is not running.")
         return self._machines[guest_id]
 
     def _note(self, guest_id: int, what: str, value: Any) -> None:

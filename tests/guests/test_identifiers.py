@@ -23,5 +23,5 @@ def test_the_options_say_which_ids_there_are_whatever_stands_beside() -> None:
 def test_an_id_that_was_told_lately_is_told_again_when_no_other_is_left() -> None:
     ids = Identifiers()
     assert [ids.next_free({201}, 0.0, range(200, 202)) for _ in range(2)] == [200, 200]
-    with pytest.raises(NotFound, match="every id from 200 to 201 is taken"):
+    with pytest.raises(NotFound, match="IDs from 200 to 201 are in use"):
         ids.next_free({200, 201}, 0.0, range(200, 202))

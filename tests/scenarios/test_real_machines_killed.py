@@ -67,7 +67,7 @@ def test_guests_run_on_nothing_stays_locked_and_each_outcome_is_told(host: Visit
         "snapshot": name in [row["name"] for row in alpha.get(f"{kept.path}/snapshot")],
     }  # fmt: skip
     for what, outcome in told.items():
-        assert done[what] == (outcome == "OK") or "Nothing is left half done" in outcome, told
+        assert done[what] == (outcome == "OK") or "No cleanup was needed" in outcome, told
         assert "unexpected" not in outcome, told
     owners = {row["vmid"] for row in alpha.get("/nodes/alpha/storage/local/content", content="images")}
     assert owners == there | {row["vmid"] for row in alpha.get("/nodes/alpha/deleted-guests")}

@@ -10,11 +10,11 @@ from functools import cache
 
 from cluster.guests.keys import Kind, series_of
 from cluster.guests.schema import common, container, vm, vm_cpu, vm_devices, vm_drives
-from cluster.guests.schema.formats import Choice, ListOf, Type, closest
+from cluster.guests.schema.formats import Choice, ListOf, Type, suggestion
 from cluster.guests.schema.setting import Options, Setting, Support
 from cluster.guests.schema.vm_cpu import CpuModel
 from cluster.guests.schema.vm_devices import NIC
-from cluster.message import Message
+from cluster.message import Message, joined
 
 __all__ = [
     "NIC",
@@ -68,11 +68,11 @@ def public(kind: Kind) -> dict[str, Setting]:
 
 def unknown_key(kind: Kind, key: str) -> str:
     """Why a key is refused. Continues a sentence that starts with the key."""
-    reason = f"is not a setting of a {'VM' if kind is Kind.MACHINE else 'container'}"
+    is_vm = kind is Kind.MACHINE
+    reason = Message("is not a setting of a VM") if is_vm else Message("is not a setting of a container")
     if (series := series_of(key)) and (first := find(kind, f"{series[0]}0")):
-        return f"{reason} (the last one is {series[0]}{first.count - 1})"
-    match = closest(_HINTS.get(key, key), public(kind))
-    return f"{reason} (did you mean {match}?)" if match else reason
+        return joined([reason, Message("(the last one is {key})", key=f"{series[0]}{first.count - 1}")])
+    return joined([reason, suggestion(_HINTS.get(key, key), public(kind))])
 
 
 def warnings(kind: Kind, values: Mapping[str, str]) -> list[str]:
@@ -83,15 +83,15 @@ def warnings(kind: Kind, values: Mapping[str, str]) -> list[str]:
 def _warnings(kind: Kind, key: str, text: str) -> Iterator[str]:
     setting = find(kind, key)
     if setting is None:
-        yield f"{key} {unknown_key(kind, key)} and has no effect."
+        yield Message("{key} {reason} and has no effect.", key=key, reason=unknown_key(kind, key))
     elif key == "cdrom":  # earlier releases stored the shorthand instead of expanding it
         yield "cdrom has no effect in a config file. Delete it and set it again to attach the image as ide2."
     else:
         value, problems = setting.read(text)
-        yield from (f"Invalid {key}: {problem.reason}." for problem in problems)
+        yield from (Message("Invalid {key}: {reason}.", key=key, reason=problem.reason) for problem in problems)
         for phrase in setting.unsupported(value):
             yield (
-                f"{key}: {phrase} is not supported."
+                Message("{key}: {phrase} is not supported.", key=key, phrase=phrase)
                 if phrase
                 else Message("{key} is not supported and has no effect.", key=key)
             )

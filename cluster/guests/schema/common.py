@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from cluster.guests.schema.formats import Boolean, Choice, Format, Integer, Text
 from cluster.guests.schema.setting import Options, Setting, Support
+from cluster.message import Message
 
 BOOLEAN, TEXT = Boolean(), Text()
 _EXTENSION = r"\.(?i:iso|img|raw|qcow2|vmdk|ya?ml)"
@@ -13,18 +14,18 @@ _EXTENSION = r"\.(?i:iso|img|raw|qcow2|vmdk|ya?ml)"
 NO_COMMENT = rf"(?!.*{_EXTENSION}\s+#)(?:(?!.*\s#(?:\s|$))|(?=.*{_EXTENSION}$))"
 STORAGE_ID = r"[A-Za-z][\w.-]*"
 VOLUME_ID = rf"{NO_COMMENT}{STORAGE_ID}:.+"
-VOLUME = Text("a volume ID, like local:100/vm-100-disk-0.qcow2", VOLUME_ID)
-SIZE = Text("a size, like 32G", r"(?i)[0-9]{1,18}(\.[0-9]{1,18})?\s*[KMGT]?i?B?")
-WORD = Text("a single word", r"\S*")
+VOLUME = Text(Message("a volume ID, like local:100/vm-100-disk-0.qcow2"), VOLUME_ID)
+SIZE = Text(Message("a size, like 32G"), r"(?i)[0-9]{1,18}(\.[0-9]{1,18})?\s*[KMGT]?i?B?")
+WORD = Text(Message("a single word"), r"\S*")
 _LABEL = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
-DOMAINS = Text("domain names separated by spaces", r"[\w.,; -]*")
-INTERFACE = Text("an interface name of at most 15 characters", r"\w[\w.-]{0,14}")
+DOMAINS = Text(Message("domain names separated by spaces"), r"[\w.,; -]*")
+INTERFACE = Text(Message("an interface name of at most 15 characters"), r"\w[\w.-]{0,14}")
 VLAN_TAG = Setting(Integer(0, 4094), "VLAN ID; 0 is untagged.", "0")
 
 
 def host_name(length: int) -> Text:
     return Text(
-        f"a host name of at most {length} letters, digits, dashes and dots",
+        Message("a host name of at most {length} letters, digits, dashes and dots", length=length),
         rf"(?i)(?=.{{1,{length}}}$){_LABEL}(\.{_LABEL})*",
     )
 
@@ -60,12 +61,14 @@ _LOCKS = (
     "backup cleanup clone create destroyed disk fstrim migrate mounted rollback snapshot snapshot-delete suspended "
     "suspending template"
 )
-_TAGS = Text("tags separated by semicolons", r"(?!.*(^|\s)#).*")
+_TAGS = Text(Message("tags separated by semicolons"), r"(?!.*(^|\s)#).*")
 
 SETTINGS = {
     "description": informational(Setting(Text(), "Notes.")),
     "hookscript": unsupported(
-        Setting(Text("a snippet, like local:snippets/hook.sh", VOLUME_ID), "A script to run at start and stop.")
+        Setting(
+            Text(Message("a snippet, like local:snippets/hook.sh"), VOLUME_ID), "A script to run at start and stop."
+        )
     ),
     "lock": Setting(Choice(_LOCKS), "Blocks changes while an operation runs."),
     "onboot": flag("Start the guest when its node boots."),

@@ -50,12 +50,16 @@ def _check_name_servers(text: str) -> None:
         raise ValueError(Message("must be IP addresses separated by spaces")) from None
 
 
-_VOLUME = Text("a volume ID, STORAGE:SIZE for a new volume of SIZE GiB, or a path", rf"{_PATH}|[\w.-]+:[\w./-]+")
+_VOLUME = Text(
+    Message("a volume ID, STORAGE:SIZE for a new volume of SIZE GiB, or a path"), rf"{_PATH}|[\w.-]+:[\w./-]+"
+)
 _MOUNT = {
     **_guarded(
         {
             "volume": Setting(_VOLUME, "The volume, or a directory of the host.", required=True),
-            "mp": Setting(Text("an absolute path without . or ..", _PATH), "Path in the container.", required=True),
+            "mp": Setting(
+                Text(Message("an absolute path without . or .."), _PATH), "Path in the container.", required=True
+            ),
             "mountoptions": Setting(ListOf(Choice("discard lazytime noatime nodev noexec nosuid")), "Mount options."),
         }
     ),
@@ -63,7 +67,7 @@ _MOUNT = {
     "acl": flag("Enable POSIX ACLs.", "1"),
     "backup": flag("Include the volume in backups."),
     "idmap": Setting(
-        Text("passthrough, or ranges like u:0:100000:1000", f"passthrough|{_ID_RANGE}(;{_ID_RANGE})*"),
+        Text(Message("passthrough, or ranges like u:0:100000:1000"), f"passthrough|{_ID_RANGE}(;{_ID_RANGE})*"),
         "With passthrough, files have the same owner IDs inside the container as on the host.",
         unsupported_values=("u:", "g:"),
     ),
@@ -102,10 +106,10 @@ _NIC = {
 _NIC_HINTS = {"vlan": "tag", "vlanid": "tag", "mac": "hwaddr", "macaddr": "hwaddr", "gateway": "gw"}
 _DEVICE = _guarded(
     {
-        "path": Setting(Text("a path in /dev", f"{NO_COMMENT}/dev{_SEGMENTS}"), "The device.", required=True),
+        "path": Setting(Text(Message("a path in /dev"), f"{NO_COMMENT}/dev{_SEGMENTS}"), "The device.", required=True),
         "uid": Setting(Integer(), "Owner in the container.", "0"),
         "gid": Setting(Integer(), "Group in the container.", "0"),
-        "mode": Setting(Text("an octal mode, like 0660", "0?[0-7]{3}"), "Access mode.", "0660"),
+        "mode": Setting(Text(Message("an octal mode, like 0660"), "0?[0-7]{3}"), "Access mode.", "0660"),
         "deny-write": flag("Read-only."),
     }
 )
@@ -115,7 +119,9 @@ _FEATURES = {
     "fuse": flag("Provide /dev/fuse."),
     "force_rw_sys": flag("Mount /sys read-write in an unprivileged container."),
     "mknod": unsupported(flag("Allow creating device nodes.")),
-    "mount": unsupported(Setting(Text("file system types, like nfs;cifs", r"[\w; ]+"), "Allowed file systems.")),
+    "mount": unsupported(
+        Setting(Text(Message("file system types, like nfs;cifs"), r"[\w; ]+"), "Allowed file systems.")
+    ),
 }
 
 SETTINGS = {
@@ -123,12 +129,16 @@ SETTINGS = {
         {
             "hostname": Setting(host_name(64), "Host name; by default CT and the ID."),
             "arch": Setting(Choice("amd64 i386 arm64 armhf riscv32 riscv64", x86_64="amd64"), "Architecture.", "amd64"),
-            "entrypoint": Setting(Text("a command line", check=_check_command), "Command to run.", "/sbin/init"),
+            "entrypoint": Setting(
+                Text(Message("a command line"), check=_check_command), "Command to run.", "/sbin/init"
+            ),
             "env": Setting(
-                Text("NAME=value entries separated by NUL characters", r"([\w.-]+=[^\0]*(\0|$))*"),
+                Text(Message("NAME=value entries separated by NUL characters"), r"([\w.-]+=[^\0]*(\0|$))*"),
                 "Environment variables.",
             ),
-            "timezone": Setting(Text("host, or a zone like Europe/Berlin", r"[\w+-]+(/[\w+-]+)*"), "Time zone."),
+            "timezone": Setting(
+                Text(Message("host, or a zone like Europe/Berlin"), r"[\w+-]+(/[\w+-]+)*"), "Time zone."
+            ),
         }
     ),
     "cmode": Setting(Choice("tty console shell"), "What the console connects to.", "console"),
@@ -140,7 +150,8 @@ SETTINGS = {
     "features": Setting(Options(_FEATURES), "Additional capabilities."),
     "memory": Setting(Integer(16), "Memory limit in MiB.", "512"),
     "nameserver": Setting(
-        Text("IP addresses separated by spaces", check=_check_name_servers), "DNS servers; by default the host's."
+        Text(Message("IP addresses separated by spaces"), check=_check_name_servers),
+        "DNS servers; by default the host's.",
     ),
     "ostype": Setting(Choice(_OS_TYPES), "Distribution. With unmanaged, Quire changes no files in the container."),
     "searchdomain": Setting(DOMAINS, "DNS search domains; by default the host's."),

@@ -10,7 +10,10 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import ClassVar
 
+from cluster.message import Message, joined
+
 TRUE_WORDS, FALSE_WORDS = ("1", "on", "yes", "true"), ("0", "off", "no", "false")
+ANY_TEXT = Message("text")
 _COMPARED = 64  # characters of a misspelled word that are compared
 
 
@@ -40,7 +43,7 @@ class Format:
         return self.type is Type.TEXT
 
     def refusal(self, hint: str = "") -> ValueError:
-        return ValueError(f"must be {self.expected}{hint}")
+        return ValueError(joined([Message("must be {expected}", expected=self.expected), hint]))
 
 
 class Boolean(Format):
@@ -48,7 +51,7 @@ class Boolean(Format):
 
     @property
     def expected(self) -> str:
-        return "1 or 0"
+        return Message("1 or 0")
 
     def normal(self, text: str) -> str:
         if text.lower() not in TRUE_WORDS + FALSE_WORDS:
@@ -62,14 +65,14 @@ class Number(Format):
     maximum: int | None = None
 
     type = Type.NUMBER
-    noun: ClassVar[str] = "a number"
+    noun: ClassVar[str] = Message("a number")
     syntax: ClassVar[str] = r"[0-9]{1,18}(\.[0-9]{1,18})?"
 
     @property
     def expected(self) -> str:
         if self.maximum is not None:
-            return f"{self.noun} from {self.minimum} to {self.maximum}"
-        return f"{self.noun} of at least {self.minimum}" if self.minimum else self.noun
+            return Message("{noun} from {min} to {max}", noun=self.noun, min=self.minimum, max=self.maximum)
+        return Message("{noun} of at least {min}", noun=self.noun, min=self.minimum) if self.minimum else self.noun
 
     def has_type(self, text: str) -> bool:
         return re.fullmatch(self.syntax, text) is not None
@@ -84,7 +87,7 @@ class Number(Format):
 
 class Integer(Number):
     type = Type.INTEGER
-    noun = "a whole number"
+    noun = Message("a whole number")
     syntax = r"[0-9]{1,18}"
 
 
@@ -97,7 +100,7 @@ class Choice(Format):
     @property
     def expected(self) -> str:
         *most, last = self.choices
-        return f"{', '.join(most)} or {last}" if most else last
+        return Message("{choices} or {last}", choices=", ".join(most), last=last) if most else last
 
     def normal(self, text: str) -> str:
         for choice in self.choices:
@@ -110,7 +113,7 @@ class Choice(Format):
 class Text(Format):
     """Text that matches `pattern`. `check` tests what a pattern cannot and raises ValueError with its own reason."""
 
-    description: str = "text"
+    description: str = ANY_TEXT
     pattern: str = "(?s:.*)"
     check: Callable[[str], object] | None = None
 
@@ -145,7 +148,7 @@ class ListOf(Format):
         try:
             return self.separators[0].join(map(self.item.normal, self.items(text)))
         except ValueError as error:
-            raise ValueError(f"has an item that {error}") from None
+            raise ValueError(Message("has an item that {error}", error=error)) from None
 
 
 @dataclass(frozen=True)
@@ -159,8 +162,10 @@ class Address(Format):
     @property
     def expected(self) -> str:
         example = {4: "192.0.2.10/24", 6: "2001:db8::10/64"}[self.version]
-        address = f"an IPv{self.version} address" + (f" with a prefix length, like {example}" if self.prefix else "")
-        return f"{', '.join(self.words)} or {address}" if self.words else address
+        address = Message("an IPv{version} address", version=self.version)
+        if self.prefix:
+            address = Message("{address} with a prefix length, like {example}", address=address, example=example)
+        return Message("{choices} or {last}", choices=", ".join(self.words), last=address) if self.words else address
 
     def normal(self, text: str) -> str:
         if text.lower() in self.words:
@@ -179,7 +184,7 @@ class MacAddress(Format):
 
     @property
     def expected(self) -> str:
-        return "a unicast MAC address, like BC:24:11:00:00:01"
+        return Message("a unicast MAC address, like BC:24:11:00:00:01")
 
     def normal(self, text: str) -> str:
         digits = re.sub(r"[:.-]", "", text)
@@ -196,4 +201,4 @@ def closest(word: str, known: Iterable[str]) -> str:
 
 
 def suggestion(word: str, known: Iterable[str]) -> str:
-    return f" (did you mean {match}?)" if (match := closest(word, known)) else ""
+    return Message("(did you mean {match}?)", match=match) if (match := closest(word, known)) else ""

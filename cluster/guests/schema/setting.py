@@ -9,6 +9,7 @@ from enum import Enum
 
 from cluster.guests.properties import split_option
 from cluster.guests.schema.formats import Choice, Format, ListOf, Text, closest
+from cluster.message import Message, joined
 
 _QUOTED = 40  # characters of an unknown name that a message repeats
 
@@ -75,10 +76,16 @@ class Setting:
             for name, text in self.format.parts(value):
                 if (option := self.options.get(name)) is not None:
                     for phrase in option.unsupported(option.read(text)[0]):
-                        yield f"{phrase} of option {name}" if phrase else f"option {name}"
+                        yield (
+                            Message("{phrase} of option {name}", phrase=phrase, name=name)
+                            if phrase
+                            else Message("option {name}", name=name)
+                        )
         elif self.unsupported_values:
             items = self.format.items(value) if isinstance(self.format, ListOf) else [value]
-            yield from (f"value {item}" for item in items if item.startswith(self.unsupported_values))
+            yield from (
+                Message("value {item}", item=item) for item in items if item.startswith(self.unsupported_values)
+            )
 
 
 @dataclass(frozen=True)
@@ -102,7 +109,7 @@ class Options(Format):
     def normal(self, text: str) -> str:
         value, problems = self.read(text)
         if problems:
-            raise ValueError("; ".join(problem.reason for problem in problems))
+            raise ValueError(joined((problem.reason for problem in problems), "; "))
         return value
 
     def parts(self, text: str) -> Iterator[tuple[str, str]]:
@@ -123,10 +130,11 @@ class Options(Format):
             if name not in self.options:
                 problems.append(Problem(self._unknown(name, value)))
             elif seen.setdefault(name, value) != value:
-                problems.append(Problem(f"has more than one value for {name}{self._meant(value)}"))
+                reason = Message("has more than one value for {name}", name=name)
+                problems.append(Problem(joined([reason, self._meant(value)])))
             else:
                 found = self.options[name].read(value)[1]
-                problems += [Problem(f"{name} {each.reason}", each.guarded) for each in found]
+                problems += [Problem(joined([name, each.reason]), each.guarded) for each in found]
         return problems
 
     def read(self, text: str) -> tuple[str, list[Problem]]:
@@ -134,7 +142,7 @@ class Options(Format):
         problems, present = self.problems_in(text), dict(self.parts(text))
         for name, option in self.options.items():
             if option.required and name not in present:
-                problems.append(Problem(f"needs the option {name}", option.guarded))
+                problems.append(Problem(Message("needs the option {name}", name=name), option.guarded))
         return text if problems else ",".join(filter(None, map(self._normal_part, text.split(",")))), problems
 
     def _normal_part(self, part: str) -> str:
@@ -152,19 +160,20 @@ class Options(Format):
 
     def _unknown(self, name: str, value: str) -> str:
         if not name:
-            return f"has a value without an option name{self._meant(value)}"
+            return joined([Message("has a value without an option name"), self._meant(value)])
         choice = self.options[self.default].format if self.named_by_choice else None
         names = [*self.options, *(choice.choices if isinstance(choice, Choice) else ())]
         match = self.hints.get(name) or closest(name, names)
-        hint = f"did you mean {match}?" if match else f"the options are {', '.join(self.options)}"
-        return f"has no option {name[:_QUOTED]} ({hint})"
+        known = Message("(the options are {options})", options=", ".join(self.options))
+        hint = Message("(did you mean {match}?)", match=match) if match else known
+        return joined([Message("has no option {name}", name=name[:_QUOTED]), hint])
 
     def _meant(self, value: str) -> str:
         """A hint for a value that was given without a name."""
         if value.lower() in self.options:
-            return f" (write {value.lower()}=VALUE)"
+            return Message("(write {option}=VALUE)", option=value.lower())
         for name, option in self.options.items():
             is_specific = not isinstance(option.format, Text) and len(value) <= _QUOTED
             if name != self.default and is_specific and not option.read(value)[1]:
-                return f" (did you mean {name}={value}?)"
+                return Message("(did you mean {match}?)", match=f"{name}={value}")
         return ""

@@ -7,6 +7,7 @@ import re
 from cluster.guests.schema.common import flag, unsupported
 from cluster.guests.schema.formats import Choice, Format, Integer, ListOf, Number, Text, suggestion
 from cluster.guests.schema.setting import Options, Setting
+from cluster.message import Message
 
 VCPUS_MAX = 4096  # QEMU's limit for its largest machine type
 _MODELS = (
@@ -32,7 +33,7 @@ class CpuModel(Format):
 
     @property
     def expected(self) -> str:
-        return "host, a CPU model such as x86-64-v2-AES, or custom-NAME"
+        return Message("host, a CPU model such as x86-64-v2-AES, or custom-NAME")
 
     def normal(self, text: str) -> str:
         if re.fullmatch(r"custom-[\w.-]+", text, re.ASCII):
@@ -43,13 +44,15 @@ class CpuModel(Format):
         raise self.refusal(suggestion(text, self.choices))
 
 
-_RANGE = Text("a number or a range like 0-3", r"[0-9]{1,4}(-[0-9]{1,4})?")
+_RANGE = Text(Message("a number or a range like 0-3"), r"[0-9]{1,4}(-[0-9]{1,4})?")
 _CPU = {
     "cputype": Setting(CpuModel(), "CPU model.", "kvm64"),
-    "flags": Setting(ListOf(Text("+FLAG or -FLAG", r"[+-][\w.-]+")), "CPU flags to enable or disable."),
+    "flags": Setting(ListOf(Text(Message("+FLAG or -FLAG"), r"[+-][\w.-]+")), "CPU flags to enable or disable."),
     "hidden": flag("Hide the hypervisor from the guest."),
-    "hv-vendor-id": Setting(Text("up to 12 letters and digits", "[A-Za-z0-9]{1,12}"), "Hyper-V vendor ID (Windows)."),
-    "phys-bits": Setting(Text("8 to 64, or host", "[89]|[1-5][0-9]|6[0-4]|host"), "Physical address width."),
+    "hv-vendor-id": Setting(
+        Text(Message("up to 12 letters and digits"), "[A-Za-z0-9]{1,12}"), "Hyper-V vendor ID (Windows)."
+    ),
+    "phys-bits": Setting(Text(Message("8 to 64, or host"), "[89]|[1-5][0-9]|6[0-4]|host"), "Physical address width."),
     "guest-phys-bits": unsupported(Setting(Integer(32, 64), "Physical address width that the guest may use.")),
     "level": unsupported(Setting(Integer(), "Highest CPUID leaf.")),
     "reported-model": unsupported(Setting(CpuModel(), "The model to report. Applies only in cpu-models.conf.")),

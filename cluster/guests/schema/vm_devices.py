@@ -5,6 +5,7 @@ from __future__ import annotations
 from cluster.guests.schema.common import INTERFACE, VLAN_TAG, WORD, flag, unsupported
 from cluster.guests.schema.formats import Choice, Integer, ListOf, MacAddress, Number, Text
 from cluster.guests.schema.setting import Options, Setting, Support
+from cluster.message import Message
 
 _NIC_MODELS = (
     "virtio e1000 e1000e rtl8139 vmxnet3 e1000-82540em e1000-82544gc e1000-82545em i82551 i82557b i82559er ne2k_isa "
@@ -22,7 +23,7 @@ _NIC = {
     "rate": Setting(Number(), "Rate limit in MiB/s."),
     "tag": VLAN_TAG,
     "trunks": Setting(
-        ListOf(Text("a VLAN ID or a range like 10-20", f"{_VLAN_ID}(-{_VLAN_ID})?")),
+        ListOf(Text(Message("a VLAN ID or a range like 10-20"), f"{_VLAN_ID}(-{_VLAN_ID})?")),
         "VLANs to pass tagged. Needs a VLAN-aware bridge.",
     ),
 }
@@ -60,7 +61,7 @@ def _unsupported_device(description: str, count: int = 0, default: str = "", **o
     return Setting(Options(named, default), description, support=Support.UNSUPPORTED, count=count)
 
 
-_PCI_ID = Setting(Text("a hexadecimal ID, like 0x8086", "0x[0-9a-fA-F]{4}"), "ID to present to the guest.")
+_PCI_ID = Setting(Text(Message("a hexadecimal ID, like 0x8086"), "0x[0-9a-fA-F]{4}"), "ID to present to the guest.")
 _MAPPING = Setting(WORD, "Name of a resource mapping.")
 
 SETTINGS = {
@@ -74,7 +75,10 @@ SETTINGS = {
         unsupported_values=("lsi53c810",),
     ),
     "serial": Setting(
-        Text("socket or a path in /dev", r"socket|/dev/\S+"), "A serial port.", unsupported_values=("/dev/",), count=4
+        Text(Message("socket or a path in /dev"), r"socket|/dev/\S+"),
+        "A serial port.",
+        unsupported_values=("/dev/",),
+        count=4,
     ),
     "tablet": flag("Use a USB tablet as the pointer.", "1"),
     "vga": Setting(Options(_DISPLAY, "type"), "Display.", "std"),
@@ -88,7 +92,7 @@ SETTINGS = {
         "PCI passthrough.",
         16,
         "host",
-        host=Setting(ListOf(Text("a PCI address, like 01:00.0", r"[0-9a-fA-F:.]+")), "Devices of the host."),
+        host=Setting(ListOf(Text(Message("a PCI address, like 01:00.0"), r"[0-9a-fA-F:.]+")), "Devices of the host."),
         mapping=_MAPPING,
         mdev=Setting(WORD, "Type of mediated device."),
         driver=Setting(Choice("vfio keep"), "Host driver.", "vfio"),
@@ -154,6 +158,6 @@ SETTINGS = {
         vsock_port=Setting(Integer(), "Port of the quote generation service."),
     ),
     "parallel": unsupported(
-        Setting(Text("a path like /dev/parport0", r"/dev/(parport|usb/lp)[0-9]+"), "A parallel port.", count=3)
+        Setting(Text(Message("a path like /dev/parport0"), r"/dev/(parport|usb/lp)[0-9]+"), "A parallel port.", count=3)
     ),
 }

@@ -5,17 +5,20 @@ from __future__ import annotations
 from cluster.guests.schema.common import NO_COMMENT, SIZE, VOLUME_ID, WORD, flag, informational, unsupported, unused
 from cluster.guests.schema.formats import Choice, Integer, Number, Text
 from cluster.guests.schema.setting import Options, Setting
+from cluster.message import Message
 
 _PATH = rf"{NO_COMMENT}/.+"
 _FILE = Text(
-    "a volume ID, STORAGE:SIZE for a new disk of SIZE GiB, a path, cdrom or none", rf"none|cdrom|{VOLUME_ID}|{_PATH}"
+    Message("a volume ID, STORAGE:SIZE for a new disk of SIZE GiB, a path, cdrom or none"),
+    rf"none|cdrom|{VOLUME_ID}|{_PATH}",
 )
 _VOLUME = {
     "file": Setting(_FILE, "The volume.", required=True),
     "format": Setting(Choice("raw qcow2 vmdk qcow qed cloop"), "Image format."),
     "size": informational(Setting(SIZE, "Size of the volume. Use resize to change it.")),
     "import-from": Setting(
-        Text("a volume ID, a path or a URL", rf"{VOLUME_ID}|{_PATH}"), "The image to copy into a new disk (STORAGE:0)."
+        Text(Message("a volume ID, a path or a URL"), rf"{VOLUME_ID}|{_PATH}"),
+        "The image to copy into a new disk (STORAGE:0).",
     ),
     "checksum": Setting(WORD, "Checksum of a downloaded image, like sha256:HEX."),
     "backup": flag("Include the disk in backups.", "1"),
@@ -25,7 +28,7 @@ _VOLUME = {
 
 
 def _label(length: int) -> Text:
-    return Text(f"text of at most {length} characters", rf"{NO_COMMENT}.{{1,{length}}}")
+    return Text(Message("text of at most {length} characters", length=length), rf"{NO_COMMENT}.{{1,{length}}}")
 
 
 def _limits() -> dict[str, Setting]:
@@ -59,7 +62,7 @@ _DRIVE = {
     "ro": flag("Read-only."),
     "ssd": flag("Present the disk as an SSD."),
     "serial": Setting(_label(60), "Serial number, URL-encoded."),
-    "wwn": Setting(Text("0x and 16 hexadecimal digits", "0x[0-9a-fA-F]{16}"), "World Wide Name."),
+    "wwn": Setting(Text(Message("0x and 16 hexadecimal digits"), "0x[0-9a-fA-F]{16}"), "World Wide Name."),
     "model": Setting(_label(120), "Model name, URL-encoded."),
     "vendor": Setting(_label(8), "Vendor name."),
     "product": Setting(_label(16), "Product name."),
@@ -99,5 +102,5 @@ SETTINGS = {
     "efidisk": Setting(Options(_EFI, "file"), "The disk for UEFI variables. Needs bios=ovmf.", count=1),
     "tpmstate": Setting(Options(_TPM, "file"), "A TPM and the disk for its state.", count=1),
     "unused": unused("file"),
-    "cdrom": Setting(Text("a volume ID, cdrom or none"), "Shorthand for ide2 with media=cdrom."),
+    "cdrom": Setting(Text(Message("a volume ID, cdrom or none")), "Shorthand for ide2 with media=cdrom."),
 }

@@ -19,6 +19,7 @@ from typing import Any
 
 import psutil
 
+from cluster import message_table
 from cluster.control.container_requests import Interface
 from cluster.control.line import Line
 from cluster.deadline import time_limit
@@ -102,7 +103,7 @@ class LxcContainers:
         else:
             warnings = await self._work("start", START_S, config=config, paths=paths, folder=folder)
         if guest_id not in await self._all():
-            return [*warnings, "It has started, and ended at once."]
+            return [*warnings, "The container exited immediately after it started."]
         self._tell(guest_id, Run.RUNNING)
         return list(warnings)
 
@@ -138,7 +139,7 @@ class LxcContainers:
         try:
             await asyncio.to_thread(own.limit, wanted)
         except OSError as error:
-            raise TaskFailed(f"The kernel refuses the limit: {error.strerror}.") from None
+            raise TaskFailed(f"The kernel rejected the limit: {error.strerror}.") from None
 
     async def console(self, guest_id: int, mode: str) -> Line:
         named = ("-P", str(FOLDER), "-n", self._name(guest_id))
@@ -214,7 +215,8 @@ class LxcContainers:
         environment = ENVIRONMENT | {"PYTHONPATH": str(ROOT)}
         ran = await self._works.run(*_WORKER, act, timeout_s=timeout_s, given=asked, environment=environment)
         if ran.status:
-            raise TaskFailed(ran.trouble.rpartition("\n")[2])
+            report = message_table.restore(json.loads(ran.output)) if ran.output.startswith(b'{"error"') else {}
+            raise TaskFailed(report.get("error") or ran.trouble.rpartition("\n")[2])
         return json.loads(ran.output)
 
     def _tell(self, guest_id: int, run: Run) -> None:

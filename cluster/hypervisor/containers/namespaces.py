@@ -10,6 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from cluster import message_table
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests.id_maps import IdRange
 from cluster.storage.file_systems import run
@@ -40,10 +41,10 @@ def as_its_root(ranges: list[IdRange], work: Callable[[], Any], root: Path | Non
             lines = (f"{each.inside} {each.outside} {each.length}\n" for each in ranges if each.kind == kind)
             Path(f"/proc/{child}/{kind}id_map").write_text("".join(lines))
         near.sendall(b".")
-        told = json.loads(answer.read() or '{"error": "The work in the container was cut off."}')
+        told = json.loads(answer.read() or '{"error": "The helper process in the container was interrupted."}')
     os.waitpid(child, 0)
     if "error" in told:
-        raise TaskFailed(told["error"])
+        raise TaskFailed(message_table.restore(told)["error"])
     return told["answer"]
 
 
@@ -61,7 +62,7 @@ def _outcome(ranges: list[IdRange], work: Callable[[], Any], root: Path | None, 
         os.setresuid(0, 0, 0)
         return {"answer": work()}
     except QuireError as error:
-        return {"error": error.message}
+        return {"error": error.message, **message_table.table([error.message])}
     except Exception as error:  # told by the parent
         return {"error": f"In the container: {error}"}
 

@@ -16,6 +16,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from cluster import message_table
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests.config import GuestConfig, Values, parse
 from cluster.guests.container import series
@@ -50,7 +51,7 @@ def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
             try:
                 file_systems.grow(path, 0)
             except TaskFailed as error:
-                warnings.append(f"{key} keeps its former size: {error.message}")
+                warnings.append(f"{key} keeps its previous size: {error.message}")
         file_systems.mount(path, place / key, _options(config.main[key]))
     sets_addresses, unset = _set_up({"hostname": f"CT{place.name}"} | config.main, ranges, place / "rootfs")
     host = Surroundings(
@@ -77,7 +78,7 @@ def launch(folder: str, command: list[str]) -> list[str]:
     except TaskFailed as error:
         reasons = re.findall(r" ERROR .*?:[0-9]+ - (.*)", _text(str(log)))
         raise TaskFailed(
-            Message("LXC failed to start the container: {value}", value=reasons[0] if reasons else error.message)
+            Message("LXC failed to start the container: {reason}", reason=reasons[0] if reasons else error.message)
         ) from None
     return []
 
@@ -143,13 +144,13 @@ def _set_up(values: Values, ranges: list[IdRange], root: Path) -> tuple[bool, li
     try:
         sets_addresses = as_its_root(ranges, partial(inside.set_up, values, resolver), root)
     except TaskFailed as error:
-        return "entrypoint" not in values, [f"Its name and addresses were not written. {error.message}"]
+        return "entrypoint" not in values, [f"The host name and addresses were not written. {error.message}"]
     asking = (
         f"net{number}"
         for number, card in series(values, "net").items()
         if "dhcp" in card.values() and (not sets_addresses or is_true(card.get("host-managed")))
     )
-    return sets_addresses, [f"Nothing asks DHCP for {key}: give it a fixed address." for key in asking]
+    return sets_addresses, [f"The container has no DHCP client for {key}. Set a static address." for key in asking]
 
 
 def _hinders_systemd(config: GuestConfig, ranges: list[IdRange], root: Path) -> bool:
@@ -232,6 +233,7 @@ def main(act: str) -> None:
     try:
         print(json.dumps(ACTS[act](**given)))
     except QuireError as error:
+        print(json.dumps({"error": error.message, **message_table.table([error.message])}))
         sys.exit(error.message)
     except OSError as error:
         sys.exit(f"{error.filename or act}: {error.strerror}.")

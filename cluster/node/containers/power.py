@@ -112,7 +112,7 @@ class ContainerPower:
             raise TaskFailed(
                 Message("CT {guest_id} did not shut down within {wait_s} s.", guest_id=guest_id, wait_s=f"{wait_s:g}")
             )
-        task.log(f"The container did not end within {wait_s:g} s; it is stopped.")
+        task.log(f"The container did not shut down within {wait_s:g} s. Stopping it.")
         await self.pull_plug(guest_id)
 
     async def pull_plug(self, guest_id: int) -> None:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 
 from cluster.errors import Conflict, InvalidInput, TaskFailed
 from cluster.guests import container, schema, snapshots, ssh_keys, unfinished
-from cluster.guests.changes import check_protected
+from cluster.guests.changes import check_removable
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import Wish
 from cluster.guests.keys import Kind, is_mount
@@ -51,7 +51,7 @@ class ContainerProvisioning:
         self.disks.ownership.check_attachable(wanted_id, values)
         wishes = [container.wish_of(key, values[key]) for key in container.mounted(values)]
         if not any((each.key, each.wish) == ("rootfs", Wish.NEW) for each in wishes):
-            raise InvalidInput("Its root file system is made anew.", fields={"rootfs": "must be like local:8"})
+            raise InvalidInput("A new container needs a new root volume.", fields={"rootfs": "must be like local:8"})
         try:
             ssh_keys.check(keys := ssh_keys.encoded(seed.ssh_keys))
         except ValueError as error:
@@ -142,7 +142,7 @@ class ContainerProvisioning:
 
         async def check() -> None:
             snapshots.check_unlocked(config := self.files.here(guest_id).config)
-            check_protected(config, f"remove CT {guest_id}")
+            check_removable(config, f"CT {guest_id}")
             if not force and await self.power.is_up(guest_id):
                 raise Conflict(Message("unable to destroy CT {guest_id} - container is running", guest_id=guest_id))
 
@@ -182,7 +182,7 @@ def _take(config: GuestConfig, found: Values) -> None:
     """What a template says of itself, where nothing else was asked for. It is a stranger's text."""
     raw = {key: found.pop(key) for key in sorted(found) if key.startswith("lxc.")}
     if not all(value.isprintable() for value in raw.values()):
-        raise TaskFailed("The image's working folder has a character that cannot be printed.")
+        raise TaskFailed("The image's working directory contains an unprintable character.")
     try:
         found = container.checked(found, os.urandom, {})
     except InvalidInput as error:

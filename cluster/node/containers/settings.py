@@ -8,6 +8,7 @@ import os
 from cluster.errors import InvalidInput, QuireError
 from cluster.guests import changes, container, snapshots
 from cluster.guests.config import GuestConfig
+from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of
 from cluster.node.guests import removal
@@ -72,14 +73,14 @@ class ContainerSettings:
 
 def _check(config: GuestConfig, values: dict[str, str], delete: tuple[str, ...]) -> None:
     snapshots.check_unlocked(config)
-    faults = {key: "cannot be changed" for key in delete if key in ("rootfs", "unprivileged")}
+    faults = {key: Message("cannot be changed") for key in delete if key in ("rootfs", "unprivileged")}
     if values.get("unprivileged", was := config.main.get("unprivileged", "0")) != was:
-        faults["unprivileged"] = "cannot be changed"
+        faults["unprivileged"] = Message("cannot be changed")
     if container.mounted(config.main | values).get("rootfs") != container.mounted(config.main).get("rootfs"):
-        faults["rootfs"] = "cannot get another volume: resize it, or move it"
+        faults["rootfs"] = Message("cannot be replaced: resize or move the volume instead")
     kept = {volume for each in config.snapshots.values() for volume in images_of(each).values()}
     for key, volume in images_of(values).items():
         if volume in kept and volume != images_of(config.main).get(key):
-            faults[key] = "is the volume of a snapshot"
+            faults[key] = Message("is the volume of a snapshot")
     if faults:
         raise InvalidInput("Parameter verification failed.", fields=faults)

@@ -41,7 +41,7 @@ class ContainerVolumes:
                 try:
                     await self._host.grow(guest_id, (await self._disks.source(volume)).path)
                 except TaskFailed as error:
-                    task.warn(f"Its file system is grown at its next start. {error.message}")
+                    task.warn(f"The file system will be resized at the next start. {error.message}")
 
         return self._tasks.start("resize", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
@@ -142,5 +142,8 @@ def with_volumes(values: Values, copies: Mapping[str, str]) -> Values:
 
 def _volume(found: Found, disk: str) -> str:
     if (volume := images_of(found.config.main).get(disk)) is None:
-        raise InvalidInput("There is no such disk.", fields={"disk": f"{disk} is no disk of this guest"})
+        raise InvalidInput(
+            Message("The disk does not exist."),
+            fields={"disk": Message("{disk} is not a disk of this guest", disk=disk)},
+        )
     return volume

@@ -11,6 +11,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish
 from cluster.guests.migration import rename_volumes
 from cluster.hypervisor.base import Hypervisor
+from cluster.message import Message, joined
 from cluster.node.guests.disk_moves import LOCK
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
@@ -47,16 +48,16 @@ class Adoption:
         async with self._turn:
             found = next((each for each in await self._hypervisor.foreign() if each.uuid == uuid.lower()), None)
             if found is None:
-                raise NotFound(f"libvirt on {self._files.node} has no such machine of its own.")
+                raise NotFound(Message("libvirt on {node} has no unmanaged VM with this UUID.", node=self._files.node))
             if obstacles := adoption.obstacles(found.xml, found.live_xml):
-                raise Conflict(" ".join(obstacles))
+                raise Conflict(joined(obstacles))
             config = adoption.config_of(found.xml, found.live_xml, autostart=found.autostart)
             guest_id = await self._provisioning.claim(config, guest_id, user)
             try:
                 await self._hypervisor.migrator.unmark(guest_id)
             except TaskFailed as error:
                 await self._files.remove(guest_id, user)
-                raise Conflict(f"libvirt does not let go of the machine: {error.message}") from None
+                raise Conflict(f"libvirt did not release the VM: {error.message}") from None
             return guest_id
 
     def give_back(self, guest_id: int, user: str) -> str:
@@ -68,7 +69,7 @@ class Adoption:
             paths = {volume: (await self._disks.source(volume)).path for volume in opened_volumes(config)}
             await self._hypervisor.define(adoption.own_xml(config, paths), autostart=config.main.get("onboot") == "1")
             await self._files.remove(guest_id, user)
-            task.log(f"libvirt on {self._files.node} keeps the machine. Its files: {', '.join(paths.values())}")
+            task.log(f"libvirt on {self._files.node} manages the VM again. Disks: {', '.join(paths.values())}")
 
         return self._tasks.start("qmgiveback", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
@@ -94,7 +95,9 @@ class Adoption:
             await self._files.change(guest_id, begin, user)
             if await self._power.is_up(guest_id):
                 await self._files.change(guest_id, unfinished.end, user)
-                raise TaskFailed(f"VM {guest_id} is running: shut it down before it is converted")
+                raise TaskFailed(
+                    Message("VM {guest_id} is running. Shut it down before converting it.", guest_id=guest_id)
+                )
             for number, (path, volume) in enumerate(copies.items()):
                 task.step(f"copying to {volume}", number / len(copies))
                 await self._disks.copy(guest_id, path, volume, source_format=files[path])
@@ -107,4 +110,4 @@ class Adoption:
 def _check(config: GuestConfig) -> None:
     snapshots.check_unlocked(config)
     if not adoption.is_adopted(config):
-        raise Conflict("This is no adopted machine.")
+        raise Conflict(Message("This VM was not adopted from libvirt."))

@@ -6,6 +6,7 @@ Refusals have the words by which programs know a guest that is not ready yet fro
 from __future__ import annotations
 
 import re
+from typing import Any
 
 from cluster.errors import InvalidInput, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.guests.properties import is_true, parse_properties
@@ -28,7 +29,7 @@ class GuestAgent:
     async def ask(self, guest_id: int, command: str) -> Any:
         if command not in TELLING:
             raise InvalidInput(
-                "The agent is not asked that.", fields={"command": f"one of {', '.join(sorted(TELLING))}"}
+                "This agent command is not supported.", fields={"command": f"one of {', '.join(sorted(TELLING))}"}
             )
         config = self._files.here(guest_id).config
         if not is_true(parse_properties(config.main.get("agent", "0"), "enabled").get("enabled")):
@@ -43,13 +44,13 @@ class GuestAgent:
     async def press(self, guest_id: int, key: str) -> None:
         """One key, or several at once with dashes between them."""
         if not _KEY.fullmatch(key) or len(key) > KEY_LENGTH_MAX:
-            raise InvalidInput("That is no key.", fields={"key": "must be like ret, or ctrl-alt-delete"})
+            raise InvalidInput("The key name is invalid.", fields={"key": "must be like ret, or ctrl-alt-delete"})
         self._files.here(guest_id)
         try:
             told = await self._hypervisor.monitor(guest_id, "human-monitor-command", {"command-line": f"sendkey {key}"})
         except NotFound:
             raise TaskFailed(f"VM {guest_id} is not running") from None
         except QuireError as error:
-            raise TaskFailed(f"The key was not pressed: {error.message}") from None
+            raise TaskFailed(f"The key could not be sent: {error.message}") from None
         if told:
-            raise InvalidInput("That is no key.", fields={"key": str(told).strip()})
+            raise InvalidInput("The key name is invalid.", fields={"key": str(told).strip()})

@@ -168,7 +168,7 @@ class BootStart:
             config = self._files.here(guest_id).config
             message = await self._obstacle(guest_id, config)
             if not message and first and first[0] < start_order(config) and time.monotonic() < self._order_deadline_s:
-                message = f"Waiting for {first[1]}, which starts earlier."
+                message = Message("Waiting for {guest}, which starts earlier.", guest=first[1])
             if not self._is_due(guest_id):
                 continue
             self._show(task, guest_id, message)

@@ -12,6 +12,7 @@ from cluster.guests import cloud_init
 from cluster.guests.changes import apply_pending
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import CLOUD_INIT_BYTES
+from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.password_hash import hashed
@@ -71,7 +72,12 @@ async def renew(files: GuestFiles, disks: Disks, guest_id: int, user: str) -> No
         return config.copy()
 
     if not cloud_init.drive_of(files.here(guest_id).config.main):
-        raise Conflict(f"VM {guest_id} has no disc for cloud-init: add one, as ide2: STORE:cloudinit")
+        raise Conflict(
+            Message(
+                "VM {guest_id} has no cloud-init drive. Add one, for example ide2: STORAGE:cloudinit.",
+                guest_id=guest_id,
+            )
+        )
     config = await files.change(guest_id, edit, user)
     await write_disc(disks, config.main, guest_id)
 

@@ -62,7 +62,7 @@ class Consoles:
     async def offer(self, guest_id: int, user: str, *, text: bool, device: str = "") -> tuple[int, str]:
         """→ the port that the line waits at, and the UPID of the task that waits with it."""
         if len(self._offers) == len(PORTS):
-            raise Busy("Too many consoles wait for who asked for them. Try again in a few seconds.")
+            raise Busy("Too many console tickets are pending. Try again in a few seconds.")
         line = await self.open(guest_id, user, text=text, device=device)
         offer, port = _Offer(guest_id, user, line, text), self._next_port()
         self._offers[port] = offer
@@ -72,7 +72,7 @@ class Consoles:
                 async with time_limit(WAIT_S):
                     await offer.taken.wait()
             except TimeoutError:
-                raise TaskFailed(f"nobody came for the console within {WAIT_S:g} s") from None
+                raise TaskFailed(f"no client connected to the console within {WAIT_S:g} s") from None
             finally:
                 self._withdraw(port, offer)
 
@@ -86,7 +86,7 @@ class Consoles:
         """Once: who comes again asks again. `ticket` is known to be good; terminals say it once more."""
         offer = self._offers.get(port)
         if offer is None or (offer.guest_id, offer.user) != (guest_id, user) or offer.taken.is_set():
-            raise NotFound(f"No console waits at port {port}. Ask for a new one.")
+            raise NotFound(f"No console is waiting on port {port}. Request a new ticket.")
         offer.taken.set()
         return TerminalLine(offer.line, user, ticket) if offer.text else offer.line
 
@@ -101,7 +101,7 @@ class Consoles:
         found = self._files.here(guest_id)
         if found.kind is not Kind.MACHINE:
             if not text:
-                raise Conflict("A container has no screen: open its text console.")
+                raise Conflict("A container has no display. Open its text console.")
             if guest_id not in await self._containers.running():
                 raise NotRunning(Message("CT {guest_id} not running", guest_id=guest_id))
             mode = found.config.main.get("cmode", "console")

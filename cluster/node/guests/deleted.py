@@ -19,6 +19,7 @@ from cluster.errors import Conflict, NotFound, QuireError, StoreRefusal
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.drives import is_base
 from cluster.guests.ownership import own_volumes
+from cluster.message import Message
 from cluster.node.guests import trash
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, firewall_path, path_of
@@ -73,7 +74,7 @@ class DeletedGuests:
             await self.free(task, gone)
         else:
             title = gone.config.kind.title
-            task.log(f"{title} {guest_id} can be brought back for seven days; until then its disks take their space.")
+            task.log(f"{title} {guest_id} stays in the trash for seven days. Its disks use storage space until then.")
 
     def all(self) -> list[Deleted]:
         """The newest first."""
@@ -91,7 +92,11 @@ class DeletedGuests:
         """The one of this id that was deleted last. Raises NotFound."""
         found = next((each for each in self.all() if each.guest_id == guest_id), None)
         if found is None:
-            raise NotFound(f"No deleted VM {guest_id} is kept on node '{self._files.node}'")
+            raise NotFound(
+                Message(
+                    "Guest {guest_id} is not in the trash of node '{node}'", guest_id=guest_id, node=self._files.node
+                )
+            )
         return found
 
     async def rows(self) -> list[DeletedGuest]:
@@ -124,7 +129,7 @@ class DeletedGuests:
             if error.errno not in (errno.EEXIST, errno.ESTALE):
                 raise
             raise Conflict(
-                f"VM {guest_id} already exists: another guest has the id now. Delete or move it first."
+                Message("VM {guest_id} already exists. Delete that guest before restoring this one.", guest_id=guest_id)
             ) from None
 
     def purge(self, guest_id: int, user: str) -> str:
@@ -140,7 +145,13 @@ class DeletedGuests:
         for volume in filter(is_base, sorted(own_volumes(config, guest_id))):
             for each in self._disks.ownership.references(volume):
                 if each.as_base and (for_good or not each.trash):
-                    raise Conflict(f"VM {guest_id} is the base of {each}: delete that one first")
+                    raise Conflict(
+                        Message(
+                            "VM {guest_id} is the base of {clone}: delete the clone first",
+                            guest_id=guest_id,
+                            clone=each,
+                        )
+                    )
 
     def _purge(self, found: Deleted, user: str) -> str:
         self.check_no_clones(found.guest_id, found.config, for_good=True)
@@ -164,4 +175,4 @@ class DeletedGuests:
                 try:
                     self._purge(self._load(each), "root@pam")
                 except QuireError as error:
-                    log.warning("the deleted VM %d stays for now: %s", each.guest_id, error.message)
+                    log.warning("Cannot purge guest %d from the trash yet: %s", each.guest_id, error.message)

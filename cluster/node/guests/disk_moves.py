@@ -52,7 +52,7 @@ class DiskMoves:
         if volume.startswith(f"{storage}:") and volume.endswith(f".{format}"):
             raise Conflict(Message("you can't move to the same storage with same format"))
         if delete and _is_in_snapshots(found.config, volume):
-            raise Conflict("you can't move a disk with snapshots and delete the source")
+            raise Conflict(Message("you can't move a disk with snapshots and delete the source"))
         if delete and owner_of(volume) == guest_id:
             self._disks.ownership.check("delete", guest_id, volume, ignoring=only(guest_id, disk))
 
@@ -62,7 +62,7 @@ class DiskMoves:
             def begin(config: GuestConfig) -> None:
                 snapshots.check_unlocked(config)
                 if _volume_of(config, disk) != volume:
-                    raise Changed(f"{disk} was changed meanwhile; it stays where it is.")
+                    raise Changed(f"{disk} was changed concurrently and was not moved.")
                 unfinished.begin(config, LOCK, [copy], task.upid)
 
             await self._files.change(guest_id, begin, user)
@@ -71,7 +71,13 @@ class DiskMoves:
                 if device := (await self._live_copies.in_use(guest_id)).get(disk):
                     await self._mirror(guest_id, disk, device, volume, copy, user)
                 elif disk in STATE_DISKS and guest_id in await self._hypervisor.running():
-                    raise Conflict(f"{disk} cannot be moved while VM {guest_id} is running. Shut the VM down first.")
+                    raise Conflict(
+                        Message(
+                            "{disk} cannot be moved while VM {guest_id} is running. Shut the VM down first.",
+                            disk=disk,
+                            guest_id=guest_id,
+                        )
+                    )
                 else:
                     await self._firmware.save(guest_id)
                     await self._disks.copy(guest_id, volume, copy)
@@ -149,14 +155,18 @@ class DiskMoves:
         snapshots.check_unlocked(target.config)
         key = other_disk or disk
         if found.kind is not target.kind or schema.find(target.kind, key) is None or not _is_disk(key):
-            raise InvalidInput("That is no place for a disk.", fields={"target-disk": "must be like scsi1, or unused0"})
+            raise InvalidInput(
+                "The target is not a disk key.", fields={"target-disk": "must be like scsi1, or unused0"}
+            )
         if key in target.config.main:
-            raise Conflict(f"VM {other} has a {key} already")
+            raise Conflict(Message("VM {other} already has {key}.", other=other, key=key))
         if _is_in_snapshots(found.config, volume):
-            raise Conflict("a disk with snapshots cannot go to another guest")
+            raise Conflict(Message("A disk with snapshots cannot be reassigned."))
 
         if is_base(volume):
-            raise Conflict(f"{volume} is the read-only disk of a template. Clone the template instead.")
+            raise Conflict(
+                Message("{volume} is the read-only disk of a template. Clone the template instead.", volume=volume)
+            )
         self._disks.ownership.check("reassign", guest_id, volume, ignoring=only(guest_id, disk))
 
         async def work(task: Task) -> None:
@@ -168,7 +178,7 @@ class DiskMoves:
             def begin(config: GuestConfig) -> None:
                 snapshots.check_unlocked(config)
                 if _volume_of(config, disk) != volume:
-                    raise Changed(f"{disk} was changed meanwhile; it stays where it is.")
+                    raise Changed(f"{disk} was changed concurrently and was not moved.")
                 self._disks.ownership.check("reassign", guest_id, volume, ignoring=only(guest_id, disk))
                 unfinished.begin(config, LOCK, [volume], task.upid)
                 config.special[unfinished.SECTION][unfinished.COPIES] = renamed
@@ -176,7 +186,7 @@ class DiskMoves:
             def move(giving: GuestConfig, taking: GuestConfig) -> None:
                 snapshots.check_unlocked(taking)
                 if key in taking.main:
-                    raise Changed(f"{key} of VM {other} was changed meanwhile; the disk stays where it is.")
+                    raise Changed(f"{key} of VM {other} was changed concurrently. The disk was not moved.")
                 value = giving.main.pop(disk)
                 boot_order.remove(giving.main, {disk})
                 if key.startswith("unused"):
@@ -189,7 +199,9 @@ class DiskMoves:
             try:
                 running = await self._hypervisor.running()
                 if not disk.startswith("unused") and guest_id in running:
-                    raise Conflict(f"VM {guest_id} runs with {disk}: take the disk out first")
+                    raise Conflict(
+                        Message("VM {guest_id} is using {disk}. Detach the disk first.", guest_id=guest_id, disk=disk)
+                    )
                 await self._firmware.save(guest_id)
                 await self._disks.act(volume, "hand_over", guest=other, file=free.rpartition("/")[2])
                 await self._files.change_two((guest_id, other), move, user)
@@ -222,7 +234,10 @@ class DiskMoves:
             reason = f"{disk} is a cloud-init drive: remove it, and add it again on the other storage"
             raise InvalidInput(f"{reason}.", fields={"disk": reason})
         if not _is_disk(disk) or not is_disk_image(volume):
-            raise InvalidInput("There is no such disk.", fields={"disk": f"{disk} is no disk of this guest"})
+            raise InvalidInput(
+                Message("The disk does not exist."),
+                fields={"disk": Message("{disk} is not a disk of this guest", disk=disk)},
+            )
         return found, volume
 
 
@@ -246,7 +261,7 @@ def _is_in_snapshots(config: GuestConfig, volume: str) -> bool:
 def _exchange(config: GuestConfig, disk: str, old: str, new: str) -> None:
     """The copy is the disk now, and the former one unused."""
     if _volume_of(config, disk) != old:
-        raise Changed(f"{disk} was changed while it was copied; it stays where it was.")
+        raise Changed(f"{disk} was changed during the copy and was not moved.")
     options = parse_properties(config.main[disk], "file")
     options.pop("format", None)
     config.main[disk] = render_properties(options | {"file": new}, "file")

@@ -52,7 +52,7 @@ class Disks:
         async def queued(task: Task) -> None:
             turn = self._turns.setdefault(guest_id, asyncio.Lock())
             if turn.locked():
-                task.log(f"Waiting for other work on the disks of VM {guest_id}.")
+                task.log(f"Waiting for another disk operation on guest {guest_id}.")
             async with turn:
                 await work(task)
 
@@ -113,7 +113,7 @@ class Disks:
             return Source(volume, is_block=volume.startswith("/dev/"))
         storage, is_volume, name = volume.partition(":")
         if not is_volume:
-            raise InvalidInput(f"{volume} is no volume.", fields={"volume": "must be like local:iso/debian.iso"})
+            raise InvalidInput(f"{volume} is not a volume ID.", fields={"volume": "must be like local:iso/debian.iso"})
         found = await self._volumes.look(storage, "look", name=name)
         has_format = found["content"] in ("images", "import")
         return Source(found["path"], found["format"] if has_format else "raw")
@@ -142,7 +142,7 @@ class Disks:
                 await self._volumes.work(storage, "free", name=name)
                 say(f"{volume} is deleted")
             except NotFound:
-                say(f"{volume} was not there")
+                say(f"{volume} does not exist")
 
     async def act(self, volume: str, name: str, /, **given: Any) -> Any:
         """Another act of `cluster/storage/volumes.py` on one volume."""

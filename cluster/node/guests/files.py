@@ -180,7 +180,14 @@ class GuestFiles:
             if error.errno != errno.EEXIST:
                 raise
             node = self.ids().get(guest_id, (self._node, config.kind))[0]
-            raise Conflict(f"{config.kind.title} {guest_id} already exists on node '{node}'") from None
+            raise Conflict(
+                Message(
+                    "{kind} {guest_id} already exists on node '{node}'",
+                    kind=config.kind.title,
+                    guest_id=guest_id,
+                    node=node,
+                )
+            ) from None
 
     async def change(self, guest_id: int, edit: Callable[[GuestConfig], T], user: str, digest: str = "") -> T:
         """`edit` is done on what the file holds at that moment, again when somebody was quicker. With `digest` only on
@@ -216,7 +223,7 @@ class GuestFiles:
             except StoreRefusal as error:
                 if error.errno != errno.ESTALE:
                     raise
-        raise Changed("The guest's settings are changed by others again and again. Try again.")
+        raise Changed(Message("The guest's config keeps being changed concurrently. Try again."))
 
     async def hand_over(self, guest_id: int, node: str, edit: Callable[[GuestConfig], None], user: str) -> None:
         """The guest is that node's from now on, and edited, by one change. Raises StoreRefusal."""

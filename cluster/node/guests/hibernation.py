@@ -33,9 +33,7 @@ class Hibernation:
             raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id))
         storage = storage or storage_for_memory(self._files.here(guest_id).config)
         volume = memory_volume(storage, guest_id, "suspend")
-        await self._disks.free(
-            guest_id, [volume], lambda line: None
-        )  # and a storage that is not there says so before the lock
+        await self._disks.free(guest_id, [volume], lambda line: None)  # also detects a missing storage before locking
 
         def begin(config: GuestConfig) -> None:
             snapshots.check_unlocked(config)
@@ -71,7 +69,7 @@ class Hibernation:
             try:
                 await restore_paused(self._hypervisor, guest_id, config, await self._path(guest_id))
             except (NotFound, TaskFailed) as error:
-                raise TaskFailed(f"The memory cannot be read: {error.message}. Stop gives it up.") from None
+                raise TaskFailed(f"The saved RAM cannot be read: {error.message}. Stop the VM to discard it.") from None
         await self.discard(task, guest_id)
         await self._hypervisor.resume(guest_id)
 
@@ -94,4 +92,6 @@ def storage_for_memory(config: GuestConfig) -> str:
     of_disks = (volume.partition(":")[0] for _, volume in snapshots.volumes(config, config.main))
     if storage := config.main.get("vmstatestorage") or next(of_disks, ""):
         return storage
-    raise InvalidInput("The machine has no disk: name a storage for its memory.", fields={"statestorage": "is needed"})
+    raise InvalidInput(
+        Message("The VM has no disk. Choose a storage for its RAM."), fields={"statestorage": Message("is required")}
+    )

@@ -44,7 +44,7 @@ class Hotplug:
                 else:
                     await self._replug(guest_id, key, old, new, undo)
             except QuireError as error:
-                say(f"WARN: {key} waits for the next start: {error.message}")
+                say(f"WARN: {key} is pending until the next start: {error.message}")
                 refused.append(key)
                 await undo_all(undo, say)
         return refused

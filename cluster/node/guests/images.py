@@ -11,6 +11,7 @@ from weakref import WeakValueDictionary
 
 from cluster.errors import Conflict, NotFound
 from cluster.guests.drives import DriveWish, Wish, is_address
+from cluster.message import Message
 from cluster.node.guests.holders import Task
 from cluster.node.storage.downloads import Downloads, WebImage
 from cluster.node.storage.peer_images import PeerImages, is_of_library
@@ -40,8 +41,12 @@ class Images:
         """Where images are kept. Raises Conflict."""
         found = [each.name for each in self._storages() if _content(wish) in each.content]
         if not found:
-            kind = "ISO images" if wish.wish is Wish.THERE else "images to import"
-            raise Conflict(f"No storage of this node is for {kind}: choose that at Datacenter → Storage.")
+            raise Conflict(
+                Message(
+                    "No storage on this node allows the content type {content}. Enable it under Datacenter → Storage.",
+                    content=_content(wish),
+                )
+            )
         return LOCAL if LOCAL in found else found[0]
 
     async def bring(self, task: Task, wish: DriveWish) -> DriveWish:
@@ -59,7 +64,7 @@ class Images:
             image.check()
             name = await self._here(storage, image, about.size)
             if name:
-                task.log(f"{storage}:{name} is there already.")
+                task.log(f"{storage}:{name} already exists.")
             else:
                 name = await self._downloads.bring(task, storage, image, existing="rename")
         return replace(wish, source=f"{storage}:{name}", storage=storage if wish.wish is Wish.THERE else wish.storage)

@@ -16,12 +16,17 @@ from cluster.guests.config import parse
 from cluster.guests.drives import owner_of, volume_in
 from cluster.guests.keys import Kind
 from cluster.guests.ownership import Reference
+from cluster.message import Message
 from cluster.node.guests import trash
 from cluster.node.guests.files import GuestFiles, Store, path_of
 from cluster.storage import names
 from cluster.storage.definition import Storage
 
 Ignored = Callable[[Reference], bool]
+_VERBS = {
+    str(verb): verb
+    for verb in (Message("delete"), Message("reassign"), Message("convert"), Message("replace"), Message("roll back"))
+}
 
 
 def nothing(reference: Reference) -> bool:
@@ -73,9 +78,12 @@ class Ownership:
         return ownership.obstacle(volume, guest_id, (each for each in users if not ignoring(each)))
 
     def check(self, action: str, guest_id: int | None, volume: str, ignoring: Ignored = nothing) -> None:
-        """Raises Conflict with the obstacle. `action` is the verb for its message."""
+        """Raises Conflict with the obstacle. `action` is the verb for its message: a key of `_VERBS`, or plain English."""
         if reason := self.obstacle(guest_id, volume, ignoring):
-            raise Conflict(f"Cannot {action} volume '{volume}': {reason}.")
+            verb = _VERBS.get(action, action)
+            raise Conflict(
+                Message("Cannot {action} volume '{volume}': {reason}.", action=verb, volume=volume, reason=reason)
+            )
 
     def check_attachable(self, guest_id: int | None, values: Mapping[str, str]) -> None:
         """Raises InvalidInput by key for a volume that these settings may not use."""

@@ -131,7 +131,7 @@ class PowerControl:
         """`memory`: a volume to go on from; `despite`: a lock that is the caller's own. Raises TaskFailed, in words
         programs look for, when it runs already."""
         if guest_id in self._starting:
-            raise TaskFailed(f"VM {guest_id} already running")
+            raise TaskFailed(Message("VM {guest_id} already running", guest_id=guest_id))
         self._starting.add(guest_id)
         try:
             await self._bring_up(task, guest_id, memory, paused, despite)
@@ -154,14 +154,14 @@ class PowerControl:
             await self.hibernation.leave(task, guest_id)
             return
         if guest_id in await self._hypervisor.running():
-            raise TaskFailed(f"VM {guest_id} already running")
+            raise TaskFailed(Message("VM {guest_id} already running", guest_id=guest_id))
 
         await self.firmware.save(guest_id, before_start=True)  # pending changes may replace the volumes or the UUID
 
         def begin(config: GuestConfig) -> None:
             snapshots.check_unlocked(config, despite)
             if config.main.get("template") == "1":
-                raise Conflict("you can't start a vm if it's a template")
+                raise Conflict(Message("you can't start a vm if it's a template"))
             changes.apply_pending(config)
             cloud_init.note_disc(config)
             if not memory and not adoption.is_adopted(config):
@@ -175,7 +175,7 @@ class PowerControl:
         await self.guard(guest_id)
         config = self._files.here(guest_id).config  # a copy of its disks may have taken their place
         await self.vlans.prepare(config, task.warn)
-        task.step("finding the disks", 0.2)
+        task.step("preparing the disks", 0.2)
         await write_disc(self._disks, config.main, guest_id)
         sources = {volume: await self._disks.source(volume) for volume in opened_volumes(config)}
         node = this_node(self._files, abilities, lambda volume: sources[volume])
@@ -196,9 +196,9 @@ class PowerControl:
             task.warn(warning)
         for notice in machine.notices:
             task.log(f"WARN: {notice}")
-        task.step("starting the machine", 0.5)
+        task.step("starting the VM", 0.5)
         if not machine.kvm:
-            task.log("This machine is emulated: it runs without the processor's help, and slowly.")
+            task.log("This VM is emulated without KVM acceleration, so it runs slowly.")
         await self._hypervisor.start(guest_id, domain_xml(machine, folder), paused=machine.freeze or paused)
 
     async def pull_plug(self, guest_id: int) -> None:
@@ -221,7 +221,7 @@ class PowerControl:
             except TaskFailed:
                 if not force:
                     raise
-                task.log(f"The guest did not end within {wait_s:g} s; its plug is pulled.")
+                task.log(f"The VM did not shut down within {wait_s:g} s. Stopping it.")
                 await self.pull_plug(guest_id)
 
     async def _until_gone(self, guest_id: int, ended: asyncio.Future[None], wait_s: float, ask: bool = False) -> None:
@@ -289,7 +289,7 @@ def release(config: GuestConfig) -> str:
     if lock is None:
         raise NotFound("The guest is not locked.")
     if lock == SUSPENDED:
-        raise Conflict("The machine hibernates: start it, or stop it to give its memory up.")
+        raise Conflict(Message("The VM is hibernated. Start it, or stop it to discard its saved RAM."))
     unfinished.end(config)  # or what was cut off would be taken up again, on a machine that is in use by then
     return lock
 
@@ -300,5 +300,5 @@ async def undo_all(undo: list[Callable[[], Awaitable[Any]]], say: Callable[[str]
         try:
             await each()
         except QuireError as error:
-            log.warning("taking back: %s", error.message)
-            say(f"WARN: taking back failed: {error.message}")
+            log.warning("Rollback failed: %s", error.message)
+            say(f"WARN: rollback failed: {error.message}")

@@ -14,7 +14,7 @@ from functools import partial
 
 from cluster.errors import Conflict, InvalidInput, TaskFailed
 from cluster.guests import cloud_init, creation, schema, snapshots, unfinished
-from cluster.guests.changes import check_protected
+from cluster.guests.changes import check_removable
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import DriveWish, Wish, is_base, owner_of, read_wish
 from cluster.guests.firmware import STATE_DISKS
@@ -23,6 +23,7 @@ from cluster.guests.keys import Kind, is_drive, series_of
 from cluster.guests.machine import MEMORY_MIB
 from cluster.guests.migration import rename_volumes
 from cluster.guests.properties import parse_properties
+from cluster.message import Message
 from cluster.node.guests.cloud_init import kept
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
@@ -47,7 +48,11 @@ class OtherNode:
 
     def check_shares(self, storages: set[str]) -> None:
         if local := ", ".join(sorted(storages - self.shared)):
-            reason = f"{self.name} does not share the storage {local}: choose a shared one for the clone"
+            reason = Message(
+                "{node} does not share the storage {storage}: choose a shared one for the clone",
+                node=self.name,
+                storage=local,
+            )
             raise InvalidInput(f"{reason}.", fields={"target": reason})
 
 
@@ -105,7 +110,7 @@ class Provisioning:
                 return free
             except Conflict:
                 continue  # another node was quicker: the next one
-        raise Conflict("No id could be had: others take each free one first. Try again.")
+        raise Conflict("No guest ID could be reserved, because of concurrent requests. Try again.")
 
     async def _fill(
         self,
@@ -175,8 +180,8 @@ class Provisioning:
         snapshots.check_unlocked(source.config)
         is_template = source.config.main.get("template") == "1"
         if full is False and not is_template:
-            raise InvalidInput("Linked clone feature is not supported for a guest that is no template.",
-                               fields={"full": "only templates can be linked to"})  # fmt: skip
+            raise InvalidInput("Linked clone feature is not supported for a guest that is not a template.",
+                               fields={"full": "only templates support linked clones"})  # fmt: skip
         links = is_template and not full
         values = {
             key: value
@@ -213,7 +218,7 @@ class Provisioning:
         def check(config: GuestConfig) -> None:
             snapshots.check_unlocked(config)
             if config.snapshots:
-                raise Conflict("unable to create template, because VM contains snapshots")
+                raise Conflict(Message("unable to create template, because VM contains snapshots"))
             for _, volume in snapshots.kept_volumes(config, config.main):
                 if not is_base(volume):
                     self._disks.ownership.check("convert", guest_id, volume, settings_of(guest_id))
@@ -226,7 +231,11 @@ class Provisioning:
                 unfinished.begin(config, "template", task=task.upid)
 
             if await self._machines.is_up(guest_id):
-                raise TaskFailed(f"VM {guest_id} is running: shut it down before it becomes a template")
+                raise TaskFailed(
+                    Message(
+                        "VM {guest_id} is running. Shut it down before converting it to a template.", guest_id=guest_id
+                    )
+                )
             await self._machines.firmware.save(guest_id)
             await self._files.change(guest_id, begin, task.user)
             await self.finish_template(task, guest_id)
@@ -258,12 +267,12 @@ class Provisioning:
         """It can be brought back for a week, unless it is deleted `for_good`."""
         found = self._files.here(guest_id)
         snapshots.check_unlocked(found.config)
-        check_protected(found.config, f"remove VM {guest_id}")
+        check_removable(found.config, f"VM {guest_id}")
         self._deleted.check_no_clones(guest_id, found.config, for_good=for_good)
 
         async def work(task: Task) -> None:
             if await self._machines.is_up(guest_id):
-                raise TaskFailed(f"VM {guest_id} is running - destroy failed")
+                raise TaskFailed(Message("VM {guest_id} is running - destroy failed", guest_id=guest_id))
             await self._machines.firmware.save(guest_id)
             await self._deleted.discard(task, guest_id, for_good=for_good)
 

@@ -29,7 +29,7 @@ TYPES = (
     "qmtemplate", "vzclone", "vzcreate", "vzdelsnapshot", "vzdestroy", "vzmigrate", "vzrollback", "vzsnapshot",
     "move_volume", "qmrestore", "vzdump", "vzrestore",
 )  # fmt: skip
-CUT_OFF = "The daemon ended while this task was running."
+CUT_OFF = "The daemon stopped while this task was running."
 
 log = logging.getLogger(__name__)
 
@@ -84,7 +84,9 @@ class Recovery:
                     await self._settle(found)
             except QuireError as error:
                 is_whole = False
-                log.warning("VM %d has unfinished work that cannot be ended yet: %s", guest_id, error.message)
+                log.warning(
+                    "The interrupted operation on guest %d cannot be recovered yet: %s", guest_id, error.message
+                )
         if is_whole:
             self._conclude_the_rest()
 
@@ -96,10 +98,10 @@ class Recovery:
             told = await settle(account, guest_id)
         elif lock in ("create", "clone"):
             await self._provisioning.take_back(account, guest_id)
-            told = f"{found.kind.title} {guest_id} was not finished, and is deleted again."
+            told = f"{found.kind.title} {guest_id} was incomplete and has been deleted."
         elif found.kind is Kind.CONTAINER and lock != "migrate" and not unfinished.copies(found.config):
             await self._settle_container(account, guest_id)
-            told = f"CT {guest_id} has the volumes and snapshots that its settings say."
+            told = f"The volumes and snapshots of CT {guest_id} match its config."
         elif lock in ("snapshot", "snapshot-delete"):
             await self._snapshots.forget(account, guest_id, snapshot, force=True)
             told = f"The snapshot {snapshot} of VM {guest_id} is deleted."
@@ -108,16 +110,16 @@ class Recovery:
             told = f"VM {guest_id} is a template."
         elif lock == SUSPENDING:
             await self._hibernation.finish(account, guest_id)
-            told = f"VM {guest_id} hibernates."
+            told = f"VM {guest_id} is hibernated."
         elif lock == "migrate":
             told = await self._settle_migration(account, guest_id)
         elif snapshot:
             await self._snapshots.go_back(account, guest_id, snapshot)
-            told = f"VM {guest_id} is back at the snapshot {snapshot}."
+            told = f"VM {guest_id} was rolled back to snapshot {snapshot}."
         else:
             await self._moves.settle(account, guest_id)
-            told = f"The disks of {found.kind.title} {guest_id} are where its settings say."
-        log.warning("Work on a machine was cut off. %s", told)
+            told = f"The disks of {found.kind.title} {guest_id} match its config."
+        log.warning("Recovered an interrupted guest operation. %s", told)
         upid = account.upid or self._task_of("qmcreate" if found.kind is Kind.MACHINE else "vzcreate", guest_id)
         status = "OK" if self._has_left(guest_id) else f"{CUT_OFF} {told}"
         self._runner.conclude(upid, [CUT_OFF, *account.lines], status)
@@ -142,11 +144,13 @@ class Recovery:
                     upid,
                     [
                         CUT_OFF,
-                        "The machine is made; it may not have been started." if is_there else "All of it was done.",
+                        "The guest was created, but may not have been started."
+                        if is_there
+                        else "The guest was deleted.",
                     ],
                     "OK",
                 )
             elif task.type.endswith("migrate") and is_there and self._has_left(int(task.id)):
-                self._runner.conclude(upid, [CUT_OFF, "The machine had moved by then."], "OK")
+                self._runner.conclude(upid, [CUT_OFF, "The guest had already migrated."], "OK")
             else:
-                self._runner.conclude(upid, [CUT_OFF], f"{CUT_OFF} Nothing is left half done: look at what there is.")
+                self._runner.conclude(upid, [CUT_OFF], f"{CUT_OFF} No cleanup was needed. Check the guest's state.")

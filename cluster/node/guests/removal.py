@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from cluster.guests import snapshots
-from cluster.guests.changes import check_protected
+from cluster.guests.changes import check_removable
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import owner_of, volume_in
 from cluster.guests.keys import is_mount
@@ -24,7 +24,7 @@ def check(
     disks = dict(snapshots.kept_volumes(config, config.main))
     for key in deleted:
         if key in disks or is_mount(key) or key.startswith("unused"):
-            check_protected(config, f"remove {key}")
+            check_removable(config, key)
     attached = {volume_in(key, value) for key, value in given.items()}
     for volume in unused_volumes(config, deleted):
         if owner_of(volume) == guest_id and volume not in attached:

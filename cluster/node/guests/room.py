@@ -26,7 +26,9 @@ class Room:
         left = self.memory()
         if left is not None and mib * MIB > left:
             raise InvalidInput(
-                f"The machine needs {mib} MiB of memory, and this node has {left // MIB} MiB left.",
+                Message(
+                    "The VM needs {mib} MiB of memory, and this node has {left} MiB left.", mib=mib, left=left // MIB
+                ),
                 fields={"memory": Message("exceeds the {left} MiB that are free on the node", left=left // MIB)},
             )
 
@@ -41,8 +43,20 @@ class Room:
             if size is not None and wanted[wish.storage] > size:
                 needs, has = (f"{f'{each / GIB:.1f}'.removesuffix('.0')} GiB" for each in (wanted[wish.storage], size))
                 raise InvalidInput(
-                    f"The disks need {needs} on {wish.storage}, which has {has} in all.",
-                    fields={wish.key: f"needs {needs} on {wish.storage}, whose total size is {has}"},
+                    Message(
+                        "The disks need {needs} on {storage}, whose total size is {total}.",
+                        needs=needs,
+                        storage=wish.storage,
+                        total=has,
+                    ),
+                    fields={
+                        wish.key: Message(
+                            "needs {needs} on {storage}, whose total size is {total}",
+                            needs=needs,
+                            storage=wish.storage,
+                            total=has,
+                        )
+                    },
                 )
 
 

@@ -16,6 +16,7 @@ from cluster.guests.drives import Wish, grown, read_wish, volume_in
 from cluster.guests.keys import is_drive, series_of
 from cluster.guests.properties import parse_properties, render_properties, size_bytes, size_text
 from cluster.hypervisor.base import Hypervisor, has_disks_open, nodes_of
+from cluster.message import Message
 from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests import removal
 from cluster.node.guests.cloud_init import kept
@@ -108,7 +109,10 @@ class Settings:
         snapshots.check_unlocked(found.config)
         volume = dict(snapshots.volumes(found.config, found.config.main)).get(disk)
         if volume is None:
-            raise InvalidInput("There is no such disk.", fields={"disk": f"{disk} is no disk of this guest"})
+            raise InvalidInput(
+                Message("The disk does not exist."),
+                fields={"disk": Message("{disk} is not a disk of this guest", disk=disk)},
+            )
         wanted = grown(await self._disks.size(volume), size)  # the file may say less, and QEMU would cut the disk
         if await has_disks_open(self._hypervisor, guest_id):
             nodes = await nodes_of(self._hypervisor, guest_id)

@@ -66,11 +66,11 @@ class GuestSnapshots:
                 kept["vmstate"] = memory_volume(storage_for_memory(found.config), guest_id, unique)
                 kept["runningmachine"] = found.config.main.get("machine", "pc")
             elif memory:
-                task.log("Memory is kept only of a machine that is running and has a disk.")
+                task.log("RAM is only saved for a running VM that has a disk.")
 
             def begin(config: GuestConfig) -> None:
                 if snapshots.kept_volumes(config, config.main) != [*disks, *states.items()]:
-                    raise Changed(f"The disks of VM {guest_id} were changed meanwhile. Try again.")
+                    raise Changed(f"The disks of VM {guest_id} were changed concurrently. Try again.")
                 snapshots.prepare(config, name, int(self._now_s()), description, kept)
                 unfinished.begin(config, "snapshot", task=task.upid, snapshot=name)
 
@@ -213,7 +213,9 @@ class GuestSnapshots:
             except (TaskFailed, InvalidInput, NotFound) as error:  # trying again would end whatever was started since
                 await self._machines.pull_plug(guest_id)
                 await self._files.change(guest_id, unfinished.end, task.user)
-                raise TaskFailed(f"The disks are back at {name}, the memory is not: {error.message}") from None
+                raise TaskFailed(
+                    f"The disks were rolled back to {name}, but the RAM was not: {error.message}"
+                ) from None
         await self._files.change(guest_id, unfinished.end, task.user)
         if start and "vmstate" not in config.snapshots[name]:
             await self._machines.bring_up(task, guest_id)

@@ -120,7 +120,7 @@ class Arrival:
                 while (found := self._leftovers.coming(asked.guest_id, asked.task)) is None:
                     await self._committed.wait()
         except TimeoutError:
-            raise Conflict(f"{self._files.node} knows of no such migration. Has it lost its quorum?") from None
+            raise Conflict(f"{self._files.node} has no record of this migration. Has it lost quorum?") from None
         return found
 
 
@@ -139,7 +139,7 @@ async def go_on(hypervisor: Hypervisor, guest_id: int, run: str) -> bool:
 
 
 async def start_anew(power: PowerControl, task: Task, guest_id: int) -> None:
-    task.warn(f"VM {guest_id} ended before it could go on, and is started from its disks.")
+    task.warn(f"VM {guest_id} exited before it could be resumed. Starting it from its disks.")
     try:
         await power.bring_up(task, guest_id)
     except QuireError as error:

@@ -12,7 +12,7 @@ from cluster.errors import NotFound, TaskFailed
 from cluster.guests.keys import Kind
 from cluster.guests.migration import Host
 from cluster.hypervisor.base import Hypervisor
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store
@@ -111,7 +111,7 @@ class Migration:
             try:
                 await self._vlans.check(self._files.find(asked.guest_id).config)
             except TaskFailed as error:
-                return replace(host, problem=f"{host.name}: {error.message}")
+                return replace(host, problem=joined([f"{host.name}:", error.message]))
         return (
             host
             if noted is None or noted.ending

@@ -48,12 +48,12 @@ class Balance:
             try:
                 await self.look()
             except QuireError as error:
-                log.warning("This node could not be relieved: %s", error.message)
+                log.warning("Automatic load balancing failed: %s", error.message)
 
     async def look(self) -> None:
         self._full = self._full + 1 if self.is_automatic() and await self.share() > placement.FULL else 0
         if self._full >= LOOKS:
             self._full = 0
             if advice := await self.advice():
-                log.info("Memory is short: VM %d moves to %s.", advice.migrant.guest_id, advice.plan.target)
+                log.info("Memory is low: migrating VM %d to %s.", advice.migrant.guest_id, advice.plan.target)
                 await self._maintenance.move(Wish(advice.migrant.guest_id, advice.plan.target), ROOT)

@@ -10,8 +10,6 @@ import contextlib
 from collections.abc import Coroutine
 from typing import Any
 
-import msgspec
-
 from cluster import codec
 from cluster.control import failures
 from cluster.deadline import time_limit
@@ -31,11 +29,11 @@ async def call(open_line: OpenLine, node: str, asked: Wanted) -> Any:
                 async with time_limit(SILENT_S):
                     piece = await line.read()
             except TimeoutError:
-                raise PeerError(f"{node} has been silent for {SILENT_S:g} s.") from None
+                raise PeerError(f"{node} has not responded for {SILENT_S:g} s.") from None
             if not piece or len(heard) > ANSWER_BYTES_MAX:
                 raise PeerError(f"The connection to {node} was lost.")
             heard = (heard + piece).lstrip()
-    told = msgspec.json.decode(heard)
+    told = codec.unpack_json(heard)
     if "error" in told:
         raise failures.from_wire(told["error"])
     return told["answer"]
@@ -58,7 +56,7 @@ class Answer:
             told = {"answer": self.work.result()}
         except QuireError as error:
             told = {"error": failures.to_wire(error)}
-        return codec.to_json(told) + b"\n"
+        return codec.pack_json(told) + b"\n"
 
     async def write(self, data: bytes) -> None:
         raise ConnectionResetError

@@ -56,7 +56,7 @@ class Departure:
 
         async def work(task: Task) -> None:
             if self._places.locked():
-                task.log(f"{AT_ONCE} machines are leaving this node; this one waits.")
+                task.log(f"Waiting, because {AT_ONCE} guests are already migrating from this node.")
             async with self._places:
                 await self._migrate(task, wish)
 
@@ -111,11 +111,11 @@ class Departure:
         try:
             await self._leftovers.clear(guest_id)
         except QuireError as error:
-            task.warn(f"Its images on {found.node} are deleted later: {error.message}")
-        pause = f", stood still for {resumed_s - sending.paused_s:.2f} s" if sending.paused_s else ""
+            task.warn(f"The disk images on {found.node} will be deleted later: {error.message}")
+        pause = f", downtime {resumed_s - sending.paused_s:.2f} s" if sending.paused_s else ""
         if foreseen := self._planning.foreseen(wish):
             task.log(foreseen)
-        task.log(f"It took {resumed_s - began_s:.1f} s, sent {tunnel.sent >> 20} MiB{pause}.")
+        task.log(f"Migrated in {resumed_s - began_s:.1f} s, transferred {tunnel.sent >> 20} MiB{pause}.")
         duration = time.strftime("%H:%M:%S", time.gmtime(time.monotonic() - began_s))
         task.log(f"migration finished successfully (duration {duration})")
 
@@ -126,7 +126,7 @@ class Departure:
                 if sending.found.kind is Kind.CONTAINER:
                     await self._restart.send(sending, run, shutdown_s)
                 elif await self._power.is_up(guest_id) != (run is not None):
-                    raise Changed("The machine has just started or ended. Try again.")
+                    raise Changed("The VM has just started or stopped. Try again.")
                 else:
                     await sending.send(live=run is not None)
                 await self._hand_over(task, guest_id)
@@ -135,7 +135,7 @@ class Departure:
                 told = await self.settle(task, guest_id, at_once=True)
             except QuireError as trouble:
                 told = await self._whereabouts(guest_id)
-                task.log(f"Its lock goes once this has passed: {trouble.message}")
+                task.log(f"The guest stays locked until this is resolved: {trouble.message}")
             task.log(told)
             if self._files.find(guest_id).node != self._files.node:
                 return
@@ -155,14 +155,14 @@ class Departure:
         except StoreRefusal as error:
             if error.errno not in (errno.EEXIST, errno.ESTALE):
                 raise
-            raise Changed("The machine was changed, or its last migration is being cleared. Try again.") from None
+            raise Changed("The guest was changed, or its last migration is being cleaned up. Try again.") from None
 
     async def _hand_over(self, task: Task, guest_id: int) -> None:
         found = self._files.here(guest_id)
         config, copies = found.config, unfinished.copies(found.config)
         target, run = (unfinished.said(config, key) for key in (unfinished.TARGET, unfinished.RUN))
         if not target:
-            raise Changed("The machine's lock was taken away.")
+            raise Changed("The guest's lock was removed.")
         rename_volumes(config, copies)
         unfinished.begin(config, "migrate")
         config.special[unfinished.SECTION] |= {unfinished.SOURCE: found.node, unfinished.RUN: run}
@@ -186,7 +186,7 @@ class Departure:
         except QuireError:
             runs = False
         if not runs and "lock" in self._files.settings(guest_id):
-            return f"Where {kind.title} {guest_id} goes on is settled as soon as both nodes answer."
+            return f"The node of {kind.title} {guest_id} will be decided when both nodes respond."
         return f"{kind.title} {guest_id} {'still runs' if runs else 'stays'} on {self._files.node}."
 
 
@@ -201,6 +201,6 @@ async def _heard_from(task: Task, arrival: asyncio.Task[Any]) -> float:
         for warning in await within(arrival, TARGET_ACTS_S):
             task.warn(warning)
     except (QuireError, TimeoutError) as error:
-        reason = error.message if isinstance(error, QuireError) else "It is slow."
-        task.warn(f"The target has the machine, and has not said that it goes on. {reason}")
+        reason = error.message if isinstance(error, QuireError) else "The request timed out."
+        task.warn(f"The guest is on the target, which has not confirmed that it resumed. {reason}")
     return time.monotonic()

@@ -82,7 +82,7 @@ class Leftovers:
                 if not self.turn(guest_id).locked():
                     await self.clear(guest_id)
             except QuireError as error:
-                log.warning("What a migration left of VM %s cannot be deleted yet: %s", guest_id, error.message)
+                log.warning("Cannot delete the migration leftovers of guest %s yet: %s", guest_id, error.message)
 
     async def clear(self, guest_id: int) -> None:
         async with self.turn(guest_id):
@@ -96,7 +96,7 @@ class Leftovers:
                 try:
                     await self._disks.free(guest_id, [volume], log.info)
                 except Conflict as error:  # a removed machine is linked to it
-                    log.warning("%s stays: %s", volume, error.message)
+                    log.warning("%s is kept: %s", volume, error.message)
             await self._store.propose([forgetting(self._files.node, guest_id)], ROOT)
 
     def _found(self, guest_id: int) -> Found | None:

@@ -101,7 +101,7 @@ class Maintenance:
         """The note stays until all are back, so that it can be tried again."""
         noted, here = self.noted(), self._files.node
         if noted is None:
-            raise Conflict(f"{here} is not in maintenance.")
+            raise Conflict(Message("{node} is not in maintenance mode.", node=here))
 
         async def work(task: Task) -> None:
             await self._note(Noted(noted.guests, ending=True), user)
@@ -148,7 +148,7 @@ class Maintenance:
                     task.warn(f"{name}: {error.message}")
                 else:
                     left.remove(guest_id)
-                    task.log(f"{name} has moved.")
+                    task.log(f"{name} migrated.")
 
         count = min(workers or whole(self._planning.option("max_workers"), WORKERS) or WORKERS, AT_ONCE)
         try:
@@ -156,9 +156,14 @@ class Maintenance:
                 for _ in range(count):
                     group.create_task(work())
         except TimeoutError:
-            task.warn(f"{deadline_s:g} s are over: what was under way is called off.")
+            task.warn(f"Timed out after {deadline_s:g} s. Running migrations were canceled.")
         if left:
-            raise TaskFailed(f"Not moved: {', '.join(map(str, sorted(left)))}. The task's log says why.")
+            raise TaskFailed(
+                Message(
+                    "Not migrated: {guests}. See the task log for the reasons.",
+                    guests=", ".join(map(str, sorted(left))),
+                )
+            )
 
     def _alone(self, type_: str, user: str, work: Callable[[Task], Awaitable[None]]) -> str:
         async def alone(task: Task) -> None:
@@ -166,7 +171,7 @@ class Maintenance:
                 await work(task)
 
         if self._turn.locked():
-            raise Conflict("Machines are being moved for this node's maintenance. Wait, or stop that task.")
+            raise Conflict(Message("A maintenance task is running on this node. Wait for it, or stop it."))
         return self._tasks.start(type_, "", user, alone)
 
     def _in_order(self, guest_ids: Iterable[int]) -> list[int]:
@@ -178,4 +183,4 @@ class Maintenance:
 
 
 async def _refuse(planned: Plan) -> None:
-    raise Conflict(" ".join(map(str, planned.hindrances)))
+    raise Conflict(planned.refusal)

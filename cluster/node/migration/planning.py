@@ -21,7 +21,7 @@ from cluster.guests.migration import LOCAL, Host, Migrant, Plan, is_image, is_of
 from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.containers.base import ContainerHost
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.node.guests.files import OPTIONS, Found, GuestFiles, Store
 from cluster.node.migration.calls import call
 from cluster.node.migration.messages import Probe, Survey
@@ -72,7 +72,7 @@ class Planning:
         now = await self.situation([found], [wish.target], wish.storages)
         planned, run = plan(now.migrants[0], now.source, now.others[0], wish.storages), now.running.get(wish.guest_id)
         if planned.hindrances:
-            raise Conflict(" ".join(map(str, planned.hindrances)))
+            raise Conflict(planned.refusal)
         if now.migrants[0].restarts and not wish.online:
             raise Conflict(Message("A running container requires a restart migration."))
         if run is not None and not wish.online:
@@ -120,9 +120,7 @@ class Planning:
         """For the task's log, once; empty where nobody had asked."""
         told = self._foreseen.pop((wish.guest_id, wish.target), None)
         return (
-            f"Foreseen: {told.duration_s:.1f} s, {told.size >> 20} MiB, a pause of {told.pause_s:.2f} s."
-            if told
-            else ""
+            f"Estimate: {told.duration_s:.1f} s, {told.size >> 20} MiB, downtime {told.pause_s:.2f} s." if told else ""
         )
 
     def limit(self, wish: Wish) -> int:
@@ -144,7 +142,7 @@ class Planning:
         except (PeerError, TimeoutError):
             return Host(name, Message("{name} does not answer.", name=name))
         except QuireError as error:
-            return Host(name, f"{name}: {error.message}")
+            return Host(name, joined([f"{name}:", error.message]))
 
     async def _rate(self, node: str) -> float:
         """From there to here, the only way that one line can be timed."""

@@ -31,7 +31,7 @@ class Restart:
         """Returns when the target has all of it, and its volumes are mounted here no more."""
         task, guest_id, tunnel = sending.task, sending.found.guest_id, sending.tunnel
         if await self._power.is_up(guest_id) != (run is not None):
-            raise Changed("The container has just started or ended. Try again.")
+            raise Changed("The container has just started or stopped. Try again.")
         mounted = images_of(sending.found.config.main)
         paths = await sending.disks.paths(mounted)
 
@@ -83,10 +83,10 @@ async def run_again(power: ContainerPower, task: Task, guest_id: int, run: str) 
         try:
             await power.launch(task, guest_id)
         except (Conflict, NotFound, TaskFailed) as error:  # trying again would not help
-            task.warn(f"CT {guest_id} does not start: {error.message}")
+            task.warn(f"CT {guest_id} failed to start: {error.message}")
 
 
 def _note_shutdown(config: GuestConfig, shutdown_s: int) -> None:
     if (note := unfinished.noted(config)) is None:
-        raise Changed("The container's lock was taken away.")
+        raise Changed("The container's lock was removed.")
     note[unfinished.PAUSE] = str(int(time.time()) + shutdown_s)

@@ -50,7 +50,7 @@ class Sending:
         for each in self.plan.transfers:
             self.task.log(f"{each.volume} becomes {each.to} on {self.plan.target}.")
             if is_of_host(each.volume):
-                self.task.log("That file is outside the storages: it is not deleted here, and is out of date then.")
+                self.task.log("This file is not on a storage. It is kept on this node and will be out of date.")
             if each not in mirrored:
                 await self.tunnel.run(self.copy(each))
         telling.cancel()
@@ -94,7 +94,7 @@ class Sending:
             for note in await self.tunnel.run(migrator.send(guest_id, paths, mirrored)):
                 self.task.log(note)
         if await migrator.has_stayed(guest_id):  # libvirt reports success also where it could not end the machine
-            raise TaskFailed("libvirt has not ended the machine on this node.")
+            raise TaskFailed("libvirt did not stop the VM on this node.")
 
     def _carry(self, channel: Channel, line: Line) -> None:
         ticket = self.tunnel.offer(line, counted=channel != "control")
@@ -111,9 +111,9 @@ class Sending:
         progress, disks = Progress(), sum(each.image.size for each in self.plan.transfers if each.mirrored)
         while progress.rounds <= ROUNDS_MAX or self.paused_s:
             if disks and not progress.rounds and progress.done > DISK_ROUNDS_MAX * disks:
-                raise TaskFailed("The machine writes to its disks faster than they can be sent. Pause it for the move.")
+                raise TaskFailed("The VM writes to its disks faster than they can be sent. Pause it and retry.")
             whole = progress.done + progress.left
-            self.task.step("moving the running machine", progress.done / (whole or 1))
+            self.task.step("migrating the running VM", progress.done / (whole or 1))
             if (looks := looks + 1) % LOOKS_PER_LINE == 0:
                 self.task.log(f"migration active, transferred {progress.done >> 20} MiB of {whole >> 20} MiB")
             await asyncio.sleep(LOOK_S)
@@ -121,5 +121,5 @@ class Sending:
                 progress = await migrator.progress(guest_id) or progress
                 if allowed_s != (allowed_s := allowed_pause_s(wanted_s, progress.rounds)):
                     await migrator.allow_pause(guest_id, allowed_s)
-                    self.task.log(f"The machine changes its memory fast: it may stand still for {allowed_s:g} s.")
-        raise TaskFailed("The machine changes its memory faster than it can be sent. Pause it for the move.")
+                    self.task.log(f"The VM changes its memory quickly. Allowed downtime is now {allowed_s:g} s.")
+        raise TaskFailed("The VM changes its memory faster than it can be sent. Pause it and retry.")

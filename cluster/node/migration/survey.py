@@ -17,7 +17,7 @@ from cluster.guests.migration import LOCAL, Host, Image, Migrant, Space, is_imag
 from cluster.guests.processors import read_processor
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.node.bridges import iproute
 from cluster.node.guests.disks import Volumes
 from cluster.node.guests.files import Found, GuestFiles
@@ -38,7 +38,7 @@ async def this_host(name: str, hypervisor: Hypervisor, containers: ContainerHost
     lacks = {
         Kind.MACHINE: abilities.problem
         and Message("{name} cannot run VMs. {problem}", name=name, problem=abilities.problem),
-        Kind.CONTAINER: no_lxc and f"{name}: {no_lxc}",
+        Kind.CONTAINER: no_lxc and joined([f"{name}:", no_lxc]),
     }
     host = Host(
         name, "", abilities.kvm,

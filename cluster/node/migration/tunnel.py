@@ -61,7 +61,7 @@ class Tunnel:
                 raise self._failure.result()
             if task.done():
                 return task.result()
-        raise TaskFailed(f"Nothing could be sent for {STALLED_S:g} s.")
+        raise TaskFailed(f"No data was transferred for {STALLED_S:g} s.")
 
     async def aclose(self) -> None:
         for ticket, line in self._lines.items():

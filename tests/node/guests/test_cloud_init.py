@@ -50,7 +50,7 @@ async def test_a_disc_is_made_anew_on_demand_and_nothing_else_is_brought_forward
     await cloud_init.renew(made.files, made.disks, 101, "root@pam")
     assert b"user: bob" in on_disc(made)
     assert made.files.here(101).config.pending == {"cores": "4"}
-    with pytest.raises(Conflict, match="has no disc for cloud-init"):
+    with pytest.raises(Conflict, match="has no cloud-init drive"):
         await cloud_init.renew(made.files, made.disks, 100, "root@pam")
 
 

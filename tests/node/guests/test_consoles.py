@@ -109,7 +109,7 @@ async def test_an_offer_is_taken_once_by_who_asked(place: Place) -> None:
 async def test_an_offer_that_nobody_comes_for_is_withdrawn(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "WAIT_S", 0.01)
     port, _upid = await place.consoles.offer(100, ALICE, text=True)
-    assert await place.office.tasks.outcome() == "nobody came for the console within 0.01 s"
+    assert await place.office.tasks.outcome() == "no client connected to the console within 0.01 s"
     with pytest.raises(NotFound):
         place.consoles.take(port, 100, ALICE, "ticket")
 

@@ -27,7 +27,7 @@ async def test_a_machine_whose_memory_finds_no_room_runs_on(office: Office) -> N
 
 async def test_its_memory_is_given_up_by_stop_and_not_by_unlocking(office: Office) -> None:
     assert await hibernated(office) == "OK"
-    with pytest.raises(Conflict, match="hibernates"):
+    with pytest.raises(Conflict, match="is hibernated"):
         await office.files.change(100, release, "root@pam")
     office.power.stop(100, "root@pam")
     assert await office.tasks.outcome() == "OK" and await office.volumes.names() == DISK

@@ -128,4 +128,4 @@ async def test_the_task_that_was_cut_off_says_what_became_of_the_guest(office: O
         await begin(office, "create")
     office.store.propose, office.volumes.work = plain  # type: ignore[method-assign]
     (told,) = (await recovered(office)).values()
-    assert told.endswith("VM 101 was not finished, and is deleted again.")
+    assert told.endswith("VM 101 was incomplete and has been deleted.")

@@ -94,14 +94,14 @@ async def test_memory_that_arrived_is_not_used_once_the_machine_has_run_on_here(
     assert is_settled(hall, None) == "alpha"
 
 
-@pytest.mark.parametrize("what", ["silent", "Nothing could be sent"])
+@pytest.mark.parametrize("what", ["has not responded", "No data was transferred"])
 async def test_a_target_that_hangs_is_given_up(hall: Hall, monkeypatch: pytest.MonkeyPatch, what: str) -> None:
     async def hang(*_: object) -> None:
         await asyncio.Event().wait()
 
     def at_step(name: str) -> None:
         if name == "alpha after mark":
-            monkeypatch.setattr(*((calls, "SILENT_S") if what == "silent" else (tunnel, "STALLED_S")), 0.01)
+            monkeypatch.setattr(*((calls, "SILENT_S") if what == "has not responded" else (tunnel, "STALLED_S")), 0.01)
 
     await hall.alpha.make()
     hall.beta.hypervisor.migrator.connect, hall.at_step = hang, at_step

@@ -37,14 +37,14 @@ async def test_machines_leave_in_their_order_to_where_there_is_room_and_come_bac
 async def test_one_that_can_go_nowhere_runs_on_and_is_named(hall: Hall) -> None:
     await hall.alpha.make(100, "hostpci0: 0000:01:00.0")
     await hall.alpha.make(101)
-    assert (await empty(hall)).startswith("Not moved: 100.")
+    assert (await empty(hall)).startswith("Not migrated: 100.")
     assert (hall.machines(100), hall.machines(101)) == ({"alpha": Run.RUNNING}, {"beta": Run.RUNNING})
 
 
 async def test_at_the_deadline_a_move_under_way_is_called_off(hall: Hall) -> None:
     await hall.alpha.make()
     await hall.store.propose([Write("datacenter.cfg", b"bwlimit: migration=1\n")], ROOT)
-    assert (await empty(hall, deadline_s=0.2)).startswith("Not moved: 100.")
+    assert (await empty(hall, deadline_s=0.2)).startswith("Not migrated: 100.")
     await hall.recover()
     assert hall.machines() == {"alpha": Run.RUNNING} and list(hall.images().values()) == [True]
 
@@ -53,7 +53,7 @@ async def test_the_way_back_can_be_tried_again_or_given_up(hall: Hall) -> None:
     await hall.alpha.make()
     await empty(hall)
     hall.beta.die()
-    assert (await end(hall)).startswith("Not moved: 100.")
+    assert (await end(hall)).startswith("Not migrated: 100.")
     assert await end(hall, bring_back=False) == "OK" and hall.owners() == {100: "beta"}
     with pytest.raises(Conflict, match="not in maintenance"):
         await end(hall)

@@ -75,7 +75,7 @@ async def test_a_folder_of_the_node_hinders_unless_all_nodes_have_it(hall: Hall)
 async def test_maintenance_restarts_a_container_only_when_asked_and_brings_it_back(hall: Hall) -> None:
     await hall.alpha.make_container()
     maintenance, pace = hall.alpha.migration.maintenance, {"workers": None, "deadline_s": 60}
-    assert "Not moved: 100" in await hall.alpha.outcome(maintenance.begin(ROOT, stopped=True, **pace))
+    assert "Not migrated: 100" in await hall.alpha.outcome(maintenance.begin(ROOT, stopped=True, **pace))
     assert await hall.alpha.outcome(maintenance.begin(ROOT, stopped=False, restart=True, **pace)) == "OK"
     assert hall.machines() == {"beta": Run.RUNNING}
     assert await hall.alpha.outcome(maintenance.end(ROOT, bring_back=True, **pace)) == "OK"
