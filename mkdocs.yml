@@ -86,6 +86,7 @@ nav:
   - Troubleshooting:
       - By symptom: troubleshooting.md
   - Internals:
+      - internals/architecture.md
       - Contributing: CONTRIBUTING.md
       - internals/contract.md
       - internals/compatibility.md
