@@ -1,9 +1,4 @@
-"""`domains.cfg`: the realms one can sign in to, and what each is reached by. `pam` and `pve` are always there.
-
-Comments are plain text here and escaped in the file; a key counts in capitals as well.
-
-How a password is checked in each is `cluster/node/access/`; secrets of realms are in `priv/realm/<realm>.pw`.
-"""
+"""`domains.cfg`: the authentication realms. `pam` and `pve` always exist. Keys are case-insensitive."""
 
 from __future__ import annotations
 
@@ -26,7 +21,7 @@ REQUIRED = {
 }
 KINDS = ("pam", "pve", *REQUIRED)
 FLAGS = ("default", "autocreate", "verify", "secure", "case-sensitive", "query-userinfo")
-ON_UNLESS_SAID = ("verify", "query-userinfo", "case-sensitive")  # a certificate that is not checked proves nothing
+ON_BY_DEFAULT = ("verify", "query-userinfo", "case-sensitive")  # an unverified certificate proves nothing
 _COMMON = ("comment", "default")
 _WITH_PASSWORDS = (*_COMMON, "tfa")
 _LDAP = (
@@ -48,7 +43,7 @@ KEYS = {
 
 @dataclass(frozen=True, slots=True)
 class Demand:
-    """The second factor that a realm asks of all its users: `oath` is the code of an authenticator."""
+    """The second factor that a realm requires of all its users. `oath` is TOTP."""
 
     kind: str
     step_s: int = totp.STEP_S
@@ -56,7 +51,7 @@ class Demand:
 
 
 def demand(realm: Section) -> Demand | None:
-    """From `tfa type=oath,step=30,digits=6`. A setting that is not understood asks for what nobody has."""
+    """Reads `tfa type=oath,step=30,digits=6`. An unknown setting requires a factor that no user can have."""
     written = realm.properties.get("tfa")
     return None if written is None or realm.kind == "openid" else _demand(written)
 
@@ -71,17 +66,15 @@ def _demand(written: str) -> Demand:
 
 
 def spelled(realms: Mapping[str, Section], users: Collection[str], typed: str) -> str:
-    """The user that somebody means who typed this name: where the realm says `case-sensitive 0`, the only one of that
-    name whatever its capitals."""
+    """Resolves a typed user name. In a realm with `case-sensitive 0`, a unique match in any case counts."""
     realm = realms.get(names.realm_of(typed))
     if typed in users or realm is None or is_true(realm.properties.get("case-sensitive", "1")):
         return typed
-    meant = [user for user in users if user.casefold() == typed.casefold()]
-    return meant[0] if len(meant) == 1 else typed
+    matches = [user for user in users if user.casefold() == typed.casefold()]
+    return matches[0] if len(matches) == 1 else typed
 
 
 def parse(data: bytes) -> dict[str, Section]:
-    """By name, in the file's order, with the two that are always there."""
     found = {one.name: _read(one) for one in sections.parse(data).sections}
     for name, comment in BUILT_IN.items():
         found.setdefault(name, Section(name, name, {"comment": comment}))
@@ -116,35 +109,31 @@ def find(realms: Mapping[str, Section], name: str) -> Section:
 
 
 def add(realms: dict[str, Section], kind: str, name: str, given: Mapping[str, str]) -> None:
-    """Raises InvalidInput, Conflict."""
     if not names.is_realm(name):
-        raise InvalidInput("That is no name for a realm.", fields={"realm": "must be a realm's name"})
+        raise InvalidInput("Invalid realm name.", fields={"realm": "must be a realm name"})
     if name in realms:
-        raise Conflict(f"There is a realm {name} already.")
+        raise Conflict(Message("Realm {realm} already exists.", realm=name))
     if kind not in REQUIRED:
-        raise InvalidInput(
-            "A realm like that cannot be added.", fields={"type": f"must be one of {', '.join(REQUIRED)}"}
-        )
+        raise InvalidInput("Unknown realm type.", fields={"type": f"must be one of {', '.join(REQUIRED)}"})
     realms[name] = Section(kind, name)
     change(realms, name, given, ())
 
 
 def change(realms: dict[str, Section], name: str, given: Mapping[str, str], delete: tuple[str, ...]) -> None:
-    """Set and take away keys. Raises NotFound, InvalidInput naming the key."""
     section = find(realms, name)
     settings = KEYS.get(section.kind, ())
-    wrong = {key: "is no setting of such a realm" for key in given if key not in settings}
-    wrong.update(
-        {key: "is no setting of such a realm" for key in delete if key not in {*settings, *section.properties}}
-    )
+    unknown = [
+        key for key in (*given, *(key for key in delete if key not in section.properties)) if key not in settings
+    ]
+    errors = dict.fromkeys(unknown, "is not a setting of this realm type")
     if _demand(given.get("tfa", "oath")).kind != "oath":
-        wrong["tfa"] = "must be type=oath, with step and digits if they differ; other kinds cannot be checked here"
-    wrong.update({key: "has a line break" for key, value in given.items() if not value.isprintable()})
+        errors["tfa"] = "must be type=oath, optionally with step and digits; other types are not supported"
+    errors.update({key: "has a line break" for key, value in given.items() if not value.isprintable()})
     kept = {key: value for key, value in section.properties.items() if key not in delete} | dict(given)
-    wrong.update({key: "is required" for key in REQUIRED.get(section.kind, ()) if not kept.get(key)})
-    if wrong:
-        raise InvalidInput("The realm's settings are not right.", fields=wrong)
-    off = {key for key, value in kept.items() if key in FLAGS and key not in ON_UNLESS_SAID and value == "0"}
+    errors.update({key: Message("is required") for key in REQUIRED.get(section.kind, ()) if not kept.get(key)})
+    if errors:
+        raise InvalidInput(Message("The realm's settings are invalid."), fields=errors)
+    off = {key for key, value in kept.items() if key in FLAGS and key not in ON_BY_DEFAULT and value == "0"}
     section.properties = {key: value for key, value in kept.items() if key not in off}
     if section.is_on("default"):
         for other in realms.values():
@@ -153,8 +142,7 @@ def change(realms: dict[str, Section], name: str, given: Mapping[str, str], dele
 
 
 def remove(realms: dict[str, Section], name: str) -> None:
-    """Raises NotFound, Conflict for those that are always there."""
     if name in BUILT_IN:
-        raise Conflict(f"The realm {name} is always there.")
+        raise Conflict(Message("Realm {realm} is built in and cannot be deleted.", realm=name))
     find(realms, name)
     del realms[name]

@@ -1,14 +1,11 @@
-"""Names of users, realms, groups, roles, tokens and the paths rights are given on: what each may look like.
-
-Every name is matched in full and is printable ASCII or plain text without a character that a file of §10 divides by.
-Who is allowed what is `permissions.py`.
-"""
+"""The syntax of user, realm, group, role and token names, and of ACL paths."""
 
 from __future__ import annotations
 
 import re
 
 from cluster.errors import InvalidInput
+from cluster.message import Message
 
 USER_LENGTH_MAX = 64
 REALM_LENGTH_MAX = 32
@@ -16,7 +13,7 @@ NAME_LENGTH_MAX = 64
 PATH_LENGTH_MAX = 256
 POOL_LEVELS_MAX = 3
 ROOT = "root@pam"
-CODE_PAGE = "cp1252"  # of files with names: Proxmox VE writes letters up to ÿ so, and some editors everything
+CODE_PAGE = "cp1252"  # the fallback encoding: Proxmox VE uses it for letters up to ÿ, as do some editors
 
 REALM = re.compile(r"[A-Za-z][A-Za-z0-9.\-_]+")
 NAME = re.compile(r"[A-Za-z0-9.\-_]+")
@@ -27,8 +24,7 @@ _PLAIN = ("nodes", "storage", "vms")
 
 
 def is_user(text: str) -> bool:
-    """Whether `text` is a user's full name: `name@realm`, 3 to 64 characters, nothing a ticket or list could trip over.
-    The name may be an address itself."""
+    """`name@realm`, without the separators of tickets and lists. The name may be an email address."""
     return 3 <= len(text) <= USER_LENGTH_MAX and text.isprintable() and _USER.fullmatch(text) is not None
 
 
@@ -37,12 +33,11 @@ def is_realm(text: str) -> bool:
 
 
 def is_name(text: str) -> bool:
-    """Of a group or a role."""
+    """A group or role name."""
     return len(text) <= NAME_LENGTH_MAX and NAME.fullmatch(text) is not None
 
 
 def is_pool(text: str) -> bool:
-    """Of up to three levels, with slashes between them."""
     parts = text.split("/")
     return len(parts) <= POOL_LEVELS_MAX and all(NAME.fullmatch(part) for part in parts)
 
@@ -67,11 +62,11 @@ def realm_of(user: str) -> str:
 
 
 def clean_path(text: str) -> str:
-    """A path rights can be given on, in its one spelling. Raises InvalidInput for what is none (reference §8.6)."""
+    """Normalizes an ACL path. Raises InvalidInput."""
     parts = [part for part in text.split("/") if part]
     if not text.startswith("/") or len(text) > PATH_LENGTH_MAX or not _is_object(parts):
-        reason = "is not a path that rights can be given on, like /nodes/alpha"
-        raise InvalidInput(f"{text[:PATH_LENGTH_MAX]!r} {reason}.", fields={"path": reason})
+        reason = Message("must be an ACL path, like /nodes/alpha")
+        raise InvalidInput(f"Invalid ACL path {text[:PATH_LENGTH_MAX]!r}.", fields={"path": reason})
     return "/" + "/".join(parts)
 
 
@@ -83,7 +78,9 @@ def _is_object(parts: list[str]) -> bool:
     head, rest = parts[0], parts[1:]
     if head == "access":
         below = _TWO_LEVELS.get("/".join(parts[:2]))
-        return not rest or (below is not None and (len(rest) == 1 or (len(rest) == 2 and _fits(below, rest[1]))))
+        return not rest or (
+            below is not None and (len(rest) == 1 or (len(rest) == 2 and bool(below.fullmatch(rest[1]))))
+        )
     if head == "pool":
         return len(rest) <= POOL_LEVELS_MAX
     if head == "mapping":
@@ -91,7 +88,3 @@ def _is_object(parts: list[str]) -> bool:
     if head == "sdn":
         return len(rest) <= 4
     return head in _PLAIN and len(rest) <= 1
-
-
-def _fits(pattern: re.Pattern[str], text: str) -> bool:
-    return pattern.fullmatch(text) is not None

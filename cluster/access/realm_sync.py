@@ -1,8 +1,4 @@
-"""Takes over a directory's people and groups into user.cfg: who is new, who has changed, and what becomes of the rest.
-
-Groups are called `name-realm` here, so that those of two directories stay apart. How people are found is
-`cluster/node/access/people.py`.
-"""
+"""Applies a directory server's users and groups to `user.cfg`. Groups are named `name-realm` to keep realms apart."""
 
 from __future__ import annotations
 
@@ -22,124 +18,123 @@ NUMBERS = ("enable", "expire")
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
-    """`users`: full name → what the directory says of it, by the fields' names in the API. `groups`: full name →
-    members."""
+class Entries:
+    """`users` maps a user ID to its properties, named as in the API. `groups` maps a group to its members."""
 
     users: Mapping[str, Mapping[str, str]]
     groups: Mapping[str, set[str]]
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
-    """`remove`: of who is not found any more the `entry`, the `acl`; of who is, the `properties` not found."""
+class SyncOptions:
+    """`remove` is the `remove-vanished` option: any of `entry`, `acl` and `properties`."""
 
     scope: str
     remove: frozenset[str] = field(default_factory=frozenset)
     enable_new: bool = True
 
 
-def wanted(given: Mapping[str, str], defaults: str) -> Wanted:
+def read_options(given: Mapping[str, str], defaults: str) -> SyncOptions:
     """`defaults` is the realm's `sync-defaults-options`. Raises InvalidInput."""
     try:
-        said = {**(read_property_string(defaults) if defaults else {}), **given}
+        values = {**(read_property_string(defaults) if defaults else {}), **given}
     except ValueError:
-        said = dict(given)
-    scope, vanished = said.get("scope", ""), said.get("remove-vanished", "")
+        values = dict(given)
+    scope, vanished = values.get("scope", ""), values.get("remove-vanished", "")
     remove = {one for one in vanished.replace(",", ";").split(";") if one and one != "none"}
-    if not vanished:  # before there was remove-vanished
-        remove |= {"entry", "properties"} if is_true(said.get("full", "0")) else set()
-        remove |= {"acl"} if is_true(said.get("purge", "0")) else set()
-    wrong = {} if scope in SCOPES else {"scope": "must be users, groups or both; the realm says none of them"}
+    if not vanished:  # the older options
+        remove |= {"entry", "properties"} if is_true(values.get("full", "0")) else set()
+        remove |= {"acl"} if is_true(values.get("purge", "0")) else set()
+    errors = {} if scope in SCOPES else {"scope": "must be users, groups or both, because the realm has no default"}
     if not remove <= REMOVABLE:
-        wrong["remove-vanished"] = "must be none, or some of acl;properties;entry"
-    if wrong:
-        raise InvalidInput("It is not said what to take over.", fields=wrong)
-    return Wanted(scope, frozenset(remove), is_true(said.get("enable-new", "1")))
+        errors["remove-vanished"] = "must be none, or some of acl;properties;entry"
+    if errors:
+        raise InvalidInput("The sync options are invalid.", fields=errors)
+    return SyncOptions(scope, frozenset(remove), is_true(values.get("enable-new", "1")))
 
 
-def apply(config: UserConfig, realm: str, found: Found, wanted: Wanted) -> list[str]:
-    """→ a line for each change. Raises InvalidInput rather than remove everybody."""
-    if not found.users and "entry" in wanted.remove:
+def apply(config: UserConfig, realm: str, found: Entries, options: SyncOptions) -> list[str]:
+    """Returns a log line for each change. Raises InvalidInput instead of removing every user."""
+    if not found.users and "entry" in options.remove:
         raise InvalidInput(
-            "The directory names nobody, so nobody is removed. Look at base_dn, filter and user_classes."
+            "The directory returned no users, so none were removed. Check base_dn, filter and user_classes."
         )
     lines: list[str] = []
-    if wanted.scope != "groups":
-        lines += _users(config, realm, found.users, wanted)
-    if wanted.scope != "users":
-        lines += _groups(config, realm, found.groups, wanted)
+    if options.scope != "groups":
+        lines += _users(config, realm, found.users, options)
+    if options.scope != "users":
+        lines += _groups(config, realm, found.groups, options)
     return lines
 
 
-def vanished(config: UserConfig, realm: str, found: Found, wanted: Wanted) -> list[str]:
+def vanished(config: UserConfig, realm: str, found: Entries, options: SyncOptions) -> list[str]:
     """The users that `apply` is going to remove."""
-    if wanted.scope == "groups" or "entry" not in wanted.remove:
+    if options.scope == "groups" or "entry" not in options.remove:
         return []
     return [name for name in sorted(config.users) if names.realm_of(name) == realm and name not in found.users]
 
 
-def _users(config: UserConfig, realm: str, found: Mapping[str, Mapping[str, str]], wanted: Wanted) -> list[str]:
+def _users(config: UserConfig, realm: str, found: Mapping[str, Mapping[str, str]], options: SyncOptions) -> list[str]:
     lines = []
     for name in sorted(config.users):
         if names.realm_of(name) == realm and name not in found:
-            lines += _gone(config, name, name, wanted, edits.remove_user)
-    for name, said in sorted(found.items()):
+            lines += _remove_vanished(config, name, name, options, edits.remove_user)
+    for name, values in sorted(found.items()):
         former = config.users.get(name)
         if former is None:
-            edits.add_user(config, name, _told(User(enabled=wanted.enable_new), said), [])
+            edits.add_user(config, name, _updated(User(enabled=options.enable_new), values), [])
             lines.append(f"add user {name}")
             continue
         base = former
-        if "properties" in wanted.remove:
+        if "properties" in options.remove:
             base = User(former.enabled, tokens=former.tokens, extra=former.extra)
-        if (now := _told(base, said)) != former:
+        if (now := _updated(base, values)) != former:
             config.users[name] = now
             lines.append(f"update user {name}")
     return lines
 
 
-def _told(user: User, said: Mapping[str, str]) -> User:
-    """What is no text that can be kept, or no number where one has to be, is as if it were not said."""
+def _updated(user: User, values: Mapping[str, str]) -> User:
+    """Ignores invalid values."""
     changed = replace(user)
     for key in TEXTS:
-        if key in said and said[key].isprintable() and len(said[key]) <= edits.TEXT_LENGTH_MAX:
-            setattr(changed, key, said[key])
-    if said.get("expire", "").isdecimal():
-        changed.expire_s = int(said["expire"])
-    if "enable" in said:
-        changed.enabled = is_true(said["enable"])
+        if key in values and values[key].isprintable() and len(values[key]) <= edits.TEXT_LENGTH_MAX:
+            setattr(changed, key, values[key])
+    if values.get("expire", "").isdecimal():
+        changed.expire_s = int(values["expire"])
+    if "enable" in values:
+        changed.enabled = is_true(values["enable"])
     return changed
 
 
-def _groups(config: UserConfig, realm: str, found: Mapping[str, set[str]], wanted: Wanted) -> list[str]:
+def _groups(config: UserConfig, realm: str, found: Mapping[str, set[str]], options: SyncOptions) -> list[str]:
     lines = []
     for name in sorted(config.groups):
         if name.endswith(f"-{realm}") and name not in found:
-            lines += _gone(config, f"@{name}", name, wanted, edits.remove_group)
+            lines += _remove_vanished(config, f"@{name}", name, options, edits.remove_group)
     for name, members in sorted(found.items()):
         known = members & config.users.keys()
         if name not in config.groups:
             edits.add_group(config, name, "")
             lines.append(f"add group {name}")
-        elif config.groups[name].users != known or (config.groups[name].comment and "properties" in wanted.remove):
+        elif config.groups[name].users != known or (config.groups[name].comment and "properties" in options.remove):
             lines.append(f"update group {name}")
         config.groups[name].users = known
-        if "properties" in wanted.remove:
+        if "properties" in options.remove:
             config.groups[name].comment = ""
     return lines
 
 
-def _gone(
-    config: UserConfig, subject: str, name: str, wanted: Wanted, remove: Callable[[UserConfig, str], None]
+def _remove_vanished(
+    config: UserConfig, subject: str, name: str, options: SyncOptions, remove: Callable[[UserConfig, str], None]
 ) -> list[str]:
-    """`subject` is `name` as lists of access have it."""
-    if "entry" in wanted.remove:
+    """`subject` is `name` as it is written in an ACL."""
+    if "entry" in options.remove:
         remove(config, name)
         return [f"remove {name}"]
     given = {path: list(entries[subject]) for path, entries in config.lists.items() if subject in entries}
-    if "acl" not in wanted.remove or not given:
+    if "acl" not in options.remove or not given:
         return []
     for path, roles in given.items():
-        edits.take(config, path, [subject], roles)
-    return [f"take away all rights of {name}"]
+        edits.revoke(config, path, [subject], roles)
+    return [f"remove all permissions of {name}"]

@@ -1,9 +1,7 @@
-"""`priv/tfa.cfg`: each user's second factors, as JSON in Proxmox VE's shape. Members not known here survive.
+"""`priv/tfa.cfg`: each user's second factors, in Proxmox VE's JSON format. Unknown keys are preserved.
 
-Kinds are totp (an otpauth address), recovery (hashes of codes, each good once), webauthn, and the old u2f and yubico,
-which are kept and can be removed. What cannot be read is of the kind `unread`: it holds back its user, who may have had
-a second factor there, and nobody else. The form the file had before is `tfa_lines.py`; how a code is checked is
-`cluster/node/access/second_factor.py`.
+The obsolete u2f and yubico entries are kept and can be removed. An unreadable entry gets the type `unread`, which
+blocks that user only. `tfa_lines.py` reads the older format.
 """
 
 from __future__ import annotations
@@ -30,23 +28,21 @@ _NAME = re.compile(r'(?<!\\)"([^"\\]+@[^"\\]+)"\s*:\s*')
 
 @dataclass(slots=True)
 class SecondFactors:
-    """The file as it is, with the few questions and changes there are."""
-
     content: dict[str, Any] = field(default_factory=dict, repr=False)
 
     def user(self, name: str) -> Entry:
-        """What a user has; empty, and not kept, for a user without."""
+        """A user's entry, for reading."""
         found = self.content.get("users", {}).get(name)
         return found if isinstance(found, dict) else {}
 
     def own(self, name: str) -> Entry:
-        """The same to be changed."""
+        """A user's entry, for changing; created if it is missing."""
         users: Entry = self.content.setdefault("users", {})
         made: Entry = users.setdefault(name, {})
         return made
 
     def kinds(self, name: str) -> list[str]:
-        """The kinds a user can be asked for now."""
+        """The types of the user's enabled factors."""
         return sorted({kind for kind, entry in self.entries(name) if entry.get("enable", True)})
 
     def entries(self, name: str) -> Iterator[tuple[str, Entry]]:
@@ -61,14 +57,12 @@ class SecondFactors:
             yield UNREAD, {"id": UNREAD, "description": "could not be read"}
 
     def find(self, name: str, entry_id: str) -> tuple[str, Entry]:
-        """Raises NotFound."""
         for kind, entry in self.entries(name):
             if entry.get("id") == entry_id:
                 return kind, entry
         raise NotFound(f"{name} has no second factor {entry_id[:64]}.")
 
     def remove(self, name: str, entry_id: str) -> None:
-        """Raises NotFound."""
         kind, _ = self.find(name, entry_id)
         user = self.own(name)
         if kind in LISTED:
@@ -86,7 +80,7 @@ class SecondFactors:
         return (kind == "totp" and bool(user.get("totp-locked"))) or now_s < float(user.get("tfa-locked-until") or 0)
 
     def unlock(self, name: str) -> bool:
-        """→ was it locked?"""
+        """Returns whether the user was locked."""
         user = self.user(name)
         found = [key for key in ("totp-locked", "tfa-locked-until", "totp-failures", "tfa-failures") if key in user]
         for key in found:
@@ -94,7 +88,7 @@ class SecondFactors:
         return any(key.endswith(("locked", "until")) for key in found)
 
     def failed(self, name: str, kind: str, now_s: float) -> None:
-        """Count a wrong code: eight of an authenticator lock it, a hundred of the others lock all for an hour."""
+        """Counts a wrong code. Too many lock TOTP until it is unlocked, or all factors for an hour."""
         user = self.own(name)
         if kind == "totp":
             user["totp-failures"] = int(user.get("totp-failures") or 0) + 1
@@ -108,14 +102,13 @@ class SecondFactors:
     def succeeded(self, name: str, kind: str) -> None:
         user = self.own(name)
         user.pop("totp-failures" if kind == "totp" else "tfa-failures", None)
-        if kind == "recovery":  # whoever has a recovery code is let back to the authenticator
+        if kind == "recovery":  # a recovery code also unlocks TOTP
             user.pop("totp-locked", None)
             user.pop("totp-failures", None)
 
 
 def parse(data: bytes) -> SecondFactors:
-    """Raises InvalidInput for what is neither form, or breaks off: whom it was about is not known, and nobody with a
-    second factor is let in without."""
+    """Raises InvalidInput for a truncated or unrecognized file: it could hide anyone's second factor."""
     lines = [
         line for line in read_text(data, names.CODE_PAGE).lines if line.strip() and not line.lstrip().startswith("#")
     ]
@@ -128,8 +121,7 @@ def parse(data: bytes) -> SecondFactors:
         content = {"users": _salvaged(text)} if text.endswith("}") else None
     users = content.get("users", {}) if isinstance(content, dict) else None
     if not isinstance(users, dict):
-        reason = "breaks off, or is something else. As root on a node, put an earlier version of it back."
-        raise InvalidInput(f"{PATH} in the store {reason}")
+        raise InvalidInput(f"{PATH} is truncated or invalid. As root on a node, restore an earlier version of it.")
     for name, part in users.items():
         if not _is_users_part(part):
             users[name] = {UNREAD: part} if part else {}
@@ -141,7 +133,7 @@ def render(factors: SecondFactors) -> bytes:
 
 
 def _salvaged(text: str) -> Entry:
-    """JSON with a slip in it: the parts of users that can be read by themselves, and the text of those that cannot."""
+    """Recovers the readable users from malformed JSON, and keeps the text of the others."""
     found: Entry = {}
     begun = [match for match in _NAME.finditer(text) if names.is_user(match[1])]
     ends = [match.start() for match in begun[1:]] + [len(text)]

@@ -16,6 +16,7 @@ from cluster.access import names, text
 from cluster.access.privileges import BUILT_IN, PRIVILEGES
 from cluster.formats.sections import Note
 from cluster.formats.text import read_text
+from cluster.message import Message
 
 PATH = "user.cfg"
 EXPIRE_MAX_S = 10**15 - 1
@@ -154,7 +155,7 @@ class _Reading:
         expire_s = _seconds(expire)
         user, token = names.split_token(auth_id)
         if not names.is_token(auth_id) or expire_s is None or user not in self.config.users:
-            self._tell(auth_id)
+            self._warn(auth_id)
             return
         self.config.users[user].tokens[token] = Token(expire_s, _is_on(privsep), text.decode(comment), extra)
 
@@ -193,7 +194,7 @@ class _Reading:
     def _acl(self, fields: list[str]) -> None:
         (propagate, path, who, roles), _ = _padded(fields, 4)
         if not _PATH.fullmatch(path):
-            self._tell(path)
+            self._warn(path)
             return
         path = "/" + "/".join(part for part in path.split("/") if part)
         subjects = list(self._fitting(self._is_subject, who))
@@ -216,14 +217,14 @@ class _Reading:
             if fits(each):
                 yield each
             else:
-                self._tell(each)
+                self._warn(each)
 
     def _keep(self, name: str) -> None:
         self.config.unknown.append(self._line)
-        self._tell(name)
+        self._warn(name)
 
-    def _tell(self, name: str) -> None:
-        sentence = f"has the unknown entry {name[:NAME_SHOWN_MAX]!r}, which is ignored."
+    def _warn(self, name: str) -> None:
+        sentence = Message("has the unknown entry {name}, which is ignored.", name=repr(name[:NAME_SHOWN_MAX]))
         self.config.notes.append(Note(self._number, sentence))
 
 

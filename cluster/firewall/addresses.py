@@ -1,4 +1,4 @@
-"""What an address, a list, an alias or a set stands for: ranges of numbers, in order and apart, for IPv4 and IPv6."""
+"""Resolves addresses, lists, aliases and IP sets to sorted, disjoint IPv4 and IPv6 ranges."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from cluster.firewall.file import NAME, FirewallFile, Row
+from cluster.message import Message
 
 Ranges = tuple[tuple[int, int], ...]
 _NAMED = re.compile(rf"(\+?)(?:(dc|guest)/)?({NAME})")
@@ -37,24 +38,28 @@ def united(*parts: Addresses) -> Addresses:
     return Addresses(*(merged(each for part in parts for each in part.of(version)) for version in (4, 6)))
 
 
+def invalid_address(text: str) -> ValueError:
+    return ValueError(Message("{address} is not a valid address", address=text))
+
+
 @lru_cache(maxsize=4096)
 def written(text: str) -> Addresses:
-    """Addresses, networks and ranges with commas between. Raises ValueError."""
+    """Parses comma-separated addresses, networks and ranges. Raises ValueError."""
     parts = []
     for part in filter(None, text.split(",")):
         try:
             first, last = (ipaddress.ip_network(each, strict=False) for each in (part.split("-", 1) * 2)[:2])
         except ValueError:
-            raise ValueError(f"{part} is no address") from None
+            raise invalid_address(part) from None
         span = (int(first.network_address), int(last.broadcast_address))
         if first.version != last.version or span[0] > span[1]:
-            raise ValueError(f"{part} is no address")
+            raise invalid_address(part)
         parts.append(Addresses(four=(span,)) if first.version == 4 else Addresses(six=(span,)))
     return united(*parts)
 
 
 class Names:
-    """The aliases and sets of a file; a guest's go before those of the cluster, which is `outer`."""
+    """The aliases and IP sets of a file. A guest's take precedence over the cluster's, which are `outer`."""
 
     def __init__(self, file: FirewallFile, local_network: str = "", outer: Names | None = None) -> None:
         self._file, self._outer = file, outer
@@ -73,11 +78,15 @@ class Names:
             if not is_set and name in self._aliases:
                 return written(self._aliases[name])
         if self._outer is None:
-            raise ValueError(f"there is no {'IP set' if is_set else 'alias'} {name}")
+            raise ValueError(
+                Message("there is no IP set {name}", name=name)
+                if is_set
+                else Message("there is no alias {name}", name=name)
+            )
         return self._outer.resolve(text)
 
     def own_set(self, name: str) -> Addresses:
-        """Empty where there is none. `management` always has the local network."""
+        """Empty if the set does not exist. `management` always includes the local network."""
         if name not in self._sets:
             rows = self._file.sets[name].rows if name in self._file.sets else []
             entries = []
@@ -93,9 +102,9 @@ class Names:
         return self._sets[name]
 
     def entry(self, row: Row) -> Addresses:
-        """Of a set. Raises ValueError."""
+        """Resolves an IP set entry. Raises ValueError."""
         if not re.fullmatch(rf"((dc|guest)/)?{NAME}|[0-9A-Fa-f.:]+(/[1-9][0-9]*)?", row["cidr"]):
-            raise ValueError(f"{row['cidr']} is no address")
+            raise invalid_address(row["cidr"])
         return self.resolve(row["cidr"])
 
 

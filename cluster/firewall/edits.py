@@ -1,4 +1,4 @@
-"""One change of a firewall's file, as the API asks for it. Whether the rules can still be applied is `findings.py`."""
+"""Applies one API change to a firewall config. `findings.py` checks whether its rules are still valid."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from cluster.errors import Conflict, InvalidInput, NotFound, wrong_field
 from cluster.firewall.file import NAME, FirewallFile, Row, Section
 from cluster.firewall.options import Level, normal
+from cluster.message import Message
 
 RULES_MAX = 1000  # in one list
 _WORD = re.compile(r"[\w.:,/+-]*", re.ASCII)
@@ -33,10 +34,9 @@ def apply(file: FirewallFile, level: Level, edit: Edit) -> None:
     if edit.part in is_elsewhere:
         raise InvalidInput(f"This firewall has no {edit.part}.")
     if edit.part == "options":
-        if wrong := [
-            key for key, text in edit.values.items() if text and not (key.isidentifier() and normal(level, key, text))
-        ]:
-            raise wrong_field(wrong[0], "cannot be that here")
+        for key, text in edit.values.items():
+            if text and not (key.isidentifier() and normal(level, key, text)):
+                raise wrong_field(key, Message("is not allowed here"))
         file.options = _filled(file.options | {key: normal(level, key, text) for key, text in edit.values.items()})
         return
     values = {key: _cleaned(key, text) for key, text in edit.values.items()}
@@ -51,10 +51,12 @@ def apply(file: FirewallFile, level: Level, edit: Edit) -> None:
 
 
 def _rules(rules: list[Row], edit: Edit, values: Row) -> None:
-    """A new one comes first, and is off unless it is enabled."""
+    """A new rule is inserted first, and is disabled by default."""
     if edit.act == "add":
         if len(rules) >= RULES_MAX:
-            raise Conflict(f"A list has at most {RULES_MAX} rules. Put addresses into a set.")
+            raise Conflict(
+                Message("A list can have at most {count} rules. Use an IP set for many addresses.", count=RULES_MAX)
+            )
         rules.insert(0, _whole(edit.part, values))
         return
     if not edit.key.isdecimal() or (position := int(edit.key)) >= len(rules):
@@ -72,7 +74,7 @@ def _named(rows: list[Row], by: str, edit: Edit, values: Row) -> None:
         raise NotFound(f"no such {'alias' if by == 'name' else 'IP/Network'} '{edit.key}'")
     at = len(rows) if edit.act == "add" else names.index(same(edit.key))
     if same(values.get(by, "")) in names[:at] + names[at + 1 :]:
-        raise wrong_field(by, f"'{values[by]}' already exists")
+        raise wrong_field(by, Message("'{name}' already exists", name=values[by]))
     rows[at : at + 1] = [] if edit.act == "remove" else [_whole(edit.part, next(iter(rows[at:]), {}) | values)]
 
 
@@ -85,7 +87,7 @@ def _sections(sections: dict[str, Section], edit: Edit, values: Row) -> None:
             raise Conflict(f"{title} '{edit.key}' is not empty")
         return
     if (name := _cleaned("name", values.get("name", "")).lower()) in sections:
-        raise wrong_field("name" if edit.part == "sets" else "group", f"'{name}' already exists")
+        raise wrong_field("name" if edit.part == "sets" else "group", Message("'{name}' already exists", name=name))
     sections[name] = Section(values.get("comment", section.comment), section.rows)
 
 
@@ -101,7 +103,7 @@ def _section(sections: Mapping[str, Section], name: str, title: str) -> Section:
 
 def _whole(part: str, row: Row) -> Row:
     if missing := [key for key in _NEEDED[part] if not row.get(key)]:
-        raise wrong_field(missing[0], "is required")
+        raise wrong_field(missing[0], Message("is required"))
     if part == "rules":
         row = row | {"enable": str(int(row.get("enable", "") not in ("", "0")))}
         row["action"] = row["action"] if row["type"] == "group" else row["action"].upper()
@@ -109,14 +111,14 @@ def _whole(part: str, row: Row) -> Row:
 
 
 def _cleaned(key: str, text: str) -> str:
-    """Lists may be typed with blanks or semicolons, and pasted with quotes."""
+    """Accepts lists separated by spaces or semicolons, and pasted quotes."""
     if key == "comment":
         return " ".join(text.split())
     text = re.sub(r",?[-–],?", "-", re.sub(r"[\s,;]+", ",", text.strip(" \t\r\n,;\"'“”„")))
     if key == "name" and not re.fullmatch(NAME, text):
-        raise wrong_field(key, "must be a letter, then letters, digits, - and _")
+        raise wrong_field(key, Message("must be a letter, then letters, digits, - and _"))
     if not _WORD.fullmatch(text):
-        raise wrong_field(key, "cannot be that here")
+        raise wrong_field(key, Message("is not allowed here"))
     return text
 
 

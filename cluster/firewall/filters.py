@@ -1,6 +1,6 @@
-"""The steps that a packet passes at a node or at a guest's card, in their order: the first that matches decides.
+"""The ordered steps that a packet passes at a node or at a guest's NIC. The first match decides.
 
-The kernel and the explanation of a verdict are both made from these.
+Both the nftables ruleset and the explanation of a verdict are generated from these steps.
 """
 
 from __future__ import annotations
@@ -19,10 +19,8 @@ from cluster.message import Message
 
 TIMED_S = 60  # `enable` may be a time, and holds that long after it
 ADMIN_PORTS, TRANSFER_PORTS, WITNESS_PORTS = "22,3128,5900:5999", "60000:60050", "5402:5403"
-CLUSTERS_OWN, ALWAYS = (
-    Message("Cluster ports are always allowed."),
-    Message("Essential network control traffic is allowed."),
-)
+CLUSTER_PORTS = Message("Cluster ports are always allowed.")
+ALWAYS = Message("Essential network control traffic is allowed.")
 _NEIGHBOURS, _NO_SENDERS = service("icmpv6", "130:136,143"), written("224.0.0.0/4,255.255.255.255,ff00::/8")
 _NOISE = (Match(dest=_NO_SENDERS), service("udp", "135,137:139,445,1900"), service("tcp", "135,139,445"))
 _ERRORS = (service("icmp", "3/4"), service("icmp", "11"), service("icmpv6", "2:3"))
@@ -33,7 +31,7 @@ _NAT_SERVICES = {
 
 
 class Step(NamedTuple):
-    """`why` is a sentence; `rule` is the user's that it was made from; `log` a level, or nolog."""
+    """`why` explains the step, `rule` is the user's rule behind it, and `log` is a level or nolog."""
 
     match: Match
     verdict: str
@@ -57,12 +55,12 @@ class Network:
 
 
 def is_on(cluster: FirewallFile, now_s: float) -> bool:
-    said = int(options_of(cluster, "cluster")["enable"])
-    return said == 1 or (said > 1 and now_s - said < TIMED_S)
+    enable = int(options_of(cluster, "cluster")["enable"])
+    return enable == 1 or (enable > 1 and now_s - enable < TIMED_S)
 
 
 class Filters:
-    """Those of one node, whose `host.fw` is `own`. Each is empty where nothing is filtered."""
+    """The filters of one node, whose `host.fw` is `own`. An empty list of steps filters nothing."""
 
     def __init__(self, cluster: FirewallFile, own: FirewallFile, network: Network, services: Mapping[str, int]) -> None:
         self._cluster, self._own, self._network = cluster, own, network
@@ -76,28 +74,31 @@ class Filters:
         return self._context._replace(level=level, names=names)
 
     def of_node(self, way: str, *, on_trial: bool = False) -> list[Step]:
-        """`way`: in, out or forward. On trial the rules also hold for pages that are open, which else could confirm
-        what has shut them out."""
+        """`way` is in, out or forward. With `on_trial`, the rules also apply to established connections to the web
+        port, so that a browser cannot confirm a change that locks it out."""
         if self.options["enable"] != "1":
             return []
-        first = [] if way == "forward" else [*self._clusters_own(way)]
+        first = [] if way == "forward" else [*self._cluster_traffic(way)]
         first += self._connections(self._network.port if on_trial and way == "in" else 0)
         if way != "forward":
             first += [Step(_NEIGHBOURS, "ACCEPT", ALWAYS)] * (self.options["ndp"] == "1")
-            first += [*(self._strangers() if way == "in" else ()), Step(service("igmp"), "ACCEPT", ALWAYS)]
+            first += [*(self._bad_sources() if way == "in" else ()), Step(service("igmp"), "ACCEPT", ALWAYS)]
         return [
-            *first, *self._rules(self._own.rules, way, "the node", self._context),
-            *self._rules(self._cluster.rules, way, "the datacenter", self._context), *self._administration(way),
-            *self._nat_services(way), *_policy(self.options, way),
-        ]  # fmt: skip
+            *first,
+            *self._rules(self._own.rules, way, "node", self._context),
+            *self._rules(self._cluster.rules, way, "datacenter", self._context),
+            *self._administration(way),
+            *self._nat_services(way),
+            *_policy(self.options, way),
+        ]
 
     def of_guest(self, file: FirewallFile, cards: tuple[Card, ...], way: str) -> list[Step]:
-        """For all of its cards that are filtered; an `iface` is a card's key."""
+        """The steps for all of a guest's filtered NICs. An `iface` is a NIC's key."""
         options, context = options_of(file, "guest"), self.context("guest", file)
         if options["enable"] != "1" or not any(each.filtered for each in cards):
             return []
         ports = [each if way == "in" else each[::-1] for each in (("68", "67"), ("546", "547"))]
-        steps = [*self._connections(), *self._strangers()] if way == "in" else []
+        steps = [*self._connections(), *self._bad_sources()] if way == "in" else []
         steps += [
             Step(service("udp", *each), "ACCEPT", Message("DHCP is allowed."))
             for each in ports
@@ -105,34 +106,24 @@ class Filters:
         ]
         if way == "out":
             if options["radv"] != "1":
-                steps.append(
-                    Step(
-                        service("icmpv6", "134,137"),
-                        "DROP",
-                        Message("Router advertisements are disabled for the guest."),
-                    )
-                )
+                why = Message("Router advertisements are disabled for the guest.")
+                steps.append(Step(service("icmpv6", "134,137"), "DROP", why))
             for card in cards:
                 if card.filtered and (own := self.own_addresses(file, card)) is not None:
-                    steps.append(
-                        Step(
-                            Match(iface=card.key, not_from=own),
-                            "DROP",
-                            Message("The source address does not belong to the NIC."),
-                        )
-                    )
+                    why = Message("The source address does not belong to the NIC.")
+                    steps.append(Step(Match(iface=card.key, not_from=own), "DROP", why))
             steps += self._connections()
         steps += [Step(_NEIGHBOURS, "ACCEPT", ALWAYS)] * (options["ndp"] == "1")
-        return [*steps, *self._rules(file.rules, way, "the guest", context), *_policy(options, way)]
+        return [*steps, *self._rules(file.rules, way, "guest", context), *_policy(options, way)]
 
     def own_addresses(self, file: FirewallFile, card: Card) -> Addresses | None:
-        """That it may send from; None: any. Who has none yet asks from 0.0.0.0 or ::."""
+        """The allowed source addresses, or None for any. 0.0.0.0 and :: are needed to obtain an address."""
         if (name := f"ipfilter-{card.key}") not in file.sets and options_of(file, "guest")["ipfilter"] != "1":
             return None
         given = written(",".join(("0.0.0.0", "::", card.link_local, *card.addresses)))
         return united(self.context("guest", file).names.own_set(name), given)
 
-    def _clusters_own(self, way: str) -> Iterator[Step]:
+    def _cluster_traffic(self, way: str) -> Iterator[Step]:
         """corosync's ports accept the nodes' link addresses, and may send anywhere.
 
         corosync and the join check both send from the port that they listen on. So a peer that is not listed here yet
@@ -140,17 +131,17 @@ class Filters:
         network, nodes = self._network, written(",".join(self._network.nodes))
         yield Step(Match(iface="lo"), "ACCEPT", Message("Loopback traffic is always allowed."))
         links = written(",".join(network.links)) if way == "in" else None
-        yield Step(service("udp", network.corosync)._replace(source=links), "ACCEPT", CLUSTERS_OWN)
-        yield Step(_of_others(service("tcp", str(network.port)), nodes, way), "ACCEPT", CLUSTERS_OWN)
+        yield Step(service("udp", network.corosync)._replace(source=links), "ACCEPT", CLUSTER_PORTS)
+        yield Step(_of_others(service("tcp", str(network.port)), nodes, way), "ACCEPT", CLUSTER_PORTS)
         if network.has_witness and way == "out":
-            yield Step(service("tcp", WITNESS_PORTS), "ACCEPT", CLUSTERS_OWN)
+            yield Step(service("tcp", WITNESS_PORTS), "ACCEPT", CLUSTER_PORTS)
 
     def _connections(self, but_port: int = 0) -> Iterator[Step]:
         yield Step(Match(state="known", not_to_port=but_port), "ACCEPT", "")
         if self.options["nf_conntrack_allow_invalid"] != "1":
             yield Step(Match(state="invalid"), "DROP", "")
 
-    def _strangers(self) -> Iterator[Step]:
+    def _bad_sources(self) -> Iterator[Step]:
         yield Step(
             Match(source=self._names.own_set("blacklist")), "DROP", Message("The source is in the IP set blacklist.")
         )
@@ -171,7 +162,7 @@ class Filters:
                     match._replace(iface=bridge), "ACCEPT", Message("The node serves DHCP and DNS on its NAT bridges.")
                 )
 
-    def _rules(self, rules: list[Row], way: str, whose: str, context: Context) -> Iterator[Step]:
+    def _rules(self, rules: list[Row], way: str, owner: str, context: Context) -> Iterator[Step]:
         entered = set()
         for position, rule in enumerate(rules):
             if rule["enable"] != "1" or rule["type"] not in (way, "group"):
@@ -180,7 +171,7 @@ class Filters:
                 found = matches(rule, context)
             except InvalidInput:
                 continue  # shown at the rule
-            why, log = f"Matches rule {position} of {whose}.", rule.get("log", "nolog").lower()
+            why, log = _matched(position, owner, context), rule.get("log", "nolog").lower()
             yield from (Step(each, rule["action"], why, rule, log) for each in found)
             name, iface = rule["action"].lower(), rule.get("iface", "")
             if rule["type"] == "group" and (name, iface) not in entered:
@@ -190,8 +181,18 @@ class Filters:
     def _group(self, name: str, way: str) -> list[Step]:
         if (name, way) not in self._groups:
             rules, context = self._cluster.groups[name].rows, self._context._replace(level="group")
-            self._groups[name, way] = [*self._rules(rules, way, f"the security group {name}", context)]
+            self._groups[name, way] = [*self._rules(rules, way, name, context)]
         return self._groups[name, way]
+
+
+def _matched(position: int, owner: str, context: Context) -> str:
+    if context.level == "group":
+        return Message("Matches rule {position} of the security group {name}.", position=position, name=owner)
+    if owner == "node":
+        return Message("Matches rule {position} of the node.", position=position)
+    if owner == "guest":
+        return Message("Matches rule {position} of the guest.", position=position)
+    return Message("Matches rule {position} of the datacenter.", position=position)
 
 
 def _of_others(match: Match, others: Addresses, way: str) -> Match:
@@ -199,11 +200,8 @@ def _of_others(match: Match, others: Addresses, way: str) -> Match:
 
 
 def _policy(options: Row, way: str) -> Iterator[Step]:
-    policy, log, why = (
-        options[f"policy_{way}"],
-        options[f"log_level_{way}"],
-        Message("No rule matches, so the policy applies."),
-    )
+    policy, log = options[f"policy_{way}"], options[f"log_level_{way}"]
+    why = Message("No rule matches, so the policy applies.")
     if policy != "ACCEPT":
         yield from (Step(each, "ACCEPT", ALWAYS) for each in _ERRORS)
         if policy == "REJECT" or log != "nolog":

@@ -1,4 +1,4 @@
-"""What in a firewall's file cannot be applied, and why."""
+"""Finds the rows of a firewall config that cannot be applied."""
 
 from __future__ import annotations
 
@@ -6,12 +6,13 @@ import ipaddress
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
+from cluster.firewall.addresses import invalid_address
 from cluster.firewall.file import FirewallFile, Row, rule_text
 from cluster.firewall.matches import Context, faults
 
 
 class Finding(NamedTuple):
-    """`text` is the row as the file has it, `errors` the reason by its field."""
+    """`text` is the row as written in the file, and `errors` the reasons by field."""
 
     row: Row
     text: str
@@ -33,7 +34,7 @@ def _network(alias: Row) -> None:
     try:
         ipaddress.ip_network(alias["cidr"], strict=False)
     except ValueError:
-        raise ValueError(f"{alias['cidr']} is no address") from None
+        raise invalid_address(alias["cidr"]) from None
 
 
 def _addresses(rows: list[Row], read: Callable[[Row], object]) -> Iterator[Finding]:

@@ -1,4 +1,4 @@
-"""Which packets a rule is about, or what is wrong with it."""
+"""Validates a rule, and translates it into the packets that it matches."""
 
 from __future__ import annotations
 
@@ -14,12 +14,13 @@ from cluster.firewall.protocols import ICMP, ICMP6, MACROS, MESSAGES, PROTOCOLS,
 from cluster.message import Message
 
 T = TypeVar("T")
+_INTERFACE = r"[A-Za-z0-9][A-Za-z0-9_.-]{0,14}"
 _MACROS = {name.lower(): text for name, text in MACROS.items()}
 
 
 class Match(NamedTuple):
-    """What is empty or None holds for all. Of ICMP, `dports` are types and `sports` codes. `state` is known for the
-    packets of a connection that was let through, or invalid. `not_from` is a sender's own addresses."""
+    """An empty field matches everything. For ICMP, `dports` are types and `sports` are codes. `state` is `known` (an
+    accepted connection) or `invalid`. `not_from` excludes the sender's own addresses."""
 
     proto: int | None = None
     dports: Ranges = ()
@@ -32,14 +33,14 @@ class Match(NamedTuple):
     not_to_port: int = 0
 
     def versions(self) -> list[int]:
-        """Of IP, that can match."""
+        """The IP versions that can match."""
         sides = [each for each in (self.source, self.dest) if each is not None]
         possible = {ICMP: [4], ICMP6: [6]}.get(self.proto or 0, [4, 6])
         return [version for version in possible if all(each.of(version) for each in sides)]
 
 
 class Context(NamedTuple):
-    """Where a rule stands: `level` is cluster, node, guest or group. `services` are the names of ports."""
+    """`level` is cluster, node, guest or group. `services` maps port names to numbers."""
 
     level: str
     names: Names
@@ -48,13 +49,13 @@ class Context(NamedTuple):
 
 
 def matches(rule: Row, context: Context) -> list[Match]:
-    """None of a rule that names a group. Raises InvalidInput by the rule's field."""
+    """Empty for a rule that refers to a security group. Raises InvalidInput with the invalid field."""
     _check(rule, context)
     if rule["type"] == "group":
         return []
     source, dest = (_read(key, context.names.resolve, rule[key]) if key in rule else None for key in ("source", "dest"))
     if source and dest and any(source) and any(dest) and not Match(source=source, dest=dest).versions():
-        raise wrong_field("dest", "is of another version of IP than the source")
+        raise wrong_field("dest", Message("uses a different IP version than the source"))
     parts = (_service(each, context.services) for each in _expanded(rule))
     return [Match(*each, source, dest, rule.get("iface", "")) for each in parts]
 
@@ -76,23 +77,22 @@ def service(proto: str, dport: str = "", sport: str = "", services: Mapping[str,
 def _check(rule: Row, context: Context) -> None:
     type_, level = rule["type"], context.level
     if type_ not in ("in", "out", "forward", "group") or (type_, level) in (("forward", "guest"), ("group", "group")):
-        raise wrong_field("type", "cannot be that here")
+        raise wrong_field("type", Message("is not allowed here"))
     if "iface" in rule:
         if level == "group" or type_ == "forward":
-            raise wrong_field("iface", "cannot be set here")
-        if not re.fullmatch(
-            r"net[0-9]{1,2}" if level == "guest" else r"[A-Za-z0-9][A-Za-z0-9_.-]{0,14}", rule["iface"]
-        ):
-            raise wrong_field("iface", f"must be like {'net0' if level == 'guest' else 'vmbr0'}")
+            raise wrong_field("iface", Message("cannot be set here"))
+        pattern, example = (r"net[0-9]{1,2}", "net0") if level == "guest" else (_INTERFACE, "vmbr0")
+        if not re.fullmatch(pattern, rule["iface"]):
+            raise wrong_field("iface", Message("must be an interface name, like {example}", example=example))
     if rule.get("log", "nolog").lower() not in LOG_LEVELS:
-        raise wrong_field("log", "must be like info")
+        raise wrong_field("log", "must be a log level, like info")
     if type_ == "group":
         if rule["action"].lower() not in context.groups:
-            raise wrong_field("action", f"there is no group {rule['action']}")
+            raise wrong_field("action", Message("there is no security group {name}", name=rule["action"]))
         if more := sorted(rule.keys() & {"macro", *OPTIONS.values()} - {"iface", "log"}):
-            raise wrong_field(more[0], "cannot be set here")
+            raise wrong_field(more[0], Message("cannot be set here"))
     elif rule["action"] not in ACTIONS or (type_, rule["action"]) == ("forward", "REJECT"):
-        raise wrong_field("action", "cannot be that here")
+        raise wrong_field("action", Message("is not allowed here"))
 
 
 def _expanded(rule: Row) -> Iterator[Row]:
@@ -117,7 +117,7 @@ def _service(rule: Row, services: Mapping[str, int]) -> tuple[int | None, Ranges
         types, _, code = MESSAGES[proto].get(text, text).partition("/")
         return proto, _ranges(given[0], types, {}, 255), _ranges(given[0], code, {}, 255)
     if "icmp-type" in given:
-        raise wrong_field("icmp-type", "needs the protocol icmp, and no port")
+        raise wrong_field("icmp-type", Message("requires the protocol icmp, and no port"))
     if given and proto not in WITH_PORTS:
         raise wrong_field("proto", Message("must be tcp or udp where there is a port"))
     return proto, _ranges("dport", rule.get("dport", ""), services), _ranges("sport", rule.get("sport", ""), services)
@@ -128,7 +128,7 @@ def _ranges(key: str, text: str, names: Mapping[str, int], most: int = 65535) ->
         ends = [part] if part.lower() in names else re.split("[:-]", part, maxsplit=1)
         first, last = _number(ends[0], names, most), _number(ends[-1], names, most)
         if first > last:
-            raise ValueError(f"{part} ends before it begins")
+            raise ValueError(Message("the range {range} ends before it starts", range=part))
         return first, last
 
     return merged(_read(key, span, part) for part in text.split(",")) if text else ()
@@ -137,7 +137,7 @@ def _ranges(key: str, text: str, names: Mapping[str, int], most: int = 65535) ->
 def _number(text: str, names: Mapping[str, int], most: int) -> int:
     number = int(text) if text.isascii() and text.isdecimal() and len(text) < 6 else names.get(text.lower(), most + 1)
     if number > most:
-        raise ValueError(f"'{text}' is no known name, and no number up to {most}")
+        raise ValueError(Message("'{text}' is not a known name or a number up to {limit}", text=text, limit=most))
     return number
 
 

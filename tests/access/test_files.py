@@ -80,7 +80,7 @@ def config() -> user_cfg.UserConfig:
     made = user_cfg.parse(b"user:alice@pve:1:0:::::\nuser:bob@pve:1:0:::::\ngroup:staff:alice@pve::\n")
     edits.add_token(made, ALICE, "ci", Token())
     edits.add_role(made, "Mine", ["Sys.Audit"])
-    edits.give(made, "/nodes", [ALICE, "@staff", f"{ALICE}!ci"], ["Mine"], True)
+    edits.grant(made, "/nodes", [ALICE, "@staff", f"{ALICE}!ci"], ["Mine"], True)
     return made
 
 
@@ -103,7 +103,7 @@ def test_removing_a_group_or_a_token_takes_its_rights_along() -> None:
     edits.remove_group(made, "staff")
     edits.remove_token(made, ALICE, "ci")
     assert made.lists == {"/nodes": {ALICE: {"Mine": True}}}
-    edits.take(made, "/nodes", [ALICE], ["Mine"])
+    edits.revoke(made, "/nodes", [ALICE], ["Mine"])
     assert made.lists == {}
 
 
@@ -111,7 +111,7 @@ def test_a_role_in_use_stays() -> None:
     made = config()
     with pytest.raises(Conflict):
         edits.remove_role(made, "Mine")
-    edits.take(made, "/nodes", [ALICE, "@staff", f"{ALICE}!ci"], ["Mine"])
+    edits.revoke(made, "/nodes", [ALICE, "@staff", f"{ALICE}!ci"], ["Mine"])
     edits.remove_role(made, "Mine")
     assert made.roles == {}
 
@@ -145,10 +145,10 @@ def test_what_makes_no_sense_is_refused() -> None:
         lambda: edits.add_role(made, "Other", ["Sys.Everything"]),
         lambda: edits.change_role(made, "NoAccess", ["Sys.Audit"], append=True),
         lambda: edits.set_groups(made, ALICE, ["gone"], append=True),
-        lambda: edits.give(made, "/", [ALICE], ["Gone"], True),
-        lambda: edits.give(made, "/", ["charlie@pve"], ["Mine"], True),
-        lambda: edits.give(made, "/", ["@gone"], ["Mine"], True),
-        lambda: edits.give(made, "/", [f"{BOB}!ci"], ["Mine"], True),
+        lambda: edits.grant(made, "/", [ALICE], ["Gone"], True),
+        lambda: edits.grant(made, "/", ["charlie@pve"], ["Mine"], True),
+        lambda: edits.grant(made, "/", ["@gone"], ["Mine"], True),
+        lambda: edits.grant(made, "/", [f"{BOB}!ci"], ["Mine"], True),
     ):
         with pytest.raises((InvalidInput, Conflict, NotFound)):
             act()

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from cluster.access import edits, realm_sync
-from cluster.access.realm_sync import Found, Wanted
+from cluster.access.realm_sync import Entries, SyncOptions
 from cluster.access.user_cfg import Token, User, UserConfig
 from cluster.errors import InvalidInput
 
 ALICE, BOB, CAROL = "alice@office", "bob@office", "carol@office"
-FOUND = Found({ALICE: {"firstname": "Alice", "email": "a@office.test"}, BOB: {}}, {"staff-office": {ALICE, CAROL}})
+FOUND = Entries({ALICE: {"firstname": "Alice", "email": "a@office.test"}, BOB: {}}, {"staff-office": {ALICE, CAROL}})
 
 
 def config() -> UserConfig:
@@ -23,13 +23,13 @@ def config() -> UserConfig:
     edits.add_group(made, "others", "")
     edits.add_token(made, ALICE, "ci", Token())
     for subject in (CAROL, "@old-office", "@others", "dave@pve"):
-        edits.give(made, "/vms", [subject], ["PVEAuditor"], True)
+        edits.grant(made, "/vms", [subject], ["PVEAuditor"], True)
     return made
 
 
 def synced(**wanted: object) -> UserConfig:
     made = config()
-    realm_sync.apply(made, "office", FOUND, Wanted(**{"scope": "both", **wanted}))  # type: ignore[arg-type]
+    realm_sync.apply(made, "office", FOUND, SyncOptions(**{"scope": "both", **wanted}))  # type: ignore[arg-type]
     return made
 
 
@@ -76,36 +76,40 @@ def test_only_what_is_in_scope_changes(scope: str, has_bob: bool, has_staff: boo
 
 def test_a_directory_that_names_nobody_removes_nobody() -> None:
     made = config()
-    with pytest.raises(InvalidInput, match="names nobody"):
-        realm_sync.apply(made, "office", Found({}, {}), Wanted("both", frozenset({"entry"})))
-    realm_sync.apply(made, "office", Found({}, {}), Wanted("both"))
+    with pytest.raises(InvalidInput, match="returned no users"):
+        realm_sync.apply(made, "office", Entries({}, {}), SyncOptions("both", frozenset({"entry"})))
+    realm_sync.apply(made, "office", Entries({}, {}), SyncOptions("both"))
     assert made == config()
 
 
 def test_each_change_is_a_line_and_what_stays_is_none() -> None:
     made = config()
-    lines = realm_sync.apply(made, "office", FOUND, Wanted("both", frozenset({"entry"})))
+    lines = realm_sync.apply(made, "office", FOUND, SyncOptions("both", frozenset({"entry"})))
     assert [line.partition(" ")[0] for line in lines] == ["remove", "update", "add", "remove", "add"]
-    assert realm_sync.apply(made, "office", FOUND, Wanted("both", frozenset({"entry"}))) == []
+    assert realm_sync.apply(made, "office", FOUND, SyncOptions("both", frozenset({"entry"}))) == []
 
 
 @pytest.mark.parametrize(
     ("given", "defaults", "wanted"),
     [
-        ({"scope": "users"}, "", Wanted("users")),
-        ({}, "scope=both,enable-new=0", Wanted("both", enable_new=False)),
-        ({"scope": "groups", "enable-new": "1"}, "scope=both,enable-new=0", Wanted("groups")),
-        ({"scope": "both", "remove-vanished": "acl;entry"}, "", Wanted("both", frozenset({"acl", "entry"}))),
-        ({"scope": "both", "remove-vanished": "none"}, "remove-vanished=entry", Wanted("both")),
-        ({"scope": "both", "full": "1", "purge": "1"}, "", Wanted("both", frozenset({"acl", "entry", "properties"}))),
-        ({}, "scope=users,full=1,purge=0", Wanted("users", frozenset({"entry", "properties"}))),
+        ({"scope": "users"}, "", SyncOptions("users")),
+        ({}, "scope=both,enable-new=0", SyncOptions("both", enable_new=False)),
+        ({"scope": "groups", "enable-new": "1"}, "scope=both,enable-new=0", SyncOptions("groups")),
+        ({"scope": "both", "remove-vanished": "acl;entry"}, "", SyncOptions("both", frozenset({"acl", "entry"}))),
+        ({"scope": "both", "remove-vanished": "none"}, "remove-vanished=entry", SyncOptions("both")),
+        (
+            {"scope": "both", "full": "1", "purge": "1"},
+            "",
+            SyncOptions("both", frozenset({"acl", "entry", "properties"})),
+        ),
+        ({}, "scope=users,full=1,purge=0", SyncOptions("users", frozenset({"entry", "properties"}))),
     ],
 )
-def test_what_is_not_said_is_as_the_realm_has_it(given: dict[str, str], defaults: str, wanted: Wanted) -> None:
-    assert realm_sync.wanted(given, defaults) == wanted
+def test_what_is_not_said_is_as_the_realm_has_it(given: dict[str, str], defaults: str, wanted: SyncOptions) -> None:
+    assert realm_sync.read_options(given, defaults) == wanted
 
 
 @pytest.mark.parametrize("given", [{}, {"scope": "all"}, {"scope": "both", "remove-vanished": "everything"}])
 def test_what_to_take_over_has_to_be_said(given: dict[str, str]) -> None:
     with pytest.raises(InvalidInput):
-        realm_sync.wanted(given, "")
+        realm_sync.read_options(given, "")

@@ -7,9 +7,9 @@ import pytest
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.firewall.edits import Edit
 from cluster.firewall.nftables import NOTHING
-from cluster.node.firewall.changes import Asker, FirewallChanges
+from cluster.node.firewall.changes import Caller, FirewallChanges
 from cluster.node.firewall.files import FirewallFiles
-from cluster.node.firewall.kernel import PretendedKernel
+from cluster.node.firewall.kernel import SimulatedKernel
 from cluster.node.firewall.loading import Loading
 from cluster.node.firewall.trials import Trials
 from cluster.node.guests.files import GuestFiles
@@ -24,7 +24,7 @@ ENABLE = Edit("options", "change", {"enable": "1"})
 
 class Node:
     def __init__(self, store: ApiDoor, copy: Path) -> None:
-        self.now_s, self.told, self.kernel, self.store = 0.0, [], PretendedKernel(), store
+        self.now_s, self.told, self.kernel, self.store = 0.0, [], SimulatedKernel(), store
         self.trials = Trials(store, lambda: self.now_s)
         files = FirewallFiles(store, GuestFiles("alpha", store), self.trials, lambda _: NETWORK)
         self.changes, self.loading = (
@@ -32,8 +32,8 @@ class Node:
             Loading(files, self.kernel, copy, lambda: True, self.told.append),
         )
 
-    async def change(self, edit: Edit, place: str = "/", **asker) -> None:
-        await self.changes.change(place, edit, Asker(ROOT, **asker))
+    async def change(self, edit: Edit, place: str = "/", **caller) -> None:
+        await self.changes.change(place, edit, Caller(ROOT, **caller))
         await self.loading.look()
 
 
@@ -99,7 +99,7 @@ async def test_flushed_tables_come_back_and_without_them_no_filtered_guest_start
     await node.change(ENABLE, GUEST)
     loaded, node.kernel.ruleset, node.kernel.refusal = node.kernel.ruleset, "", "No memory."
     await node.loading.look(check=True)
-    with pytest.raises(TaskFailed, match=r"not in force on alpha\. No memory"):
+    with pytest.raises(TaskFailed, match=r"not active on alpha\. No memory"):
         await node.loading.guard(100)
     node.kernel.refusal = ""
     await node.loading.guard(100)

@@ -1,4 +1,1 @@
-"""Who is asking and what they may, on a running node: the rules of `cluster/access` over the files in the tree.
-
-Begin at `directory.py` (the files), `sign_in.py` (the way in) and `rights.py` (who may what).
-"""
+"""Authentication and authorization on a node. Start at `directory.py`, `sign_in.py` and `rights.py`."""

@@ -139,9 +139,9 @@ class AclHandlers:
 
         def edit(draft: Draft) -> None:
             if request.delete:
-                edits.take(draft.users, path, subjects, request.roles)
+                edits.revoke(draft.users, path, subjects, request.roles)
             else:
-                edits.give(draft.users, path, subjects, request.roles, request.propagate)
+                edits.grant(draft.users, path, subjects, request.roles, request.propagate)
 
         await self.directory.change(edit, user=request.user)
 

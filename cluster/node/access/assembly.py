@@ -1,11 +1,10 @@
-"""Puts the parts of access together for one daemon; knows which part needs which, and nothing else."""
+"""Constructs the access control services of a node."""
 
 from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Sequence
-from typing import Any
+from collections.abc import Callable
 
 from cluster.node.access.callers import Callers
 from cluster.node.access.confirmation import Confirmation
@@ -18,7 +17,7 @@ from cluster.node.access.realms import RealmPasswords
 from cluster.node.access.rights import Rights
 from cluster.node.access.rotation import Rotation
 from cluster.node.access.second_factor import FactorCheck
-from cluster.node.access.sessions import SessionBook
+from cluster.node.access.sessions import SessionRegistry
 from cluster.node.access.sign_in import SignIn
 from cluster.node.access.throttle import Throttle
 from cluster.node.access.tickets import Ticket
@@ -27,34 +26,37 @@ from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.messages import SignInFailed, encode
 from cluster.node.store.local_store import LocalStore
-from cluster.replica.tree import AnyOperation
 
 FAILED_KEYS_MAX = 2
 
 
 class Access(NodeService):
-    """Attributes are its parts. `say` tells the other nodes something."""
+    """`broadcast` sends a status message to all nodes."""
 
-    def __init__(self, options: Options, local_store: LocalStore, keys: Keys, say: Callable[[bytes], None]) -> None:
-        async def propose(operations: Sequence[AnyOperation], user: str, door: str) -> Any:
-            return await local_store.driver.propose(operations, user=user, door=door)
-
+    def __init__(
+        self, options: Options, local_store: LocalStore, keys: Keys, broadcast: Callable[[bytes], None]
+    ) -> None:
         self._local_store, self._keys = local_store, keys
-        self.directory = Directory(lambda: local_store.tree, propose)
+        self.directory = Directory(local_store)
         self.rights = Rights(self.directory.users, time.time)
-        self.sessions = SessionBook(self.directory, options.name, time.time)
-        self.rotation = Rotation(local_store, propose, lambda: local_store.replica.writable, time.time)
+        self.sessions = SessionRegistry(self.directory, options.name, time.time)
+        self.rotation = Rotation(local_store, time.time)
         self.throttle = Throttle(time.monotonic)
         self.realms = RealmPasswords(make_passwords(options.password_hash_file), self.directory)
         self.tokens = Tokens(self.directory, self.rights)
-        self.callers = Callers(self.verify, self.tokens.check, self.rights, self._what_callers_depend_on, time.time)
-        self.factors = FactorCheck(self.directory, lambda: local_store.tree, keys.tickets, time.time)
+        self.callers = Callers(self.verify, self.tokens.check, self.rights, self._credential_state, time.time)
+        self.factors = FactorCheck(self.directory, keys.tickets, time.time)
         self.openid = OpenId(self.directory, keys.tickets, keys.csrf, time.time)
         self.enrolment = Enrolment(keys.tickets, time.time)
         self.sign_in = SignIn(
-            self.realms, self.factors, self.throttle, self.rights, self.verify, asyncio.sleep,
-            lambda failed: say(encode(SignInFailed(failed))),
-        )  # fmt: skip
+            self.realms,
+            self.factors,
+            self.throttle,
+            self.rights,
+            self.verify,
+            asyncio.sleep,
+            lambda failed: broadcast(encode(SignInFailed(failed))),
+        )
         self.confirmation = Confirmation(self.sign_in, self.directory.realms)
 
     async def watch(self) -> None:
@@ -64,17 +66,17 @@ class Access(NodeService):
         await self.sessions.close()
 
     def verify(self, text: str) -> Ticket:
-        """Who a ticket is for, if the user may still sign in and has not ended the session. Raises Unauthenticated."""
+        """Also checks that the user is active and the session has not ended. Raises Unauthenticated."""
         ticket = self._keys.tickets().verify(text, time.time())
         self.rights.demand_active(ticket.user)
         self.sessions.check(ticket)
         return ticket
 
-    def _what_callers_depend_on(self) -> tuple[Any, ...]:
+    def _credential_state(self) -> tuple[object, ...]:
         directory = self.directory
         return self._keys.tickets(), directory.users(), directory.sessions(), directory.tokens()
 
     def hear_failure(self, node_id: int, failed: SignInFailed) -> None:
-        """A failed sign-in, told by a node; this node's own were counted when they happened."""
+        """Counts another node's failed sign-in. This node's own are already counted."""
         if node_id != self._local_store.replica.node_id:
             self.throttle.heard(failed.keys[:FAILED_KEYS_MAX])

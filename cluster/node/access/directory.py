@@ -1,15 +1,15 @@
-"""The files of access as they lie in the tree: each parsed once per version, and changed by compare-and-set.
+"""The access control files in the store: each parsed once per version, and changed by compare-and-set.
 
-What the files say is `cluster/access/`. A change may touch several of them; it is one entry of the log or none, so that
-a user and its password go together. A change made meanwhile on another node is read again and the edit repeated.
+A change to several files is one log entry, so that a user and their password are written together. After a concurrent
+change, the files are read again and the edit is repeated.
 """
 
 from __future__ import annotations
 
 import errno
-from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Generic, TypeVar
 
 from cluster.access import domains, hashes, sessions, tfa, user_cfg
 from cluster.access.hashes import Hashes
@@ -19,168 +19,138 @@ from cluster.access.user_cfg import UserConfig
 from cluster.errors import Busy, StoreRefusal
 from cluster.formats.sections import Section
 from cluster.message import Message
+from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation, Tree
 
 ATTEMPTS = 8
-Propose = Callable[[Sequence[AnyOperation], str, str], Awaitable[Any]]
 T = TypeVar("T")
 
-_PARSE: dict[str, Callable[[bytes], Any]] = {
-    user_cfg.PATH: user_cfg.parse,
-    domains.PATH: domains.parse,
-    hashes.SHADOW: hashes.parse_shadow,
-    hashes.TOKENS: hashes.parse_tokens,
-    tfa.PATH: tfa.parse,
-    sessions.PATH: sessions.parse,
-}
-_RENDER: dict[str, Callable[[Any], bytes]] = {
-    user_cfg.PATH: user_cfg.render,
-    domains.PATH: domains.render,
-    hashes.SHADOW: hashes.render_shadow,
-    hashes.TOKENS: hashes.render_tokens,
-    tfa.PATH: tfa.render,
-    sessions.PATH: sessions.render,
-}
+
+@dataclass(frozen=True)
+class _File(Generic[T]):
+    path: str
+    parse: Callable[[bytes], T]
+    render: Callable[[T], bytes]
+
+
+_USERS = _File(user_cfg.PATH, user_cfg.parse, user_cfg.render)
+_REALMS = _File[dict[str, Section]](domains.PATH, domains.parse, domains.render)
+_SHADOW = _File(hashes.SHADOW, hashes.parse_shadow, hashes.render_shadow)
+_TOKENS = _File(hashes.TOKENS, hashes.parse_tokens, hashes.render_tokens)
+_FACTORS = _File(tfa.PATH, tfa.parse, tfa.render)
+_SESSIONS = _File(sessions.PATH, sessions.parse, sessions.render)
 
 
 class Directory:
-    """`tree` gives the committed tree of now; `propose(operations, user, door)` makes a change to it."""
+    """The parsed files are shared: do not modify them. A damaged file, except `user.cfg`, may raise InvalidInput."""
 
-    def __init__(self, tree: Callable[[], Tree], propose: Propose) -> None:
-        self._tree, self._propose = tree, propose
+    def __init__(self, store: LocalStore) -> None:
+        self._store = store
         self._parsed: dict[str, tuple[bytes | None, Any]] = {}
 
     def users(self) -> UserConfig:
-        """To be read only, as all of these."""
-        found: UserConfig = self._current(user_cfg.PATH)
-        return found
+        return self._current(_USERS)
 
     def realms(self) -> dict[str, Section]:
-        """Raises InvalidInput when the file is damaged, as all of these but `users` may."""
-        found: dict[str, Section] = self._current(domains.PATH)
-        return found
+        return self._current(_REALMS)
 
     def shadow(self) -> Hashes:
-        found: Hashes = self._current(hashes.SHADOW)
-        return found
+        return self._current(_SHADOW)
 
     def tokens(self) -> Hashes:
-        found: Hashes = self._current(hashes.TOKENS)
-        return found
+        return self._current(_TOKENS)
 
     def factors(self) -> SecondFactors:
-        found: SecondFactors = self._current(tfa.PATH)
-        return found
+        return self._current(_FACTORS)
 
     def sessions(self) -> Sessions:
-        found: Sessions = self._current(sessions.PATH)
-        return found
+        return self._current(_SESSIONS)
 
     def read(self, path: str) -> bytes | None:
-        return self._tree().read(path)
+        return self._store.tree.read(path)
 
     def digest(self, path: str) -> str:
         return digest_of(self.read(path) or b"")
 
     def draft(self) -> Draft:
-        """For looking at what a change would do."""
-        return Draft(self._tree())
+        return Draft(self._store.tree)
 
     async def change(self, edit: Callable[[Draft], T], *, user: str, door: str = "api") -> T:
-        """Apply `edit` to fresh copies and propose what differs. Returns what `edit` does; passes on what it raises.
-        Raises StoreRefusal, NoQuorum, OutcomeUnknown, Busy when others kept changing the same files."""
+        """Applies `edit` to a draft, commits the difference, and returns the result of `edit`."""
         for _ in range(ATTEMPTS):
-            draft = Draft(self._tree())
+            draft = self.draft()
             result = edit(draft)
-            operations = draft.operations()
-            if not operations:
-                return result
             try:
-                await self._propose(operations, user, door)
+                if operations := draft.operations():
+                    await self._store.driver.propose(operations, user=user, door=door)
+                return result
             except StoreRefusal as error:
                 if error.errno != errno.ESTALE:
                     raise
-            else:
-                return result
         raise Busy(Message("The same files are being changed concurrently. Try again."))
 
-    def _current(self, path: str) -> Any:
-        data = self._tree().read(path)
-        known = self._parsed.get(path)
-        # The bytes themselves are replaced with every change, and by every change of life of the store.
-        if known is None or known[0] is not data:
-            known = self._parsed[path] = (data, _PARSE[path](data or b""))
-        return known[1]
+    def _current(self, file: _File[T]) -> T:
+        data = self.read(file.path)
+        cached: tuple[bytes | None, T] | None = self._parsed.get(file.path)
+        if cached is None or cached[0] is not data:  # every write replaces the bytes object
+            cached = self._parsed[file.path] = (data, file.parse(data or b""))
+        return cached[1]
 
 
-@dataclass
 class Draft:
-    """Copies of the files as they are in `tree`, to be changed. Only what was looked at can differ."""
+    """Editable copies of the files, made on first use."""
 
-    tree: Tree
-    _before: dict[str, tuple[bytes | None, bytes]] = field(default_factory=dict)
-    _parsed: dict[str, Any] = field(default_factory=dict)
-    _raw: dict[str, bytes | None] = field(default_factory=dict)
+    def __init__(self, tree: Tree) -> None:
+        self.tree = tree
+        self._copies: dict[_File[Any], tuple[Any, bytes]] = {}  # each with its rendering before the edit
+        self._raw: dict[str, bytes | None] = {}
 
     @property
     def users(self) -> UserConfig:
-        found: UserConfig = self._copy(user_cfg.PATH)
-        return found
+        return self._copy(_USERS)
 
     @property
     def realms(self) -> dict[str, Section]:
-        found: dict[str, Section] = self._copy(domains.PATH)
-        return found
+        return self._copy(_REALMS)
 
     @property
     def shadow(self) -> Hashes:
-        found: Hashes = self._copy(hashes.SHADOW)
-        return found
+        return self._copy(_SHADOW)
 
     @property
     def tokens(self) -> Hashes:
-        found: Hashes = self._copy(hashes.TOKENS)
-        return found
+        return self._copy(_TOKENS)
 
     @property
     def factors(self) -> SecondFactors:
-        found: SecondFactors = self._copy(tfa.PATH)
-        return found
+        return self._copy(_FACTORS)
 
     @property
     def sessions(self) -> Sessions:
-        found: Sessions = self._copy(sessions.PATH)
-        return found
+        return self._copy(_SESSIONS)
 
     def put(self, path: str, data: bytes | None) -> None:
-        """Another file, whole; None removes it."""
+        """Replaces any other file; None deletes it."""
         self._raw[path] = data
 
     def operations(self) -> list[AnyOperation]:
-        changed: dict[str, bytes | None] = {}
-        for path, value in self._parsed.items():
-            data, rendered = self._before[path]
-            now = _RENDER[path](value)
-            if now != rendered:
-                changed[path] = now
-        changed.update({path: data for path, data in self._raw.items() if data != self.tree.read(path)})
-        operations: list[AnyOperation] = []
-        for path in changed:
-            data = self.tree.read(path)
-            operations.append(Expect(path, digest_of(data) if data is not None else ""))
+        changed: dict[str, bytes | None] = {
+            file.path: text for file, (copy, before) in self._copies.items() if (text := file.render(copy)) != before
+        }
+        changed |= {path: data for path, data in self._raw.items() if data != self.tree.read(path)}
+        operations: list[AnyOperation] = [
+            Expect(path, "" if (old := self.tree.read(path)) is None else digest_of(old)) for path in changed
+        ]
         for path, new in changed.items():
-            if new is None:
-                operations.append(Remove(path, missing_ok=True))
-            else:
-                if "/" in path:
-                    operations.append(Mkdir(path.rpartition("/")[0], parents=True))
-                operations.append(Write(path, new))
+            if new is not None and "/" in path:
+                operations.append(Mkdir(path.rpartition("/")[0], parents=True))
+            operations.append(Remove(path, missing_ok=True) if new is None else Write(path, new))
         return operations
 
-    def _copy(self, path: str) -> Any:
-        if path not in self._parsed:
-            data = self.tree.read(path)
-            self._parsed[path] = _PARSE[path](data or b"")
-            self._before[path] = (data, _RENDER[path](self._parsed[path]))
-        return self._parsed[path]
+    def _copy(self, file: _File[T]) -> T:
+        if file not in self._copies:
+            parsed = file.parse(self.tree.read(file.path) or b"")
+            self._copies[file] = (parsed, file.render(parsed))
+        copy: T = self._copies[file][0]
+        return copy

@@ -1,7 +1,6 @@
-"""The keys of now, read from the tree: those that sign tickets, the one behind anti-forgery tokens, corosync's.
+"""Reads the ticket, CSRF and corosync keys.
 
-While a cluster fills this node's store there are none; tickets are then checked with those of the life before, so that
-the page which started the join can watch it.
+During a join the store is briefly empty. The previous ticket keys then stay in use, so that the browser can follow it.
 """
 
 from __future__ import annotations
@@ -16,8 +15,6 @@ from cluster.replica.tree import Tree
 
 
 class Keys:
-    """Parsed once per key; `tree` gives the committed tree of now."""
-
     def __init__(self, tree: Callable[[], Tree], authkey: Path) -> None:
         self._tree, self._authkey = tree, authkey
         self._parsed: tuple[tuple[bytes, bytes, bytes | None], TicketKeys] | None = None
@@ -28,7 +25,7 @@ class Keys:
         if private is None or public is None:
             if self._parsed is not None:
                 return self._parsed[1]
-            raise Unavailable("This node has no keys to check tickets with yet.")
+            raise Unavailable("This node has no ticket keys yet.")
         found = (private, public, tree.read(first_start.TICKET_FORMER_KEY))
         if self._parsed is None or self._parsed[0] != found:
             entry = tree.find(first_start.TICKET_KEY)
@@ -38,7 +35,7 @@ class Keys:
     def csrf(self) -> bytes:
         key = self._tree().read(first_start.CSRF_KEY)
         if key is None:
-            raise Unavailable("This node has no keys to check requests with yet.")
+            raise Unavailable("This node has no CSRF key yet.")
         return key
 
     def corosync(self) -> bytes:

@@ -1,8 +1,7 @@
-"""Asks a directory server whether a password is right, by binding as the user. For a thread: it waits, within bounds.
+"""Checks a password by binding to a directory server as the user. It blocks, so run it in a thread.
 
-An LDAP realm finds the user's entry first (with the realm's own bind, if it has one); an Active Directory realm binds
-as `name@domain`. Servers are tried in turn until one says yes or no. Over TLS a server's certificate and name are
-checked, unless the realm says `verify 0`. What a realm's settings are called is `cluster/access/domains.py`.
+An LDAP realm first searches for the user's entry; an Active Directory realm binds as `name@domain`. Servers are tried
+in order. TLS certificates and host names are verified unless the realm has `verify 0`.
 """
 
 from __future__ import annotations
@@ -22,9 +21,9 @@ if TYPE_CHECKING:
     import ldap3
 
 TIMEOUT_S = 5
-SHARED = "/etc/pve/"  # what lies there all nodes have; it is read from the store, not through the mount
+SHARED = "/etc/pve/"  # such paths are read from the store, not through the mount
 MODES = ("ldap", "ldaps", "ldap+starttls")
-SILENT = Message("No directory server of this realm is available. Try again later, or ask an administrator.")
+UNAVAILABLE = Message("No directory server of this realm is available. Try again later, or ask an administrator.")
 
 log = logging.getLogger(__name__)
 
@@ -32,33 +31,32 @@ Settings = Mapping[str, str]
 
 
 def authorities_path(settings: Settings) -> str:
-    """Where in the tree the certificates lie that the realm trusts; empty when they are the host's own files."""
+    """The store path of the realm's CA certificates; empty if they are files on the host."""
     path = settings.get("capath", "")
     return path.removeprefix(SHARED) if path.startswith(SHARED) else ""
 
 
 def secret_path(realm: str) -> str:
-    """Where the realm's own bind password lies in the tree."""
+    """The store path of the realm's bind password."""
     return f"priv/realm/{realm}.pw"
 
 
 def is_right(
     settings: Settings, kind: str, secret: bytes, name: str, password: str, authorities: bytes | None = None
 ) -> bool:
-    """`authorities` is the content of `authorities_path`. An empty password would bind as nobody, and be right for
-    everybody: the caller has refused it. Raises Unavailable when no server says yes or no."""
+    """The caller must refuse an empty password, which would bind anonymously and succeed. Raises Unavailable."""
     from ldap3.core.exceptions import LDAPException  # ldap3 is loaded where a realm needs it
 
     for server in servers(settings, authorities):
         try:
             return _is_right(server, settings, kind, secret, name, password)
         except LDAPException as error:
-            log.warning("A directory server was of no use. %s: %s", server.host, why(error))
-    raise Unavailable(SILENT)
+            log.warning("Directory server %s failed: %s", server.host, why(error))
+    raise Unavailable(UNAVAILABLE)
 
 
 def _is_right(server: ldap3.Server, settings: Settings, kind: str, secret: bytes, name: str, password: str) -> bool:
-    """Of all answers to a bind, one alone is about the password. Raises LDAPException."""
+    """Only `invalid credentials` means a wrong password. Other failures raise LDAPException."""
     from ldap3.core.exceptions import LDAPInvalidCredentialsResult
 
     who = principal(name, settings["domain"]) if kind == "ad" else _entry(server, settings, secret, name)
@@ -72,25 +70,22 @@ def _is_right(server: ldap3.Server, settings: Settings, kind: str, secret: bytes
 
 
 def principal(name: str, domain: str) -> str:
-    """What an Active Directory knows somebody by; a name that is an address says its domain itself."""
     return name if "@" in name else f"{name}@{domain}"
 
 
 def why(error: Exception) -> str:
-    """The kind of error alone, for its text may hold what was sent; a certificate's fault is told."""
+    """Omits the error's text, which may contain the credentials."""
     if "CERTIFICATE_VERIFY_FAILED" in str(error) or "certificate" in str(error):
-        return "its certificate is not one the realm trusts for this name; see `capath` and `verify`"
+        return "its certificate is not trusted for this name; see `capath` and `verify`"
     code = getattr(error, "result", None)
-    return f"it answered {code} ({getattr(error, 'description', '')})" if code else type(error).__name__
+    return f"result {code} ({getattr(error, 'description', '')})" if code else type(error).__name__
 
 
 @contextmanager
 def bound(
     server: ldap3.Server, settings: Settings, who: str | None, password: str | None
 ) -> Iterator[ldap3.Connection]:
-    """A connection as `who`, or as nobody. Raises LDAPException for all that is no success.
-
-    A referral is never followed: it would take name and password to whatever host it names, in the clear perhaps."""
+    """Binds as `who`, or anonymously. Referrals are never followed: they would send the password to any host."""
     import ldap3
     from ldap3.core.exceptions import LDAPBindError, LDAPStartTLSError
 
@@ -100,17 +95,17 @@ def bound(
     try:
         connection.open(read_server_info=False)
         if _mode(settings) == "ldap+starttls" and not connection.start_tls(read_server_info=False):
-            raise LDAPStartTLSError("it does not begin TLS")
+            raise LDAPStartTLSError("StartTLS failed")
         if not connection.bind(read_server_info=False):
-            raise LDAPBindError("it refers to another server")
+            raise LDAPBindError("the server returned a referral")
         yield connection
     finally:
-        connection.strategy.close()  # and not unbind(), which speaks: to a server that may have hung up
+        connection.strategy.close()  # unbind() would write to a connection that may be closed
 
 
 @contextmanager
 def reading(server: ldap3.Server, settings: Settings, secret: bytes) -> Iterator[ldap3.Connection]:
-    """A connection by the realm's own name and password, if it has one. Raises LDAPException."""
+    """Binds with the realm's bind DN, if it has one. Raises LDAPException."""
     from ldap3.core.exceptions import LDAPBindError, LDAPInvalidCredentialsResult
 
     who = settings.get("bind_dn") or None
@@ -118,11 +113,11 @@ def reading(server: ldap3.Server, settings: Settings, secret: bytes) -> Iterator
         with bound(server, settings, who, read_text(secret).text.strip() if who else None) as connection:
             yield connection
     except LDAPInvalidCredentialsResult:
-        raise LDAPBindError("the realm's own name or password is refused") from None
+        raise LDAPBindError("the bind DN or its password was rejected") from None
 
 
 def servers(settings: Settings, authorities: bytes | None) -> list[ldap3.Server]:
-    """In the order they are to be asked. Raises Unavailable when the certificates they are to be known by are gone."""
+    """Raises Unavailable if the CA certificates are missing."""
     import ldap3
     from ldap3.core.exceptions import LDAPException
 
@@ -133,8 +128,8 @@ def servers(settings: Settings, authorities: bytes | None) -> list[ldap3.Server]
     try:
         tls = Tls(**_trust(settings, authorities)) if mode != "ldap" else None
     except (LDAPException, UnicodeDecodeError):
-        log.warning("The certificates that the realm of %s trusts are not there.", settings.get("server1"))
-        raise Unavailable(SILENT) from None
+        log.warning("The CA certificates for directory server %s cannot be read.", settings.get("server1"))
+        raise Unavailable(UNAVAILABLE) from None
     hosts = [settings[key] for key in ("server1", "server2") if settings.get(key)]
     return [
         ldap3.Server(host, port, use_ssl=mode == "ldaps", tls=tls, connect_timeout=TIMEOUT_S, get_info=ldap3.NONE)
@@ -143,7 +138,7 @@ def servers(settings: Settings, authorities: bytes | None) -> list[ldap3.Server]
 
 
 def _trust(settings: Settings, authorities: bytes | None) -> dict[str, Any]:
-    """What of a certificate is checked, and by which authorities. Raises LDAPException, UnicodeDecodeError."""
+    """The TLS verification settings. Raises LDAPException, UnicodeDecodeError."""
     from ldap3.core.exceptions import LDAPSSLConfigurationError
 
     if settings.get("verify") == "0":
@@ -162,7 +157,7 @@ def _mode(settings: Settings) -> str:
 
 
 def _entry(server: ldap3.Server, settings: Settings, secret: bytes, name: str) -> str | None:
-    """The distinguished name of the one entry of that name; None when there is none, or more than one."""
+    """The user's DN; None unless exactly one entry matches."""
     from ldap3.core.exceptions import LDAPReferralError, LDAPSizeLimitExceededResult
     from ldap3.utils.conv import escape_filter_chars
 
@@ -175,6 +170,6 @@ def _entry(server: ldap3.Server, settings: Settings, secret: bytes, name: str) -
         except LDAPSizeLimitExceededResult:
             return None
         if found.result["result"] != 0:
-            raise LDAPReferralError("it has nothing below base_dn")
+            raise LDAPReferralError("the search below base_dn failed")
         entries = [one for one in found.response or () if one.get("type") == "searchResEntry"]
         return str(entries[0]["dn"]) if len(entries) == 1 else None

@@ -1,8 +1,4 @@
-"""Reads the people and groups of a realm's directory server, to be taken over. For a thread: it waits, within bounds.
-
-Whoever cannot be a user here, by their name, is left out and told of. What becomes of them is
-`cluster/access/realm_sync.py`; how a server is reached is `ldap.py`.
-"""
+"""Reads a directory server's users and groups for a realm sync. It blocks, so run it in a thread."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from cluster.access import names
-from cluster.access.realm_sync import NUMBERS, TEXTS, Found
+from cluster.access.realm_sync import NUMBERS, TEXTS, Entries
 from cluster.errors import Unavailable
 from cluster.node.access import ldap
 from cluster.node.access.ldap import Settings
@@ -31,59 +27,59 @@ MEMBERS_BY_NAME = "memberUid"
 
 log = logging.getLogger(__name__)
 
-Entry = tuple[str, dict[str, list[str]]]  # its distinguished name, and values by attribute in small letters
+Entry = tuple[str, dict[str, list[str]]]  # its distinguished name, and values by attribute in lower case
 
 
 @dataclass
 class Reader:
-    """`left_out`: names that nobody can have here."""
+    """`skipped` collects the names that are not valid user or group names."""
 
     realm: str
     kind: str
     settings: Settings
-    left_out: list[str] = field(default_factory=list)
+    skipped: list[str] = field(default_factory=list)
 
-    def read(self, secret: bytes, authorities: bytes | None) -> Found:
-        """Raises Unavailable when no server can be read to the end."""
+    def read(self, secret: bytes, authorities: bytes | None) -> Entries:
+        """Raises Unavailable if no server can be read completely."""
         from ldap3.core.exceptions import LDAPException
 
         for server in ldap.servers(self.settings, authorities):
-            self.left_out.clear()
+            self.skipped.clear()
             try:
                 with ldap.reading(server, self.settings, secret) as connection:
                     return self._read(connection)
             except LDAPException as error:
-                log.warning("A directory server was of no use. %s: %s", server.host, ldap.why(error))
-        raise Unavailable("No directory server of this realm could be read to the end. The node's log says why.")
+                log.warning("Directory server %s failed: %s", server.host, ldap.why(error))
+        raise Unavailable("No directory server of this realm could be read. See the node's log for the cause.")
 
-    def _read(self, connection: ldap3.Connection) -> Found:
+    def _read(self, connection: ldap3.Connection) -> Entries:
         until_s = time.monotonic() + READING_S_MAX
         base = self.settings.get("base_dn") or _first_context(connection)
         attribute = self.settings.get("user_attr") or ("sAMAccountName" if self.kind == "ad" else "uid")
         fields = {name: name for name in (*TEXTS, *NUMBERS)} | _mapped(self.settings.get("sync_attributes", ""))
         users: dict[str, dict[str, str]] = {}
         by_dn: dict[str, str] = {}
-        wanted = _filter(self.settings.get("user_classes") or USER_CLASSES, self.settings.get("filter", ""))
-        for dn, values in _entries(connection, base, wanted, [attribute, *fields.values()], until_s):
+        query = _filter(self.settings.get("user_classes") or USER_CLASSES, self.settings.get("filter", ""))
+        for dn, values in _entries(connection, base, query, [attribute, *fields.values()], until_s):
             name = f"{_first(values, attribute)}@{self.realm}"
             if not names.is_user(name):
-                self.left_out.append(name)
+                self.skipped.append(name)
                 continue
             users[name] = {ours: _first(values, theirs) for ours, theirs in fields.items() if theirs.lower() in values}
             by_dn[dn.casefold()] = name
-        return Found(users, self._groups(connection, base, by_dn, until_s))
+        return Entries(users, self._groups(connection, base, by_dn, until_s))
 
     def _groups(
         self, connection: ldap3.Connection, base: str, by_dn: dict[str, str], until_s: float
     ) -> dict[str, set[str]]:
-        called = self.settings.get("group_name_attr", "")
-        wanted = _filter(self.settings.get("group_classes") or GROUP_CLASSES, self.settings.get("group_filter", ""))
-        asked = [*MEMBERS, MEMBERS_BY_NAME, *([called] if called else [])]
+        name_attribute = self.settings.get("group_name_attr", "")
+        query = _filter(self.settings.get("group_classes") or GROUP_CLASSES, self.settings.get("group_filter", ""))
+        attributes = [*MEMBERS, MEMBERS_BY_NAME, *([name_attribute] if name_attribute else [])]
         groups: dict[str, set[str]] = {}
-        for dn, values in _entries(connection, self.settings.get("group_dn") or base, wanted, asked, until_s):
-            name = f"{_first(values, called) or _first_value(dn)}-{self.realm}"
+        for dn, values in _entries(connection, self.settings.get("group_dn") or base, query, attributes, until_s):
+            name = f"{_first(values, name_attribute) or _first_value(dn)}-{self.realm}"
             if not names.is_name(name):
-                self.left_out.append(name)
+                self.skipped.append(name)
                 continue
             members = {by_dn.get(each.casefold(), "") for key in MEMBERS for each in values.get(key.lower(), ())}
             members |= {f"{each}@{self.realm}" for each in values.get(MEMBERS_BY_NAME.lower(), ())}
@@ -92,45 +88,45 @@ class Reader:
 
 
 def _entries(
-    connection: ldap3.Connection, base: str, wanted: str, attributes: list[str], until_s: float
+    connection: ldap3.Connection, base: str, query: str, attributes: list[str], until_s: float
 ) -> Iterator[Entry]:
-    """Page by page, for servers give only so many at once."""
+    """Uses paging, because servers limit the size of a result."""
     from ldap3.core.exceptions import LDAPReferralError
 
     found = connection.extend.standard.paged_search(
-        base, wanted, attributes=attributes, paged_size=PAGE_ENTRIES, generator=True
+        base, query, attributes=attributes, paged_size=PAGE_ENTRIES, generator=True
     )
     for one in found:
         if time.monotonic() > until_s:
-            raise Unavailable(f"The directory was not read to the end within {READING_S_MAX:g} s.")
+            raise Unavailable(f"Reading the directory took longer than {READING_S_MAX:g} s.")
         if one.get("type") == "searchResEntry":
             raw: dict[str, list[bytes]] = dict(one["raw_attributes"])
             yield str(one["dn"]), {key.lower(): [_text(each) for each in given] for key, given in raw.items() if given}
     if connection.result["result"] != 0:
-        raise LDAPReferralError("it has nothing there")
+        raise LDAPReferralError("the search failed")
 
 
 def _first_context(connection: ldap3.Connection) -> str:
-    """What an Active Directory calls its default, or the first of what there is."""
+    """Active Directory's default naming context, or else the first one."""
     from ldap3 import BASE
 
-    asked = ["defaultNamingContext", "namingContexts"]
-    connection.search("", "(objectClass=*)", BASE, attributes=asked)
-    told: Any = connection.response[0]["raw_attributes"] if connection.response else {}
-    found = [_text(each) for key in asked for each in told.get(key) or ()]
+    attributes = ["defaultNamingContext", "namingContexts"]
+    connection.search("", "(objectClass=*)", BASE, attributes=attributes)
+    root: Any = connection.response[0]["raw_attributes"] if connection.response else {}
+    found = [_text(each) for key in attributes for each in root.get(key) or ()]
     if not found:
-        raise Unavailable("The directory does not say where it begins. Set the realm's base_dn.")
+        raise Unavailable("The directory has no naming context. Set the realm's base_dn.")
     return found[0]
 
 
 def _filter(classes: str, more: str) -> str:
-    """Of one of these classes, and what the realm's own filter lets through."""
+    """Matches any of these object classes, and the realm's own filter."""
     listed = "".join(f"(objectClass={each})" for each in re.findall(r"[\w.-]+", classes))
     return f"(&(|{listed}){more if more.startswith('(') or not more else f'({more})'})"
 
 
 def _mapped(text: str) -> dict[str, str]:
-    """`email=mail,firstname=givenName`: our field, the directory's attribute."""
+    """Parses `email=mail,firstname=givenName` into a map from our field to the directory's attribute."""
     pairs = (part.partition("=") for part in text.split(","))
     return {ours.strip(): theirs.strip() for ours, _, theirs in pairs if ours.strip() in (*TEXTS, *NUMBERS)}
 
@@ -140,7 +136,7 @@ def _first(values: dict[str, list[str]], attribute: str) -> str:
 
 
 def _first_value(dn: str) -> str:
-    """Of `cn=staff,ou=groups` it is staff."""
+    """`staff` for `cn=staff,ou=groups`."""
     from ldap3.utils.dn import parse_dn
 
     return str(parse_dn(dn)[0][1])

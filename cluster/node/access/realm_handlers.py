@@ -17,7 +17,7 @@ from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.people import Reader
 from cluster.node.access.realms import credentials
 from cluster.node.access.rights import Rights
-from cluster.node.access.sessions import SessionBook
+from cluster.node.access.sessions import SessionRegistry
 from cluster.node.access.user_checks import GROUPS
 from cluster.node.access.user_handlers import delete_user
 from cluster.node.dispatch import handles
@@ -36,7 +36,7 @@ def _may_sync(rights: Rights, request: requests.RealmSync) -> None:
 @dataclass(frozen=True)
 class RealmHandlers:
     directory: Directory
-    sessions: SessionBook
+    sessions: SessionRegistry
     tasks: TaskRunner
 
     @handles(requests.RealmList, require.no_user)
@@ -89,13 +89,13 @@ class RealmHandlers:
         if realm is None or realm.kind not in ("ldap", "ad"):
             reason = "must be an LDAP or Active Directory realm"
             raise InvalidInput("This realm cannot be synchronized.", fields={"realm": reason})
-        options = realm_sync.wanted(request.options, realm.properties.get("sync-defaults-options", ""))
+        options = realm_sync.read_options(request.options, realm.properties.get("sync-defaults-options", ""))
         reader = Reader(realm.name, realm.kind, dict(realm.properties))
 
         async def work(task: TaskContext) -> None:
             found = await asyncio.to_thread(reader.read, *credentials(directory, realm))
             task.log(f"Found {len(found.users)} users and {len(found.groups)} groups in the directory.")
-            for name in reader.left_out:
+            for name in reader.skipped:
                 task.warn(f"Skipping {name}: not a valid user or group name.")
 
             def edit(draft: Draft) -> list[str]:

@@ -1,7 +1,6 @@
-"""Checks a password in the realm of its user: the host's accounts, the hashes in the tree, or a directory server.
+"""Checks a password in its user's realm: PAM, the hashes in the store, or a directory server.
 
-An answer is yes or no, never why. A user or a realm that does not exist costs what a wrong password costs. Whether the
-user is enabled is looked at by `sign_in.py` after the check.
+An unknown user or realm takes as long as a wrong password. `sign_in.py` checks whether the user is enabled.
 """
 
 from __future__ import annotations
@@ -31,28 +30,29 @@ class RealmPasswords:
     def __init__(self, host: Passwords, directory: Directory) -> None:
         self._host, self._directory = host, directory
         self._hashing = BoundedPool(HASHES_AT_ONCE)
-        self._asking = BoundedPool(LDAP_AT_ONCE)
+        self._binding = BoundedPool(LDAP_AT_ONCE)
 
     async def check(self, user: str, password: str) -> bool:
         """Raises Busy, Unavailable."""
         realm = self._directory.realms().get(realm_of(user))
         if realm is None or realm.kind not in ("pam", "ldap", "ad"):
             return await self._compare(user, password)
-        # Hosts and directory servers compare bytes. What was typed is right there in its composed form, or as it is.
+        # PAM and directory servers compare bytes, so try both the composed form and the password as typed.
         for form in dict.fromkeys((normalize("NFC", password), password)):
-            asked = self._host.check(user, form) if realm.kind == "pam" else self._ask_server(realm, user, form)
-            if await asked:
+            check = self._host.check(user, form) if realm.kind == "pam" else self._bind(realm, user, form)
+            if await check:
                 return True
         return False
 
     async def hashed(self, user: str, password: str) -> str:
-        """What is stored for a new password. Raises InvalidInput, Busy."""
+        """The hash to store for a new password. Raises InvalidInput, Busy."""
         if realm_of(user) != "pve":
-            reason = "is kept by the realm of this user, not here"
+            reason = Message("is managed by the user's realm")
             raise InvalidInput(Message("The password cannot be set here."), fields={"password": reason})
         password = normalize("NFC", password)
         if not is_acceptable(password) or not PASSWORD_LENGTH_MIN <= len(password) <= PASSWORD_LENGTH_MAX:
-            raise InvalidInput(Message("The password is invalid."), fields={"password": "must be 8 to 64 characters"})
+            reason = Message("must be 8 to 64 characters")
+            raise InvalidInput(Message("The password is invalid."), fields={"password": reason})
         return await self._hashing.run(secret_hashes.new, password)
 
     async def _compare(self, user: str, password: str) -> bool:
@@ -67,7 +67,7 @@ class RealmPasswords:
         return right
 
     async def _upgrade(self, user: str, password: str, old: str) -> None:
-        """A node that cannot write now lets the user in all the same."""
+        """Replaces an outdated hash. On a read-only node, the sign-in succeeds anyway."""
         name, new = user.rpartition("@")[0], await self._hashing.run(secret_hashes.new, password)
 
         def edit(draft: Draft) -> None:
@@ -79,18 +79,18 @@ class RealmPasswords:
         except QuireError as error:
             log.info("An old password hash stays until it can be replaced: %s", error.message)
 
-    async def _ask_server(self, section: Section, user: str, password: str) -> bool:
-        """For who is no user here the server is asked about somebody who is not there either."""
+    async def _bind(self, section: Section, user: str, password: str) -> bool:
+        """For an unknown user, a random name is sent instead, so that the timing is the same."""
         secret, authorities = credentials(self._directory, section)
         is_known = is_acceptable(password) and is_user(user) and user in self._directory.users().users
         if not is_known:
             user, password = f"{secrets.token_hex(16)}@{section.name}", "-"
         name, settings = user.rpartition("@")[0], dict(section.properties)
-        return await self._asking.run(ldap.is_right, settings, section.kind, secret, name, password, authorities)
+        return await self._binding.run(ldap.is_right, settings, section.kind, secret, name, password, authorities)
 
 
 def credentials(directory: Directory, realm: Section) -> tuple[bytes, bytes | None]:
-    """The realm's own password, and the certificates it trusts where they lie in the tree."""
+    """The realm's bind password, and its CA certificates if they are in the store."""
     trusted = ldap.authorities_path(realm.properties)
     secret = directory.read(ldap.secret_path(realm.name)) or b""
     return secret, directory.read(trusted) if trusted else None

@@ -19,7 +19,7 @@ from cluster.control.session_requests import RootSession, RootSessionFile
 from cluster.errors import Unavailable
 from cluster.node.access import require, tickets
 from cluster.node.access.keys import Keys
-from cluster.node.access.sessions import SessionBook
+from cluster.node.access.sessions import SessionRegistry
 from cluster.node.certificates.served import ServedCertificate
 from cluster.node.dispatch import handles
 from cluster.node.options import Options
@@ -30,7 +30,7 @@ UNREAD_S_MAX = 60
 @dataclass(frozen=True)
 class RootSessionHandlers:
     options: Options
-    sessions: SessionBook
+    sessions: SessionRegistry
     keys: Keys
     served: ServedCertificate
 

@@ -1,12 +1,7 @@
-"""Second factors when signing in: what a user is asked for, whether the answer is right, and that none serves twice.
+"""Verifies second factors at sign-in. A realm that requires TOTP accepts only TOTP and recovery codes.
 
-A user is asked for what they have. A realm may ask all its users for an authenticator's code: then nobody of it comes
-in by the password alone, and nothing but a recovery code stands for it. Keys that still lie in user.cfg count there;
-they move to the other factors when they are first used.
-
-An answer is looked at inside the change that marks it used, so two nodes cannot both accept one. A node that cannot
-write accepts codes of an authenticator all the same, each once as far as it knows, and no recovery codes. How factors
-are added and removed is `enrolment.py`; the file is `cluster/access/tfa.py`.
+A code is verified inside the change that marks it as used, so two nodes cannot both accept it. A read-only node accepts
+only TOTP codes, each once. Legacy TOTP keys in `user.cfg` move to `tfa.cfg` when they are first used.
 """
 
 from __future__ import annotations
@@ -29,10 +24,9 @@ from cluster.message import Message
 from cluster.node.access import webauthn
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.tickets import TicketKeys
-from cluster.replica.tree import Tree
 
 REFUSED = Message("The code is incorrect or has already been used.")
-LOCKED = "Too many wrong codes: this second factor is locked. Use a recovery code, or ask an administrator."
+LOCKED = Message("Too many wrong codes: this second factor is locked. Use a recovery code, or ask an administrator.")
 CODE_LENGTH_MAX = 8192
 STEPS = (0, -1, 1)
 USED_MAX = 4096
@@ -40,52 +34,47 @@ KEYS_MOVED = "x"  # as Proxmox VE writes it
 
 
 class FactorCheck:
-    """`keys` gives the ticket keys of now."""
-
-    def __init__(
-        self, directory: Directory, tree: Callable[[], Tree], keys: Callable[[], TicketKeys], now_s: Callable[[], float]
-    ) -> None:
-        self._directory, self._tree, self._keys, self._now_s = directory, tree, keys, now_s
+    def __init__(self, directory: Directory, keys: Callable[[], TicketKeys], now_s: Callable[[], float]) -> None:
+        self._directory, self._keys, self._now_s = directory, keys, now_s
         self._used: deque[tuple[str, str, int]] = deque(maxlen=USED_MAX)
 
     def challenge(self, user: str, origin: str = "") -> str:
-        """Half a ticket when a second factor is due, else "". `origin` is the site that is signed in to, as
-        https://host:port. Raises SecondFactorMissing, InvalidInput for a damaged file."""
+        """A partial ticket if a second factor is required, else empty. Raises SecondFactorMissing."""
         factors, demand = self._directory.factors(), self._demand(user)
         kinds = factors.kinds(user)
         if not kinds and demand is None:
             return ""
-        has_code = "totp" in kinds or bool(_old_keys(self._directory.users(), user, demand))
-        asked: dict[str, Any] = {
+        has_code = "totp" in kinds or bool(_legacy_keys(self._directory.users(), user, demand))
+        offered: dict[str, Any] = {
             "totp": has_code and (demand is None or demand.kind == "oath"),
             "recovery": recovery_left(factors, user),
         }
         host = webauthn.rp_of(origin)
         if demand is None and host in webauthn.hosts(factors, user):
-            asked["webauthn"] = webauthn.ask(factors, user, host)
-        if not any(asked.values()):
+            offered["webauthn"] = webauthn.ask(factors, user, host)
+        if not any(offered.values()):
             raise SecondFactorMissing(_missing(user, kinds, demand, webauthn.hosts(factors, user)))
-        return self._keys().issue_challenge(user, json.dumps(asked, separators=(",", ":")), self._now_s())
+        return self._keys().issue_challenge(user, json.dumps(offered, separators=(",", ":")), self._now_s())
 
-    async def check(self, user: str, half: str, answer: str) -> None:
-        """Raises Unauthenticated, one sentence for wrong and used, another for locked."""
-        challenge = self._keys().verify_challenge(half, user, self._now_s())
+    async def check(self, user: str, partial: str, answer: str) -> None:
+        """Raises Unauthenticated."""
+        challenge = self._keys().verify_challenge(partial, user, self._now_s())
         kind, _, code = answer.partition(":")
         if len(code) > CODE_LENGTH_MAX:
             raise Unauthenticated(REFUSED)
 
         def edit(draft: Draft) -> str:
-            return self._judge(self._with_old_keys(draft, user), user, kind, code, challenge)
+            return self._verify(self._with_legacy_keys(draft, user), user, kind, code, challenge)
 
         try:
-            verdict = await self._directory.change(edit, user=user, door="node")
+            refusal = await self._directory.change(edit, user=user, door="node")
         except (NoQuorum, Unavailable):
-            verdict = self._judge_alone(user, kind, code, challenge)
-        if verdict:
-            raise Unauthenticated(verdict)
+            refusal = self._verify_read_only(user, kind, code, challenge)
+        if refusal:
+            raise Unauthenticated(refusal)
 
-    def _judge(self, factors: SecondFactors, user: str, kind: str, code: str, challenge: str) -> str:
-        """→ a refusal, or "" where the answer is right; what follows from it is noted in `factors`."""
+    def _verify(self, factors: SecondFactors, user: str, kind: str, code: str, challenge: str) -> str:
+        """Returns the reason for a refusal, or an empty string. Records the attempt in `factors`."""
         if factors.is_locked(user, kind, self._now_s()):
             return LOCKED
         if self._demand(user) is not None and kind not in ("totp", "recovery"):
@@ -97,16 +86,16 @@ class FactorCheck:
             factors.failed(user, kind, self._now_s())
         return REFUSED
 
-    def _judge_alone(self, user: str, kind: str, code: str, challenge: str) -> str:
-        factors = self._with_old_keys(Draft(self._tree()), user)
+    def _verify_read_only(self, user: str, kind: str, code: str, challenge: str) -> str:
+        factors = self._with_legacy_keys(self._directory.draft(), user)
         if kind != "totp":
             return REFUSED
-        verdict = self._judge(factors, user, kind, code, challenge)
+        refusal = self._verify(factors, user, kind, code, challenge)
         marks = [
             (user, str(entry.get("id")), int(entry.get("last-step", 0))) for entry in factors.user(user).get(kind, ())
         ]
-        if verdict or all(mark in self._used for mark in marks):
-            return verdict or REFUSED
+        if refusal or all(mark in self._used for mark in marks):
+            return refusal or REFUSED
         self._used.extend(marks)
         return ""
 
@@ -124,8 +113,8 @@ class FactorCheck:
         realm = self._directory.realms().get(realm_of(user))
         return domains.demand(realm) if realm is not None else None
 
-    def _with_old_keys(self, draft: Draft, user: str) -> SecondFactors:
-        found = _old_keys(draft.users, user, self._demand(user))
+    def _with_legacy_keys(self, draft: Draft, user: str) -> SecondFactors:
+        found = _legacy_keys(draft.users, user, self._demand(user))
         if found:
             entries = draft.factors.own(user).setdefault("totp", [])
             kept = {entry.get("entry") for entry in entries}
@@ -134,8 +123,8 @@ class FactorCheck:
         return draft.factors
 
 
-def _old_keys(users: UserConfig, user: str, demand: Demand | None) -> list[str]:
-    """The authenticators among a user's `keys` in user.cfg, which are one's only where the realm says so."""
+def _legacy_keys(users: UserConfig, user: str, demand: Demand | None) -> list[str]:
+    """The TOTP keys in `user.cfg`, which count only if the realm requires TOTP."""
     known = users.users.get(user)
     if known is None or not known.keys or demand is None or demand.kind != "oath":
         return []
@@ -146,27 +135,27 @@ def _old_keys(users: UserConfig, user: str, demand: Demand | None) -> list[str]:
 
 
 def _missing(user: str, kinds: list[str], demand: Demand | None, hosts: set[str]) -> str:
+    realm, names = realm_of(user), ", ".join(sorted(hosts) or kinds)
     if demand is not None and demand.kind == "oath":
         return Message(
-            "Realm {user} requires TOTP, which {user2} has not set up. Ask an administrator to add it.",
-            user=realm_of(user),
-            user2=user,
+            "Realm {realm} requires TOTP, which {user} has not set up. Ask an administrator to add it.",
+            realm=realm,
+            user=user,
         )
     if demand is not None:
         return Message(
-            "Realm {user} requires an unsupported second factor. An administrator can change the realm.",
-            user=realm_of(user),
+            "Realm {realm} requires an unsupported second factor. An administrator can change the realm.", realm=realm
         )
     if hosts:
         return Message(
             "The security keys of {user} work at {names}, and not at this address. Sign in there.",
             user=user,
-            names=", ".join(sorted(hosts)),
+            names=names,
         )
     return Message(
         "The second factor of {user} cannot be used here ({names}). An administrator can remove it.",
         user=user,
-        names=", ".join(kinds),
+        names=names,
     )
 
 
@@ -180,7 +169,7 @@ def recovery_hash(secret: str, code: str) -> str:
 
 
 def totp_is_right(entry: Entry, code: str, now_s: float) -> bool:
-    """Marks the step of time as used: a code is good once, and no older one after it."""
+    """Marks the time step as used, so that neither this code nor an older one is accepted again."""
     try:
         authenticator = totp.read_address(str(entry["entry"]))
     except (KeyError, ValueError):

@@ -11,7 +11,7 @@ from cluster.node.access import require, tickets
 from cluster.node.access.confirmation import Confirmation
 from cluster.node.access.keys import Keys
 from cluster.node.access.rights import Rights
-from cluster.node.access.sessions import SessionBook
+from cluster.node.access.sessions import SessionRegistry
 from cluster.node.access.user_checks import demand_manager, no_token
 from cluster.node.dispatch import handles
 
@@ -24,7 +24,7 @@ def _may_manage(rights: Rights, request: requests.SessionList | requests.Session
 
 @dataclass(frozen=True)
 class SessionHandlers:
-    sessions: SessionBook
+    sessions: SessionRegistry
     verify: Callable[[str], tickets.Ticket]
     keys: Keys
     rights: Rights

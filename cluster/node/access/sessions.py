@@ -34,7 +34,7 @@ log = logging.getLogger(__name__)
 Edit = Callable[[Sessions], None]
 
 
-class SessionBook:
+class SessionRegistry:
     def __init__(self, directory: Directory, node: str, now_s: Callable[[], float]) -> None:
         self._directory, self._node, self._now_s = directory, node, now_s
         self._waiting: list[Edit] = []

@@ -1,8 +1,6 @@
-"""Signing in: a password, or a valid ticket given in its place, in exchange for knowing who is asking.
+"""Checks the credentials of a sign-in: a password or a valid ticket, then any second factor.
 
-Every refusal is the same sentence, whatever the cause: an unknown user, a disabled one and a wrong password each cost
-one check. Whoever has a second factor gets half a ticket first (`second_factor.py`). This knows nothing of HTTP: the
-answer's fields are put together in `handlers/access.py`.
+An unknown user, a disabled user and a wrong password all get the same error, after the same amount of work.
 """
 
 from __future__ import annotations
@@ -22,14 +20,12 @@ REFUSED = Message("Incorrect user name or password.")
 
 
 class Factors(Protocol):
-    """`second_factor.FactorCheck`."""
-
-    async def check(self, user: str, half: str, answer: str) -> None: ...
+    async def check(self, user: str, partial: str, answer: str) -> None: ...
 
 
 class SignIn:
-    """One node's sign-in. `verify` looks at a whole ticket. `tell_failure` is called with what the other nodes'
-    throttles should hear."""
+    """`report_failure` passes a failure on to the other nodes' throttles. Methods raise Unauthenticated, Busy or
+    Unavailable."""
 
     def __init__(
         self,
@@ -39,35 +35,34 @@ class SignIn:
         rights: Rights,
         verify: Callable[[str], Ticket],
         sleep: Callable[[float], Awaitable[None]],
-        tell_failure: Callable[[tuple[str, ...]], None],
+        report_failure: Callable[[tuple[str, ...]], None],
     ) -> None:
         self._passwords, self._factors, self._throttle, self._rights = passwords, factors, throttle, rights
-        self._verify, self._sleep, self._tell_failure = verify, sleep, tell_failure
+        self._verify, self._sleep, self._report_failure = verify, sleep, report_failure
 
     async def login(self, username: str, password: str, address: str = "") -> Ticket | None:
-        """Signs `username` in; → the ticket that was given in the password's place, if one was. Raises Unauthenticated,
-        Busy, Unavailable."""
+        """Returns the ticket if a valid one was passed as the password."""
         ticket = self._ticket_for(username, password) if password.startswith("PVE:") else None
         if ticket is None:
             await self.confirm(username, password, address)
         return ticket
 
     async def confirm(self, username: str, password: str, address: str = "") -> None:
-        """Raises Unauthenticated unless this is the password of a user who may sign in; Busy, Unavailable."""
+        """Checks the password of an active user."""
         user = username if is_user(username) else "nobody"
-        await self._turn(user, address)
+        await self._wait(user, address)
         right = await self._passwords.check(user, password)
         if not right or user != username or not self._rights.is_active(user):
             self._failed(user, address)
             raise Unauthenticated(REFUSED)
         self._throttle.succeeded(user, address)
 
-    async def finish(self, username: str, half: str, answer: str, address: str = "") -> None:
-        """The second step, after half a ticket. Raises Unauthenticated, Busy, and what a change of the tree raises."""
+    async def finish(self, username: str, partial: str, answer: str, address: str = "") -> None:
+        """Checks the second factor for a partial ticket."""
         user = username if is_user(username) else "nobody"
-        await self._turn(user, address)
+        await self._wait(user, address)
         try:
-            await self._factors.check(user, half, answer)
+            await self._factors.check(user, partial, answer)
             if not self._rights.is_active(user):
                 raise Unauthenticated(REFUSED)
         except Unauthenticated:
@@ -75,19 +70,19 @@ class SignIn:
             raise
         self._throttle.succeeded(user, address)
 
-    async def _turn(self, user: str, address: str) -> None:
+    async def _wait(self, user: str, address: str) -> None:
         wait_s = self._throttle.wait_s(user, address)
         if wait_s > 0:
             await self._sleep(wait_s)
 
     def _failed(self, user: str, address: str) -> None:
-        self._tell_failure(self._throttle.failed(user, address))
+        self._report_failure(self._throttle.failed(user, address))
 
     def _ticket_for(self, username: str, text: str) -> Ticket | None:
-        """A user's own ticket renews itself; root@pam's may stand for any user."""
+        """A user's ticket renews itself. A ticket of root@pam is accepted for any user."""
         try:
             ticket = self._verify(text)
         except Unauthenticated:
             return None
-        speaks = ticket.user in (username, ROOT) and is_user(username) and self._rights.is_active(username)
-        return ticket if speaks else None
+        is_accepted = ticket.user in (username, ROOT) and is_user(username) and self._rights.is_active(username)
+        return ticket if is_accepted else None

@@ -18,7 +18,7 @@ from cluster.node.access.keys import Keys
 from cluster.node.access.openid import OpenId
 from cluster.node.access.rights import Rights
 from cluster.node.access.second_factor import FactorCheck
-from cluster.node.access.sessions import SessionBook
+from cluster.node.access.sessions import SessionRegistry
 from cluster.node.access.sign_in import REFUSED, SignIn
 from cluster.node.dispatch import handles
 from cluster.node.events.cluster_log import ClusterLog
@@ -35,7 +35,7 @@ class SignInHandlers:
     sign_in: SignIn
     factors: FactorCheck
     openid: OpenId
-    sessions: SessionBook
+    sessions: SessionRegistry
     keys: Keys
     former_keys: tickets.FormerKeys
     publisher: Publisher
@@ -73,7 +73,7 @@ class SignInHandlers:
     async def openid_login(self, request: OpenIdLogin) -> TicketRow:
         directory = self.directory
         user, claims = await self.openid.claims(request.state, request.code, request.redirect_url)
-        if user not in directory.users().users and self.openid.makes_users(user):
+        if user not in directory.users().users and self.openid.creates_users(user):
             await directory.change(lambda draft: edits.add_user(draft.users, user, _new_user(claims), ()), user=user)
         self.rights.demand_active(user)
         realm = directory.realms()[realm_of(user)]

@@ -1,7 +1,4 @@
-"""API tokens: who a token speaks for, and new values. Stored as hashes; a clear value is replaced at its first use.
-
-Unknown, wrong, expired and disabled are one refusal.
-"""
+"""Verifies API tokens. Secrets are stored as hashes; a plain-text secret is hashed when it is first used."""
 
 from __future__ import annotations
 
@@ -23,14 +20,12 @@ log = logging.getLogger(__name__)
 
 
 class Tokens:
-    """Checks tokens against the files of `directory`."""
-
     def __init__(self, directory: Directory, rights: Rights) -> None:
         self._directory, self._rights = directory, rights
         self._upgrading: set[asyncio.Task[None]] = set()
 
     def check(self, text: str) -> str:
-        """`user@realm!name=value` (a blank may stand for the first `=`) → `user@realm!name`. Raises Unauthenticated."""
+        """Returns `user@realm!name` for `user@realm!name=secret`. Every failure raises the same Unauthenticated."""
         auth_id, value = split(text)
         stored = self._directory.tokens().of.get(auth_id, _NOBODYS)
         right = secret_hashes.is_token(stored, value)
@@ -50,11 +45,11 @@ class Tokens:
         try:
             await self._directory.change(edit, user=auth_id, door="node")
         except QuireError as error:
-            log.info("A token's clear value stays until it can be replaced: %s", error.message)
+            log.info("A plain-text token secret cannot be hashed yet: %s", error.message)
 
 
 def split(text: str) -> tuple[str, str]:
-    """Raises Unauthenticated for what has not the form of a token."""
+    """A space may replace the `=`. Raises Unauthenticated."""
     if len(text) > LENGTH_MAX or not text.isascii() or not text.isprintable():
         raise Unauthenticated(REFUSED)
     ends = [place for place in (text.find("="), text.find(" ")) if place > 0]

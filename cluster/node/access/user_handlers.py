@@ -18,7 +18,7 @@ from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.factor_handlers import factor_locks
 from cluster.node.access.realms import RealmPasswords, put_hash
 from cluster.node.access.rights import Rights
-from cluster.node.access.sessions import SessionBook
+from cluster.node.access.sessions import SessionRegistry
 from cluster.node.access.token_handlers import token_info, token_rows
 from cluster.node.access.user_checks import GROUPS, demand_manager, may_audit, no_token, self_or_auditor
 from cluster.node.dispatch import handles
@@ -55,7 +55,7 @@ class UserHandlers:
     directory: Directory
     rights: Rights
     passwords: RealmPasswords
-    sessions: SessionBook
+    sessions: SessionRegistry
     confirmation: Confirmation
 
     @handles(requests.UserList, require.active_user)
@@ -135,7 +135,7 @@ class UserHandlers:
         return {"userid": name, **_facts(user), **details, **factor_locks(self.directory.factors(), name)}
 
 
-def delete_user(draft: Draft, sessions: SessionBook, userid: str) -> None:
+def delete_user(draft: Draft, sessions: SessionRegistry, userid: str) -> None:
     """Also deletes the user's password, tokens, second factors and sessions. Raises NotFound, Conflict for root@pam."""
     for token in edits.user(draft.users, userid).tokens:
         draft.tokens.of.pop(f"{userid}!{token}", None)

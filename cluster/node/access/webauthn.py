@@ -1,8 +1,7 @@
-"""Security keys as a second factor (WebAuthn): what is asked of the browser, and whether its answer is right.
+"""Registers and verifies WebAuthn security keys.
 
-The challenge travels inside the half ticket, which is signed, so that any node can look at the answer. A key is bound
-to the host it was registered at, whatever the port: its name is kept with the key, and a browser on a page of another
-host cannot use it. The library does the cryptography.
+The challenge travels in the signed partial ticket, so that any node can verify the response. A key is bound to the host
+name at which it was registered, on any port.
 """
 
 from __future__ import annotations
@@ -17,10 +16,10 @@ from urllib.parse import urlsplit
 from cluster.access.tfa import SecondFactors
 from cluster.access.tfa_lines import Entry
 from cluster.errors import InvalidInput
+from cluster.message import Message
 
 CHALLENGE_BYTES = 32
 TIMEOUT_MS = 60_000
-WRONG = "The security key's answer is not right."
 
 
 def encoded(data: bytes) -> str:
@@ -32,7 +31,7 @@ def decoded(text: str) -> bytes:
 
 
 def rp_of(origin: str) -> str:
-    """The host in `https://host:port`: what a key is bound to."""
+    """The relying party ID: the host in `https://host:port`."""
     return urlsplit(origin).hostname or "localhost"
 
 
@@ -47,20 +46,20 @@ def hosts(factors: SecondFactors, user: str) -> set[str]:
 
 
 def ask(factors: SecondFactors, user: str, host: str) -> Entry:
-    """What navigator.credentials.get() is given, under `publicKey`, on a page of `host`."""
+    """The argument for navigator.credentials.get() on a page of `host`."""
     keys = [key for key in _keys(factors, user) if key["rp"] == host]
-    asked = {
+    options = {
         "challenge": encoded(secrets.token_bytes(CHALLENGE_BYTES)),
         "timeout": TIMEOUT_MS,
         "allowCredentials": [{"type": "public-key", "id": key["credential"]} for key in keys],
         "userVerification": "discouraged",
         "rpId": host,
     }
-    return {"publicKey": asked}
+    return {"publicKey": options}
 
 
 def is_right(factors: SecondFactors, user: str, entries: Sequence[Entry], answer: str, challenge: str) -> bool:
-    """`answer` is the browser's credential as JSON; the key's counter goes on, and never back."""
+    """`answer` is the browser's credential as JSON. Advances the key's signature counter."""
     from webauthn import verify_authentication_response
     from webauthn.helpers.exceptions import WebAuthnException
 
@@ -88,7 +87,7 @@ def is_right(factors: SecondFactors, user: str, entries: Sequence[Entry], answer
 
 
 def ask_registration(user: str, rp: str, known: Sequence[str]) -> tuple[str, bytes]:
-    """→ what navigator.credentials.create() is given, as JSON, and the challenge in it."""
+    """The argument for navigator.credentials.create() as JSON, and its challenge."""
     from webauthn import generate_registration_options, options_to_json
     from webauthn.helpers.structs import (
         AuthenticatorSelectionCriteria,
@@ -109,20 +108,21 @@ def ask_registration(user: str, rp: str, known: Sequence[str]) -> tuple[str, byt
 
 
 def registered(answer: str, challenge: bytes, rp: str, origin: str) -> Entry:
-    """What is kept of a new key. Raises InvalidInput."""
+    """The entry to store for a new key. Raises InvalidInput."""
     from webauthn import verify_registration_response
     from webauthn.helpers.exceptions import WebAuthnException
 
     try:
-        made = verify_registration_response(
+        verified = verify_registration_response(
             credential=json.loads(answer), expected_challenge=challenge, expected_rp_id=rp, expected_origin=origin
         )
     except (WebAuthnException, ValueError, KeyError, TypeError, RecursionError):
-        raise InvalidInput(WRONG, fields={"value": "is not a right answer of a security key"}) from None
+        message = Message("The security key's response is invalid.")
+        raise InvalidInput(message, fields={"value": message}) from None
     return {
-        "credential": encoded(made.credential_id),
-        "public-key": encoded(made.credential_public_key),
-        "counter": made.sign_count,
+        "credential": encoded(verified.credential_id),
+        "public-key": encoded(verified.credential_public_key),
+        "counter": verified.sign_count,
         "rp": rp,
         "origin": origin,
     }
@@ -137,13 +137,13 @@ def _keys(factors: SecondFactors, user: str) -> list[Entry]:
 
 
 def _origin(credential: Entry, key: Entry) -> str:
-    """The site the answer was given at, where it is the key's host with another port; else the one it must be."""
-    said = str(json.loads(decoded(credential["response"]["clientDataJSON"]))["origin"])
-    same = rp_of(said) == key["rp"] and urlsplit(said).scheme == urlsplit(key["origin"]).scheme
-    return said if same else str(key["origin"])
+    """The expected origin: the response's own if only its port differs from the registered one."""
+    origin = str(json.loads(decoded(credential["response"]["clientDataJSON"]))["origin"])
+    same = rp_of(origin) == key["rp"] and urlsplit(origin).scheme == urlsplit(key["origin"]).scheme
+    return origin if same else str(key["origin"])
 
 
 def _is_ours(entry: Entry) -> bool:
-    """Not one that Proxmox VE registered: its entries are kept as they are, and cannot be used here."""
+    """Keys that Proxmox VE registered are preserved, but cannot be used."""
     kept: Any = entry.get("entry")
     return isinstance(kept, dict) and {"credential", "public-key", "rp", "origin", "counter"} <= kept.keys()

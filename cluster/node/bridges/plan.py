@@ -1,7 +1,7 @@
-"""What a bridge over an interface comes to, as commands of ip(8), and the way back. Pure.
+"""Plans a bridge over an interface, and its removal, as ip(8) commands. Pure.
 
-The bridge gets the interface's hardware address, addresses and routes, so that nobody on the network sees a change. An
-address is put in its new place before it leaves the old one: sockets that are bound to it stay.
+The bridge takes the interface's MAC address, IP addresses and routes, so that the network sees no change. An address is
+added in its new place before it is deleted from the old one, so that sockets bound to it survive.
 """
 
 from __future__ import annotations
@@ -13,16 +13,17 @@ from typing import Any
 import msgspec
 
 from cluster.errors import InvalidInput
+from cluster.message import Message
 
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,14}")
-_OF_A_ROUTE = {"gateway": "via", "prefsrc": "src", "metric": "metric", "table": "table", "scope": "scope"}
+_ROUTE_OPTIONS = {"gateway": "via", "prefsrc": "src", "metric": "metric", "table": "table", "scope": "scope"}
 
 Command = tuple[str, ...]
 Routes = Mapping[str, Iterable[Mapping[str, Any]]]
 
 
 class Bridge(msgspec.Struct, frozen=True):
-    """`routes` are commands but for their device."""
+    """`routes` are commands without their device."""
 
     name: str
     port: str
@@ -33,22 +34,22 @@ class Bridge(msgspec.Struct, frozen=True):
 
 
 def plan(name: str, link: Mapping[str, Any], routes: Routes) -> Bridge:
-    """`link` and `routes` (by `-4` and `-6`) are what `ip -json` tells of the interface. Raises InvalidInput."""
+    """`link` and `routes` (keyed by `-4` and `-6`) are the output of `ip -json`. Raises InvalidInput."""
     if not NAME.fullmatch(name):
-        raise refused("bridge", "must be a letter and up to 14 letters or digits, like vmbr0")
+        raise refused("bridge", Message("must be a letter and up to 14 letters or digits, like vmbr0"))
     if link.get("link_type") != "ether" or link.get("linkinfo", {}).get("info_kind") == "bridge":
-        raise refused("port", "must be a network card, a bond or a VLAN")
+        raise refused("port", Message("must be a NIC, a bond or a VLAN"))
     if "master" in link:
-        raise refused("port", f"is a part of {link['master']} already")
+        raise refused("port", Message("already belongs to {master}", master=link["master"]))
     held = [each for each in link.get("addr_info", ()) if each["scope"] != "link"]
     if any(each.get("dynamic") and each["family"] == "inet" for each in held):
-        raise refused("port", "has its address by DHCP, which would end on a bridge: give it a fixed one first")
+        raise refused("port", Message("uses DHCP: configure a static address first"))
     if any("nexthops" in each or "via" in each or "nhid" in each for _, each in _static_routes(routes)):
-        raise refused("port", "has routes that cannot be moved: make the bridge on the host")
-    return holding(Bridge(name, link["ifname"], link["address"], link["mtu"], (), ()), link, routes)
+        raise refused("port", Message("has routes that cannot be moved: create the bridge on the host"))
+    return with_addresses_of(Bridge(name, link["ifname"], link["address"], link["mtu"], (), ()), link, routes)
 
 
-def holding(bridge: Bridge, link: Mapping[str, Any], routes: Routes) -> Bridge:
+def with_addresses_of(bridge: Bridge, link: Mapping[str, Any], routes: Routes) -> Bridge:
     """The bridge with the static addresses and routes that this interface has now."""
     static = (each for each in link.get("addr_info", ()) if each["scope"] != "link" and not each.get("dynamic"))
     return msgspec.structs.replace(
@@ -58,7 +59,7 @@ def holding(bridge: Bridge, link: Mapping[str, Any], routes: Routes) -> Bridge:
     )
 
 
-def making(bridge: Bridge) -> list[Command]:
+def creating(bridge: Bridge) -> list[Command]:
     return [
         ("link", "add", "name", bridge.name, "address", bridge.mac, "mtu", str(bridge.mtu), "up", "type", "bridge"),
         *attaching(bridge),
@@ -75,8 +76,8 @@ def attaching(bridge: Bridge) -> list[Command]:
     ]
 
 
-def unmaking(bridge: Bridge) -> list[Command]:
-    """From wherever `making` came to."""
+def deleting(bridge: Bridge) -> list[Command]:
+    """Also reverts a partial `creating`."""
     return [
         *(_address(each, bridge.port) for each in bridge.addresses),
         ("link", "delete", "dev", bridge.name),
@@ -109,6 +110,6 @@ def _address(address: str, device: str) -> Command:
     return ("address", "replace", address, "dev", device, *(("nodad",) if ":" in address else ("broadcast", "+")))
 
 
-def _route(family: str, told: Mapping[str, Any]) -> Command:
-    more = (word for key, name in _OF_A_ROUTE.items() if key in told for word in (name, str(told[key])))
-    return (family, "route", "replace", told["dst"], *more, *({"onlink"} & set(told.get("flags", ()))))
+def _route(family: str, route: Mapping[str, Any]) -> Command:
+    more = (word for key, name in _ROUTE_OPTIONS.items() if key in route for word in (name, str(route[key])))
+    return (family, "route", "replace", route["dst"], *more, *({"onlink"} & set(route.get("flags", ()))))

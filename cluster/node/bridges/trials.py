@@ -1,10 +1,8 @@
-"""The bridges that this node has made. One that nobody confirms in time goes again, for it may have cut the node off.
+"""Creates bridges, and reverts one that is not confirmed in time, because it may have cut the node off.
 
-The host's own network files are not touched: confirmed bridges are noted in the state folder, and made anew when the
-daemon starts and finds them missing. One that is found on trial then is taken back.
-
-The host's network service still configures the port, at any time. A port with an address of its own cannot be reached
-while it is in a bridge, so `watch` moves such addresses, or takes the port out of the bridge.
+Confirmed bridges are recorded in the state directory, not in the host's network files, and are recreated at startup.
+The host's network service may reconfigure a port at any time. An address on a bridge port is unreachable, so `watch`
+moves it to the bridge, or detaches the port.
 """
 
 from __future__ import annotations
@@ -23,9 +21,20 @@ from cluster.control.network_requests import BridgeRow
 from cluster.deadline import within
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.membership.workflow.journal import replace_durably
+from cluster.message import Message
 from cluster.node.bridges import iproute, netlink
 from cluster.node.bridges.nat import is_nat
-from cluster.node.bridges.plan import Bridge, Command, attaching, holding, making, plan, refused, releasing, unmaking
+from cluster.node.bridges.plan import (
+    Bridge,
+    Command,
+    attaching,
+    creating,
+    deleting,
+    plan,
+    refused,
+    releasing,
+    with_addresses_of,
+)
 from cluster.node.bridges.vlan_plan import guest_ports, is_ours, kind_of
 from cluster.node.lifecycle import NodeService
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
@@ -36,29 +45,29 @@ CHECK_EVERY_S, RETRY_S = 60.0, 10.0
 log = logging.getLogger(__name__)
 
 
-class Noted(msgspec.Struct):
+class Record(msgspec.Struct):
     kept: dict[str, Bridge] = {}
     on_trial: Bridge | None = None
 
 
 class Bridges(NodeService):
-    """`has_host`: the network is this node's alone, unlike that of a demo on a workstation."""
+    """`has_host` is false if the node shares the host's network, as in the demo."""
 
     def __init__(self, path: Path, tasks: TaskRunner, now_s: Callable[[], float], *, has_host: bool) -> None:
         self._path, self._tasks, self._now_s, self._has_host = path, tasks, now_s, has_host
-        self._noted, self._until_s = Noted(), 0.0
+        self._record, self._until_s = Record(), 0.0
         self._confirmed, self._changing = asyncio.Event(), asyncio.Lock()
         self._problems: dict[str, str] = {}  # by bridge, the last one that was logged
 
     async def startup(self) -> None:
-        """At the daemon's start, which a bridge that cannot be made does not hinder."""
+        """A bridge that cannot be created does not prevent the daemon from starting."""
         try:
-            self._noted = msgspec.json.decode(self._path.read_bytes(), type=Noted)
+            self._record = msgspec.json.decode(self._path.read_bytes(), type=Record)
         except FileNotFoundError:
             return
         except (OSError, msgspec.DecodeError) as error:
-            log.error("%s cannot be read, and its bridges are not made: %s", self._path, error)
-        await self._take_back()
+            log.error("%s cannot be read, so its bridges are not created: %s", self._path, error)
+        await self._revert()
         await self._repair_all()
 
     async def watch(self) -> None:
@@ -72,67 +81,71 @@ class Bridges(NodeService):
                 await netlink.next_change(events, CHECK_EVERY_S, SETTLE_S)
 
     async def rows(self) -> list[BridgeRow]:
-        links, trial, rows = await iproute.links() if self._has_host else {}, self._noted.on_trial, []
+        links, trial, rows = await iproute.links() if self._has_host else {}, self._record.on_trial, []
         for name, link in sorted(links.items()):
             if kind_of(link) == "bridge" and not is_ours(link):
-                own, nat = flag(name in self._noted.kept), flag(is_nat(name))
+                own, nat = flag(name in self._record.kept), flag(is_nat(name))
                 row = BridgeRow(bridge=name, ports=guest_ports(links, name), own=own, nat=nat)
                 rows.append(row | {"until": int(self._until_s)} if trial is not None and trial.name == name else row)
         return rows
 
     async def begin(self, name: str, port: str, confirm_s: int, user: str) -> str:
-        """→ the task that waits for the confirmation; the bridge is there by then."""
+        """Creates the bridge, and returns the ID of the task that waits for the confirmation."""
         if not self._has_host:
-            raise Conflict("This node shares its host with others and does not change its network.")
+            raise Conflict(Message("This node shares its host with other nodes, so it cannot change the network."))
 
         async def wait(task: TaskContext) -> None:
             try:
-                task.log(f"{name} is there, over {port}. Confirm it within {confirm_s} s, or it goes again.")
+                task.log(f"Created {name} on {port}. Confirm it within {confirm_s} s, or it is reverted.")
                 await within(confirmed.wait(), confirm_s)
             except TimeoutError:
-                raise TaskFailed(f"Nobody confirmed {name} in time: {port} is as it was before.") from None
+                raise TaskFailed(
+                    Message("Bridge {name} was not confirmed in time and was reverted.", name=name)
+                ) from None
             finally:
                 async with self._changing:
                     if not confirmed.is_set():
-                        await self._take_back()
+                        await self._revert()
 
         async with self._changing:
-            if self._noted.on_trial is not None:
-                raise Conflict(f"The bridge {self._noted.on_trial.name} waits for its confirmation.")
-            await self._make(await self._planned(name, port))
+            if self._record.on_trial is not None:
+                raise Conflict(Message("Bridge {name} is pending confirmation.", name=self._record.on_trial.name))
+            await self._create(await self._planned(name, port))
             self._until_s = self._now_s() + confirm_s
             confirmed = self._confirmed = asyncio.Event()
             try:
                 return self._tasks.start("bridge", name, user, wait)
             except QuireError:
-                await self._take_back()
+                await self._revert()
                 raise
 
     async def confirm(self, name: str) -> None:
         async with self._changing:
-            if self._noted.on_trial is None or self._noted.on_trial.name != name:
-                raise NotFound(f"No bridge {name} waits for a confirmation. Its time may be over.")
+            if self._record.on_trial is None or self._record.on_trial.name != name:
+                raise NotFound(Message("Bridge {name} is not pending confirmation. It may have timed out.", name=name))
             self._keep()
             self._confirmed.set()
 
     async def remove(self, name: str) -> None:
         async with self._changing:
-            bridge = self._noted.kept.get(name)
+            bridge = self._record.kept.get(name)
             if bridge is None:
-                raise NotFound(f"Quire keeps no bridge {name}: remove it on the host.")
+                raise NotFound(Message("Bridge {name} is not managed by Quire. Remove it on the host.", name=name))
             links = await iproute.links()
-            if others := [each for each in guest_ports(links, name) if each != bridge.port]:
-                raise Conflict(f"The bridge {name} is in use by {', '.join(others)}. Stop those machines first.")
+            if ports := ", ".join(each for each in guest_ports(links, name) if each != bridge.port):
+                raise Conflict(
+                    Message("Bridge {name} is in use by {ports}. Stop those guests first.", name=name, ports=ports)
+                )
             if name in links:
-                await _unmake(holding(bridge, links[name], await iproute.routes(name)))
-            del self._noted.kept[name]
-            self._note(self._noted.on_trial)
+                await _delete(with_addresses_of(bridge, links[name], await iproute.routes(name)))
+            del self._record.kept[name]
+            self._save(self._record.on_trial)
 
     async def _repair_all(self) -> bool:
         """Return false if a command failed."""
         succeeded = True
         async with self._changing:
-            for name, bridge in list(self._noted.kept.items()):
+            for name, bridge in list(self._record.kept.items()):
                 try:
                     await self._repair(bridge)
                     self._problems.pop(name, None)
@@ -146,8 +159,8 @@ class Bridges(NodeService):
     async def _repair(self, bridge: Bridge) -> None:
         links = await iproute.links()
         if bridge.name not in links:
-            if self._noted.on_trial is None:
-                await self._make(await self._planned(bridge.name, bridge.port))
+            if self._record.on_trial is None:
+                await self._create(await self._planned(bridge.name, bridge.port))
                 self._keep()
         elif links[bridge.name]["address"] == bridge.mac:  # otherwise the host now defines this bridge itself
             await _reattach(bridge, links)
@@ -155,40 +168,40 @@ class Bridges(NodeService):
     async def _planned(self, name: str, port: str) -> Bridge:
         links = await iproute.links()
         if name in links:
-            raise refused("bridge", "is there already")
+            raise refused("bridge", Message("already exists"))
         return await _plan_for_port(name, port, links)
 
-    async def _make(self, bridge: Bridge) -> None:
-        self._note(bridge)
+    async def _create(self, bridge: Bridge) -> None:
+        self._save(bridge)
         try:
-            for command in making(bridge):
+            for command in creating(bridge):
                 await iproute.ip(*command)
         except BaseException:
-            await self._take_back()
+            await self._revert()
             raise
 
     def _keep(self) -> None:
-        assert self._noted.on_trial is not None
-        self._noted.kept[self._noted.on_trial.name] = self._noted.on_trial
-        self._note(None)
+        assert self._record.on_trial is not None
+        self._record.kept[self._record.on_trial.name] = self._record.on_trial
+        self._save(None)
 
-    async def _take_back(self) -> None:
-        if self._noted.on_trial is not None:
-            await _unmake(self._noted.on_trial)
-            self._note(None)
+    async def _revert(self) -> None:
+        if self._record.on_trial is not None:
+            await _delete(self._record.on_trial)
+            self._save(None)
 
-    def _note(self, on_trial: Bridge | None) -> None:
-        noted = Noted(self._noted.kept, on_trial)
-        replace_durably(self._path, codec.to_json(noted))
-        self._noted = noted
+    def _save(self, on_trial: Bridge | None) -> None:
+        record = Record(self._record.kept, on_trial)
+        replace_durably(self._path, codec.to_json(record))
+        self._record = record
 
 
 async def _plan_for_port(name: str, port: str, links: dict[str, dict[str, Any]]) -> Bridge:
     """Raises InvalidInput. The port may be in this bridge already."""
     if port not in links:
-        raise refused("port", "is no interface of this node")
-    if keeper := iproute.keeper(links[port]["ifindex"]):
-        raise refused("port", f"is kept by {keeper}: make the bridge there")
+        raise refused("port", Message("does not exist on this node"))
+    if service := iproute.keeper(links[port]["ifindex"]):
+        raise refused("port", Message("is managed by {service}: create the bridge there", service=service))
     link = {key: value for key, value in links[port].items() if (key, value) != ("master", name)}
     return plan(name, link, await iproute.routes(port))
 
@@ -222,13 +235,15 @@ async def _release(bridge: Bridge, links: dict[str, dict[str, Any]]) -> None:
         bridge.port,
         bridge.name,
     )
-    await _try_each(bridge, releasing(holding(bridge, links.get(bridge.name, {}), await iproute.routes(bridge.name))))
+    await _try_each(
+        bridge, releasing(with_addresses_of(bridge, links.get(bridge.name, {}), await iproute.routes(bridge.name)))
+    )
 
 
-async def _unmake(bridge: Bridge) -> None:
-    """After a restart of the host there is nothing to undo."""
+async def _delete(bridge: Bridge) -> None:
+    """After a reboot there is nothing to undo."""
     if bridge.name in await iproute.links():
-        await _try_each(bridge, unmaking(bridge))
+        await _try_each(bridge, deleting(bridge))
 
 
 async def _try_each(bridge: Bridge, commands: list[Command]) -> None:
@@ -236,4 +251,4 @@ async def _try_each(bridge: Bridge, commands: list[Command]) -> None:
         try:
             await iproute.ip(*command)
         except Unavailable as error:
-            log.warning("Taking the bridge %s back: %s", bridge.name, error.message)
+            log.warning("Reverting bridge %s: %s", bridge.name, error.message)

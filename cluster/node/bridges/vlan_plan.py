@@ -27,61 +27,47 @@ Links = Mapping[str, Link]
 
 def check(key: str, vlan: Vlan, links: Links) -> None:
     """Raises TaskFailed if the VLAN cannot be provided on this node."""
-    if vlan.parent not in links:
-        raise TaskFailed(
-            Message(
-                "{key}: This node has no bridge {parent}. Create it under Datacenter → Networks.",
-                key=key,
-                parent=vlan.parent,
-            )
-        )
-    if kind_of(links[vlan.parent]) != "bridge":
-        raise TaskFailed(
-            Message(
-                "{key}: {parent} is not a Linux bridge, so VLANs cannot be applied. Use another bridge.",
-                key=key,
-                parent=vlan.parent,
-            )
-        )
-    if vlan.trunks and not filters(links[vlan.parent]):
-        raise TaskFailed(
-            Message(
-                "{key}: trunks needs a VLAN-aware bridge. Enable vlan_filtering on {parent}, or remove trunks.",
-                key=key,
-                parent=vlan.parent,
-            )
-        )
+    if problem := _parent_problem(vlan, links):
+        raise TaskFailed(Message("{key}: {problem}", key=key, problem=problem))
     if interface := _host_vlans(vlan.parent, links).get(vlan.tag):
-        raise TaskFailed(f"{key}: {_taken(vlan.tag, interface, vlan.parent, links)}")
+        raise TaskFailed(_taken(key, vlan.tag, interface, vlan.parent, links))
     for name in (vlan.bridge, vlan.uplink, vlan.parent_port):
         if name in links and not is_ours(links[name]):
-            raise TaskFailed(
-                Message(
-                    "{key}: The interface {name} was not created by Quire. Rename it, or use it without a tag.",
-                    key=key,
-                    name=name,
-                )
+            problem = Message(
+                "The interface {name} was not created by Quire. Rename it, or use it without a tag.", name=name
             )
+            raise TaskFailed(Message("{key}: {problem}", key=key, problem=problem))
+
+
+def _parent_problem(vlan: Vlan, links: Links) -> str:
+    name = vlan.parent
+    if name not in links:
+        return Message("This node has no bridge {bridge}. Create it under Datacenter → Networks.", bridge=name)
+    if kind_of(links[name]) != "bridge":
+        return Message("{name} is not a Linux bridge, so VLANs cannot be applied. Use another bridge.", name=name)
+    if vlan.trunks and not filters(links[name]):
+        return Message(
+            "trunks needs a VLAN-aware bridge. Enable vlan_filtering on {name}, or remove trunks.", name=name
+        )
+    return ""
 
 
 def warnings(key: str, vlan: Vlan, links: Links, port_vlans: Iterable[Link]) -> Iterator[str]:
     """Why a correctly tagged guest may not reach the network. `port_vlans` is the output of `bridge vlan show`."""
     for number, interface in _host_vlans(vlan.parent, links).items():
         if any(first <= number <= last for first, last in vlan.trunks):
-            yield f"{key}: {_taken(number, interface, vlan.parent, links)}"
+            yield _taken(key, number, interface, vlan.parent, links)
     ports = [name for name in ports_of(links, vlan.parent) if not _INTERNAL_PORT.fullmatch(name)]
     carried = (each for port in port_vlans if port["ifname"] in ports for each in port["vlans"])
     is_carried = any(each["vlan"] <= vlan.tag <= each.get("vlanEnd", each["vlan"]) for each in carried)
     if vlan.tag and ports and filters(links[vlan.parent]) and not is_carried:
-        yield (
-            Message(
-                "{key}: No port of {parent} carries VLAN {tag}, so the guest cannot reach other hosts. Add it with: "
-                "bridge vlan add dev {ports} vid {tag}",
-                key=key,
-                parent=vlan.parent,
-                tag=vlan.tag,
-                ports=ports[0],
-            )
+        yield Message(
+            "{key}: No port of {parent} carries VLAN {tag}, so the guest cannot reach other hosts. Add it with: "
+            "bridge vlan add dev {port} vid {tag}",
+            key=key,
+            parent=vlan.parent,
+            tag=vlan.tag,
+            port=ports[0],
         )
 
 
@@ -184,11 +170,18 @@ def _host_vlans(bridge: str, links: Links) -> dict[int, str]:
     }
 
 
-def _taken(number: int, interface: str, bridge: str, links: Links) -> str:
+def _taken(key: str, number: int, interface: str, bridge: str, links: Links) -> str:
     other = links[interface].get("master")
     fix = (
         Message("Use the bridge {other} without a tag.", other=other)
         if other
         else Message("Add a bridge on {interface} and use it without a tag.", interface=interface)
     )
-    return f"VLAN {number} does not reach {bridge}, because the host's interface {interface} receives it. {fix}"
+    return Message(
+        "{key}: VLAN {tag} does not reach {bridge}, because the host's interface {interface} receives it. {fix}",
+        key=key,
+        tag=number,
+        bridge=bridge,
+        interface=interface,
+        fix=fix,
+    )

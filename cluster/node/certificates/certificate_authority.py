@@ -1,8 +1,6 @@
-"""The cluster's certificate authority and the nodes' certificates, as functions from PEM to PEM.
+"""The cluster CA and the node certificates, as functions from PEM to PEM.
 
-The subjects have Proxmox VE's shape; the keys are EC P-256 instead of RSA, because an RSA-4096 authority takes seconds
-to make and nothing reads the difference. Time is an argument. Where the results are kept, and when a server takes up a
-new one, is the daemon's business.
+The subjects are as in Proxmox VE. The keys are EC P-256, because generating an RSA-4096 key takes seconds.
 """
 
 from __future__ import annotations
@@ -33,7 +31,7 @@ _ALWAYS_NAMED = ("127.0.0.1", "::1", "localhost")
 
 
 def new_authority(now: datetime) -> tuple[bytes, bytes]:
-    """A new authority for one cluster: (certificate PEM, key PEM). `now` carries its time zone."""
+    """Returns the certificate and the key. `now` must have a time zone."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name(
         [
@@ -42,21 +40,10 @@ def new_authority(now: datetime) -> tuple[bytes, bytes]:
             x509.NameAttribute(NameOID.ORGANIZATION_NAME, _ORGANISATION),
         ]
     )
-    usage = x509.KeyUsage(
-        digital_signature=False,
-        content_commitment=False,
-        key_encipherment=False,
-        data_encipherment=False,
-        key_agreement=False,
-        key_cert_sign=True,
-        crl_sign=True,
-        encipher_only=False,
-        decipher_only=False,
-    )
     certificate = (
         _builder(name, name, key.public_key(), now - BACKDATED, now + AUTHORITY_LIFETIME)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(usage, critical=True)
+        .add_extension(_key_usage(is_ca=True), critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )
@@ -66,13 +53,10 @@ def new_authority(now: datetime) -> tuple[bytes, bytes]:
 def new_node_certificate(
     authority_pem: bytes, authority_key_pem: bytes, name: str, addresses: Iterable[str], now: datetime
 ) -> tuple[bytes, bytes]:
-    """A certificate and a key for one node, good for its name and its addresses: (certificate PEM, key PEM).
-
-    Raises Unavailable when the authority is damaged or has fewer than 14 days left, InvalidInput for a bad address.
-    """
+    """Returns the certificate and the key. Raises Unavailable if the CA is damaged or about to expire."""
     authority, authority_key = _load(authority_pem), _load_key(authority_key_pem)
     if authority.not_valid_after_utc - now < AUTHORITY_LEFT_MIN:
-        raise Unavailable("The cluster's certificate authority ends in less than 14 days; renew it first.")
+        raise Unavailable("The cluster's certificate authority expires in less than 14 days; renew it first.")
     key = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name(
         [
@@ -82,21 +66,10 @@ def new_node_certificate(
         ]
     )
     until = min(now + NODE_LIFETIME, authority.not_valid_after_utc - REMAINDER)
-    usage = x509.KeyUsage(
-        digital_signature=True,
-        content_commitment=False,
-        key_encipherment=False,
-        data_encipherment=False,
-        key_agreement=False,
-        key_cert_sign=False,
-        crl_sign=False,
-        encipher_only=False,
-        decipher_only=False,
-    )
     certificate = (
         _builder(subject, authority.subject, key.public_key(), now - BACKDATED, until)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-        .add_extension(usage, critical=True)
+        .add_extension(_key_usage(is_ca=False), critical=True)
         .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
         .add_extension(_alternative_names(name, addresses), critical=False)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
@@ -107,17 +80,17 @@ def new_node_certificate(
 
 
 def fingerprint(certificate_pem: bytes) -> str:
-    """SHA-256 of the certificate, as people compare it: `AB:CD:…`, 32 pairs."""
+    """The SHA-256 fingerprint, as `AB:CD:…`."""
     return _load(certificate_pem).fingerprint(hashes.SHA256()).hex(":").upper()
 
 
 def ends_s(certificate_pem: bytes) -> float:
-    """When (unix) it ends."""
+    """The expiry time."""
     return _load(certificate_pem).not_valid_after_utc.timestamp()
 
 
 def addresses(certificate_pem: bytes) -> tuple[str, ...]:
-    """The addresses it is for, without those that mean the node itself everywhere."""
+    """The certificate's IP addresses, without loopback."""
     try:
         names = _load(certificate_pem).extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
@@ -127,7 +100,6 @@ def addresses(certificate_pem: bytes) -> tuple[str, ...]:
 
 
 def is_issued_by(certificate_pem: bytes, authority_pem: bytes) -> bool:
-    """Whether the authority signed this certificate."""
     certificate, authority = _load(certificate_pem), _load(authority_pem)
     try:
         certificate.verify_directly_issued_by(authority)
@@ -139,7 +111,7 @@ def is_issued_by(certificate_pem: bytes, authority_pem: bytes) -> bool:
 def needs_renewal(
     certificate_pem: bytes, authority_pem: bytes, name: str, addresses: Iterable[str], now: datetime
 ) -> bool:
-    """Whether a node should issue itself a new certificate: ends soon or has, another authority's, other names."""
+    """Whether the certificate expires soon, is from another CA, or lacks one of the names."""
     certificate, authority = _load(certificate_pem), _load(authority_pem)
     if not is_issued_by(certificate_pem, authority_pem):
         return True
@@ -162,6 +134,20 @@ def belongs_together(certificate_pem: bytes, key_pem: bytes) -> bool:
     return hmac.compare_digest(_load(certificate_pem).public_key().public_bytes(*spki), ours)
 
 
+def _key_usage(*, is_ca: bool) -> x509.KeyUsage:
+    return x509.KeyUsage(
+        digital_signature=not is_ca,
+        content_commitment=False,
+        key_encipherment=False,
+        data_encipherment=False,
+        key_agreement=False,
+        key_cert_sign=is_ca,
+        crl_sign=is_ca,
+        encipher_only=False,
+        decipher_only=False,
+    )
+
+
 def _builder(
     subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePublicKey, start: datetime, end: datetime
 ) -> x509.CertificateBuilder:
@@ -182,7 +168,7 @@ def _alternative_names(name: str, addresses: Iterable[str]) -> x509.SubjectAlter
         try:
             names.append(x509.DNSName(text) if text == "localhost" else x509.IPAddress(ipaddress.ip_address(text)))
         except ValueError:
-            raise InvalidInput(f"{text} is not an address a certificate can name.") from None
+            raise InvalidInput(f"{text} is not a valid IP address for a certificate.") from None
     return x509.SubjectAlternativeName([*names, x509.DNSName(name)])
 
 

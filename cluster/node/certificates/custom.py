@@ -1,7 +1,6 @@
-"""The certificate somebody gave a node for its web port, in the place of the cluster's own: `pveproxy-ssl.pem`, `.key`.
+"""A custom certificate for a node's web port: `pveproxy-ssl.pem` and `pveproxy-ssl.key`.
 
-What the web server could not use is found out here, by the library it uses: such a pair is never served, and what was
-served before stays.
+A pair is tested with the web server's own TLS library first, and is never served if that fails.
 """
 
 from __future__ import annotations
@@ -33,29 +32,27 @@ def given(tree: Tree, node: str) -> tuple[bytes, bytes] | None:
 
 
 def blocks(text: bytes, kind: bytes) -> bytes:
-    """The PEM blocks whose name ends in `kind`, without what programs and people write between them."""
+    """The PEM blocks whose label ends in `kind`, without any text between them."""
     found = (block[0] for block in _BLOCK.finditer(text.replace(b"\r", b"")) if block[1].endswith(kind))
     return b"".join(block + b"\n" for block in found)
 
 
 def check(certificates: bytes, key: bytes, now: datetime | None = None) -> None:
-    """Raises InvalidInput with the field that is wrong. With `now` an end that is past counts."""
+    """Raises InvalidInput with the invalid field. With `now`, an expired certificate is invalid."""
     try:
         first, *_ = x509.load_pem_x509_certificates(certificates)
     except ValueError:
-        raise _wrong(
-            "certificates", "holds no certificate that can be read; it is PEM text, BEGIN CERTIFICATE"
-        ) from None
+        raise _invalid("certificates", "must be a PEM certificate (BEGIN CERTIFICATE)") from None
     try:
         own = serialization.load_pem_private_key(key, password=None)
     except TypeError:
-        raise _wrong("key", "is encrypted; give it without a password") from None
+        raise _invalid("key", "is encrypted; remove its passphrase") from None
     except ValueError:
-        raise _wrong("key", "is no private key that can be read; it is PEM text, BEGIN PRIVATE KEY") from None
+        raise _invalid("key", "must be a PEM private key (BEGIN PRIVATE KEY)") from None
     if own.public_key() != first.public_key():
-        raise _wrong("key", "belongs to another certificate; the node's own is the first of the chain")
+        raise _invalid("key", "does not match the first certificate of the chain")
     if now is not None and first.not_valid_after_utc <= now:
-        raise _wrong("certificates", f"ended on {first.not_valid_after_utc:%Y-%m-%d}")
+        raise _invalid("certificates", f"expired on {first.not_valid_after_utc:%Y-%m-%d}")
     try:
         with _as_file(certificates) as chain_path, _as_file(key) as key_path:
             context = SSL.Context(SSL.TLS_SERVER_METHOD)
@@ -63,8 +60,8 @@ def check(certificates: bytes, key: bytes, now: datetime | None = None) -> None:
             context.use_privatekey_file(key_path)
             context.check_privatekey()
     except SSL.Error as error:
-        said = str(error.args[0][-1][-1]) if error.args and error.args[0] else "no reason given"
-        raise _wrong("certificates", f"cannot be used by the web server: {said}") from None
+        reason = str(error.args[0][-1][-1]) if error.args and error.args[0] else "no reason given"
+        raise _invalid("certificates", f"cannot be used by the web server: {reason}") from None
 
 
 def is_usable(certificates: bytes, key: bytes) -> bool:
@@ -75,13 +72,13 @@ def is_usable(certificates: bytes, key: bytes) -> bool:
     return True
 
 
-def _wrong(field: str, reason: str) -> InvalidInput:
+def _invalid(field: str, reason: str) -> InvalidInput:
     return InvalidInput(f"This certificate cannot be served: '{field}' {reason}.", fields={field: reason})
 
 
 @contextmanager
 def _as_file(data: bytes) -> Iterator[str]:
-    """In memory alone: a key must not lie about."""
+    """A file in memory, so that no key is left on disk."""
     number = os.memfd_create("certificate")
     try:
         with os.fdopen(os.dup(number), "wb") as file:

@@ -1,1 +1,1 @@
-"""The firewall on a node. A change is `changes.py`, perhaps on trial (`trials.py`); then `loading.py` on each node."""
+"""The firewall on a node: `changes.py` edits it, `trials.py` reverts unconfirmed changes, `loading.py` applies it."""

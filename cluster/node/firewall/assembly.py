@@ -1,4 +1,4 @@
-"""The firewall of a node, put together."""
+"""Constructs the firewall services of a node."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from cluster.firewall.filters import Network
 from cluster.model import ClusterState
 from cluster.node.firewall.changes import FirewallChanges
 from cluster.node.firewall.files import FirewallFiles
-from cluster.node.firewall.kernel import Nftables, PretendedKernel
+from cluster.node.firewall.kernel import Nftables, SimulatedKernel
 from cluster.node.firewall.loading import LOOK_S, Loading
 from cluster.node.firewall.packet_log import PacketLog
 from cluster.node.firewall.reach import Reach
@@ -24,14 +24,14 @@ from cluster.node.store.local_store import LocalStore
 
 
 class Firewall(NodeService):
-    """Only a node that has its host to itself filters. `tell` writes to the cluster's log."""
+    """Only a node that has its host to itself filters traffic."""
 
     def __init__(
         self,
         options: Options,
         local_store: LocalStore,
         state: Callable[[], ClusterState | None],
-        tell: Callable[[str], object],
+        cluster_log: Callable[[str], object],
     ) -> None:
         def network(name: str) -> Network:
             return network_of(name, state(), options.address, options.port, store.tree.read("corosync.conf") or b"")
@@ -42,12 +42,15 @@ class Firewall(NodeService):
         self.changes = FirewallChanges(self.files)
         self.reach = Reach(self.files, lambda: now.nodes if (now := state()) else ())
         self.loading = Loading(
-            self.files, Nftables() if self.is_real else PretendedKernel(), options.state_dir / "firewall.nft",
-            lambda: local_store.is_open and not local_store.replica.blank, tell,
-        )  # fmt: skip
+            self.files,
+            Nftables() if self.is_real else SimulatedKernel(),
+            options.state_dir / "firewall.nft",
+            lambda: local_store.is_open and not local_store.replica.blank,
+            cluster_log,
+        )
 
     async def watch(self) -> None:
-        """For ever. A store that is slow to take a trial back does not hold up the loading."""
+        """Uses separate tasks, so that a slow revert does not delay loading."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self.loading.watch())
             if self.is_real:

@@ -1,4 +1,4 @@
-"""A firewall as it is shown, and a change of it: refused if it breaks a rule or shuts out whoever makes it."""
+"""Reads and changes a firewall config. A change is refused if it breaks a rule or locks out the caller."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, diges
 
 
 @dataclass(frozen=True, slots=True)
-class Asker:
-    """`address` is where a user connects to this node from; empty for one who may be shut out."""
+class Caller:
+    """`address` is the client's address; empty to skip the lockout check."""
 
     user: str
     address: str = ""
@@ -36,7 +36,7 @@ class Asker:
 
 class FirewallChanges:
     def __init__(self, files: FirewallFiles) -> None:
-        self._files, self._turn = files, asyncio.Lock()
+        self._files, self._lock = files, asyncio.Lock()
 
     def shown(self, place: str) -> FirewallConfig:
         file, level = self._files.read(place), level_of(place)
@@ -70,54 +70,56 @@ class FirewallChanges:
             "digest": digest_of(self._files.text(place)),
         }
 
-    async def change(self, place: str, edit: Edit, asker: Asker) -> None:
-        async with self._turn:
+    async def change(self, place: str, edit: Edit, caller: Caller) -> None:
+        async with self._lock:
             for _ in range(TRIES):
                 try:
-                    return await self._files.store.propose(self._operations(place, edit, asker), asker.user)
+                    return await self._files.store.propose(self._operations(place, edit, caller), caller.user)
                 except StoreRefusal as error:
                     if error.errno != errno.ESTALE:
                         raise
-        raise Changed("The firewall is changed by others again and again. Try again.")
+        raise Changed(Message("The same files are being changed concurrently. Try again."))
 
-    def _operations(self, place: str, edit: Edit, asker: Asker) -> list[AnyOperation]:
+    def _operations(self, place: str, edit: Edit, caller: Caller) -> list[AnyOperation]:
         files, path = self._files, path_of(place)
-        if asker.digest and asker.digest != digest_of(files.text(place)):
+        if caller.digest and caller.digest != digest_of(files.text(place)):
             raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
-        if files.trials.of(path) and not asker.trial_s:
+        if files.trials.of(path) and not caller.trial_s:
             raise Conflict(Message("Another firewall change is pending confirmation. Confirm or revert it first."))
         file = files.read(place)
         apply(file, level_of(place), edit)
         self._check_rules(place, file, edit)
-        if (why := self._shut_out(asker.address, {place: file})) and not self._shut_out(asker.address, {}):
+        if (why := self._lockout(caller.address, {place: file})) and not self._lockout(caller.address, {}):
             reason = Message(
                 "This change would lock you out: {address} could no longer reach {node}. {why}",
-                address=asker.address,
+                address=caller.address,
                 node=files.guests.node,
                 why=why,
             )
             raise InvalidInput(reason, fields={"anyway": reason})
         data, stored = render(file), files.store.tree.read(path)
         return [
-            Mkdir(path.rpartition("/")[0], parents=True), Expect(path, "" if stored is None else digest_of(stored)),
-            *(files.trials.beginning(path, data, asker.trial_s) if asker.trial_s else ()), Write(path, data),
-        ]  # fmt: skip
+            Mkdir(path.rpartition("/")[0], parents=True),
+            Expect(path, "" if stored is None else digest_of(stored)),
+            *(files.trials.beginning(path, data, caller.trial_s) if caller.trial_s else ()),
+            Write(path, data),
+        ]
 
     def _check_rules(self, place: str, file: FirewallFile, edit: Edit) -> None:
-        """A rule that drops would do nothing from the moment that its alias is gone."""
-        unnames = edit.part in ("aliases", "sets", "groups") and edit.act != "add"
+        """Refuses a change that invalidates a rule: a DROP rule would silently stop working without its alias."""
+        removes_name = edit.part in ("aliases", "sets", "groups") and edit.act != "add"
         now, then = self._files.filters(), self._files.filters(instead={place: file})
-        for each in self._files.places() if place == CLUSTER and unnames else [place]:
+        for each in self._files.places() if place == CLUSTER and removes_name else [place]:
             old, level = self._files.read(each), level_of(each)
             new = file if each == place else old
             after = list(findings(new, then.context(level, new)))
             before = findings(old, now.context(level, old)) if after else ()
             more = Counter(one.text for one in after) - Counter(one.text for one in before)
             if broken := next((one for one in after if one.text in more), None):
-                raise _refusal(each, broken, is_used=unnames and "there is no" in str(broken.errors))
+                raise _refusal(each, broken, is_used=removes_name and "there is no" in str(broken.errors))
 
-    def _shut_out(self, address: str, instead: dict[str, FirewallFile]) -> str:
-        """→ why; empty for one who gets through."""
+    def _lockout(self, address: str, instead: dict[str, FirewallFile]) -> str:
+        """Returns why `address` cannot reach the web port; empty if it can."""
         files = self._files
         if not is_address(address) or not is_on(instead.get(CLUSTER) or files.read(CLUSTER), time.time()):
             return ""
@@ -131,5 +133,5 @@ class FirewallChanges:
 
 def _refusal(place: str, broken: Finding, *, is_used: bool) -> Exception:
     if is_used:
-        return Conflict(f"It is still used in {path_of(place)}: {broken.text}")
+        return Conflict(Message("It is still used in {path}: {rule}", path=path_of(place), rule=broken.text))
     return InvalidInput("Parameter verification failed.", fields=broken.errors)

@@ -17,7 +17,7 @@ from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.firewall.assembly import Firewall
-from cluster.node.firewall.changes import Asker
+from cluster.node.firewall.changes import Caller
 from cluster.node.firewall.files import CLUSTER, path_of
 from cluster.node.firewall.reach import connect
 from cluster.node.firewall.surroundings import is_address
@@ -67,7 +67,7 @@ class FirewallHandlers:
         if not 0 <= request.trial_s <= TRIAL_S_MAX:
             raise wrong_field("trial", f"must be at most {TRIAL_S_MAX} seconds")
         edit = Edit(request.part, request.act, request.values, request.item, request.section)
-        caller = Asker(request.user, request.address.removeprefix("::ffff:"), request.trial_s, request.digest)
+        caller = Caller(request.user, request.address.removeprefix("::ffff:"), request.trial_s, request.digest)
         await self.firewall.changes.change(request.place, edit, caller)
 
     @handles(requests.FirewallTrials, require.active_user)

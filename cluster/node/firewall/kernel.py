@@ -1,4 +1,4 @@
-"""nftables on this host, by nft(8); and a kernel that only remembers, for nodes that share one host."""
+"""Loads rulesets with nft(8). A simulated kernel serves nodes that share a host."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import Protocol
 
 from cluster.errors import TaskFailed
 from cluster.firewall.nftables import TABLE
+from cluster.message import Message
 from cluster.storage.subprocesses import Subprocesses
 
 LOAD_S = 60.0
@@ -21,7 +22,7 @@ class Kernel(Protocol):
     async def has_tables(self) -> bool: ...
 
     async def track_bridges(self) -> bool:
-        """Have connections over bridges tracked; → whether bridges do that themselves, or leave it to IP."""
+        """Enables connection tracking on bridges. Returns False if it falls back to br_netfilter."""
 
 
 class Nftables:
@@ -39,13 +40,13 @@ class Nftables:
             if not self._bridges_track:
                 await _nft("--check", _TRACKING)
         except TaskFailed:
-            _hand_bridges_to_ip()
+            _enable_br_netfilter()
             return False
         self._bridges_track = True
         return True
 
 
-class PretendedKernel:
+class SimulatedKernel:
     def __init__(self) -> None:
         self.ruleset, self.refusal = "", ""
 
@@ -62,17 +63,17 @@ class PretendedKernel:
 
 
 async def _nft(*words: str, given: str = "") -> str:
-    ran = await Subprocesses().run("nft", *words, given=given.encode(), timeout_s=LOAD_S)
-    if ran.status:
-        raise TaskFailed(f"nft refuses: {' '.join(' '.join(ran.trouble.splitlines()[:2]).split())[:300]}")
-    return ran.output.decode(errors="replace")
+    result = await Subprocesses().run("nft", *words, given=given.encode(), timeout_s=LOAD_S)
+    if result.status:
+        raise TaskFailed(f"nft failed: {' '.join(' '.join(result.trouble.splitlines()[:2]).split())[:300]}")
+    return result.output.decode(errors="replace")
 
 
-def _hand_bridges_to_ip() -> None:
+def _enable_br_netfilter() -> None:
     try:
         for name in ("call-iptables", "call-ip6tables", "filter-vlan-tagged"):
             Path(f"/proc/sys/net/bridge/bridge-nf-{name}").write_text("1")
     except OSError:
         raise TaskFailed(
-            "The kernel has neither nf_conntrack_bridge nor br_netfilter, so guests cannot be filtered."
+            Message("The kernel has neither nf_conntrack_bridge nor br_netfilter, so guests cannot be filtered.")
         ) from None

@@ -1,6 +1,6 @@
-"""Keeps this node's tables what the files say, and puts them back when somebody has flushed them.
+"""Keeps this node's nftables tables in line with the config, and restores them if they are flushed.
 
-Every node has the rules of every guest, so they are there before it arrives. The tables stay when the daemon ends.
+Every node loads the rules of every guest, so they are in place before it migrates. The tables outlive the daemon.
 """
 
 from __future__ import annotations
@@ -17,30 +17,37 @@ from cluster.firewall.file import parse
 from cluster.firewall.filters import is_on
 from cluster.firewall.nftables import NOTHING, ruleset
 from cluster.firewall.options import options_of
+from cluster.message import Message
 from cluster.node.firewall.files import CLUSTER, FirewallFiles, guest_of, level_of, path_of
 from cluster.node.firewall.kernel import Kernel
 
 LOOK_S, LOOKS_PER_CHECK = 1.0, 10
-SETTLE_S = 0.7  # after a change: its answer reaches the page before the rules can cut that off
+SETTLE_S = 0.7  # lets the response to a change reach the browser before the new rules can block it
 
 log = logging.getLogger(__name__)
 
 
 class Loading:
-    """`copy` is a file that has what was loaded. `is_known`: the tree is filled. `tell` writes to the cluster's log.
-    `problem` says why the rules are not in force; `tried` are the records of the trials that are."""
+    """`copy` is a file with the loaded ruleset. `problem` is why the rules are not active, and `tried` holds the
+    records of the pending changes that are."""
 
     def __init__(
         self,
         files: FirewallFiles,
         kernel: Kernel,
         copy: Path,
-        is_known: Callable[[], bool],
-        tell: Callable[[str], object],
+        is_ready: Callable[[], bool],
+        cluster_log: Callable[[str], object],
     ) -> None:
-        self._files, self._kernel, self._copy, self._is_known, self._tell = files, kernel, copy, is_known, tell
+        self._files, self._kernel, self._copy, self._is_ready, self._cluster_log = (
+            files,
+            kernel,
+            copy,
+            is_ready,
+            cluster_log,
+        )
         self._loaded: object = None if copy.exists() else ()
-        self._turn = asyncio.Lock()
+        self._lock = asyncio.Lock()
         self.problem, self.tried = "", set[str]()
 
     @property
@@ -48,11 +55,10 @@ class Loading:
         return bool(self._loaded)
 
     async def watch(self) -> None:
-        """For ever."""
         seen: object = None
         while True:
             for number in range(LOOKS_PER_CHECK):
-                if self._is_known():
+                if self._is_ready():
                     tree, trials = self._files.store.tree, self._files.trials.all()
                     if any(each.record not in self.tried for each in trials.values()):
                         await asyncio.sleep(SETTLE_S)
@@ -61,25 +67,28 @@ class Loading:
                 await asyncio.sleep(LOOK_S)
 
     async def guard(self, guest_id: int) -> None:
-        """Before a guest runs here. Raises TaskFailed for one that is to be filtered and would not be."""
+        """Call before a guest starts. Raises TaskFailed if its firewall is enabled but cannot be loaded."""
         if options_of(parse(self._files.text(f"/vms/{guest_id}")), "guest")["enable"] == "1":
             await self.look()
             if self.problem:
-                raise TaskFailed(f"Its firewall is not in force on {self._files.guests.node}. {self.problem}")
+                node = self._files.guests.node
+                raise TaskFailed(
+                    Message("The guest's firewall is not active on {node}. {problem}", node=node, problem=self.problem)
+                )
 
     async def look(self, *, check: bool = False) -> None:
-        """What cannot be loaded leaves the former rules in force."""
-        async with self._turn:
+        """If the new rules cannot be loaded, the previous ones stay active."""
+        async with self._lock:
             try:
                 if check and self._loaded and not await self._kernel.has_tables():
-                    log.warning("The firewall's tables were removed, and are loaded again.")
+                    log.warning("The firewall's tables were deleted. Reloading them.")
                     self._loaded = None
-                if self._is_known():
+                if self._is_ready():
                     await self._load()
                 self.problem = ""
             except QuireError as error:
                 if error.message != self.problem:
-                    self._tell(f"the firewall's rules are not in force: {error.message}")
+                    self._cluster_log(f"the firewall rules are not active: {error.message}")
                 self.problem = error.message
 
     async def _load(self) -> None:
@@ -111,7 +120,7 @@ class Loading:
 
     async def _put(self, text: str) -> None:
         await self._kernel.load(text)
-        with contextlib.suppress(OSError):  # a full disk keeps nobody from being filtered
+        with contextlib.suppress(OSError):  # a full disk must not prevent filtering
             if text == NOTHING:
                 await asyncio.to_thread(self._copy.unlink, missing_ok=True)
             else:

@@ -1,4 +1,4 @@
-"""Can A reach B? Each end is a node, a guest or an address; the sender's filter is asked, then the receiver's."""
+"""Explains whether one node, guest or address can reach another: first the sender's filter, then the receiver's."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ except OSError as error:
 
 @dataclass(frozen=True, slots=True)
 class End:
-    """Of a stranger, only the address."""
+    """An end outside the cluster has only an address."""
 
     address: str
     node: str = ""
@@ -67,7 +67,7 @@ class Reach:
         packet, steps = _packet(source, dest, proto, port), []
         for end, other, way in ((source, dest, "out"), (dest, source, "in")):
             if end.place:
-                steps.append(self._asked(end, other, way, packet))
+                steps.append(self._filter(end, other, way, packet))
         verdict = next((each["verdict"] for each in steps if each["verdict"] != "ACCEPT"), "ACCEPT")
         return {
             "verdict": verdict,
@@ -79,7 +79,7 @@ class Reach:
             "vmid": source.guest_id,
         }
 
-    def _asked(self, end: End, other: End, way: str, packet: Packet) -> FilterResult:
+    def _filter(self, end: End, other: End, way: str, packet: Packet) -> FilterResult:
         files, step = self._files, UNFILTERED
         if is_on(files.read(CLUSTER), time.time()):
             filters = files.filters(end.node)
@@ -101,18 +101,18 @@ class Reach:
 
 
 async def connect(address: str, port: int, entering: Sequence[str] = ()) -> str:
-    """→ open, refused, silent or unreachable. `entering` is a command that leads into a container's network."""
+    """Returns open, refused, silent or unreachable. `entering` is a command that enters a container's network."""
     command = (*entering, sys.executable, "-I", "-S", "-c", _CONNECT, address, str(port), str(CONNECT_S))
     return (await Subprocesses().run(*command, timeout_s=CONNECT_S * 5)).output.decode().strip() or "unreachable"
 
 
 def _packet(source: End, dest: End, proto: str, port: str) -> Packet:
     if (":" in source.address) != (":" in dest.address):
-        raise wrong_field("to", "is of another version of IP than the source")
+        raise wrong_field("to", Message("uses a different IP version than the source"))
     if proto.lower() == "ping":
         proto, port = "icmpv6" if ":" in dest.address else "icmp", "echo-request"
-    asked = service(proto or "tcp", port, services=services())
-    if asked.proto in WITH_PORTS and not asked.dports:
-        raise wrong_field("dport", "is required")
-    dport, code = (each[0][0] if each else 0 for each in (asked.dports, asked.sports))
-    return Packet(source.address, dest.address, asked.proto or 0, dport, *([code] if asked.proto in MESSAGES else []))
+    match = service(proto or "tcp", port, services=services())
+    if match.proto in WITH_PORTS and not match.dports:
+        raise wrong_field("dport", Message("is required"))
+    dport, code = (each[0][0] if each else 0 for each in (match.dports, match.sports))
+    return Packet(source.address, dest.address, match.proto or 0, dport, *([code] if match.proto in MESSAGES else []))

@@ -1,7 +1,4 @@
-"""What is odd about this very machine, looked at again and again: an address is missing, files lie below the mount.
-
-None of it keeps the daemon from its work; pages, `pvecm status` and the API name it with the other reasons.
-"""
+"""Warnings about this host, checked periodically: a missing address, or local files hidden by the mount."""
 
 from __future__ import annotations
 
@@ -11,7 +8,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from cluster.membership.preflight.own_addresses import lost_addresses
-from cluster.message import Message
+from cluster.message import Message, listed
 from cluster.model import HostNote
 from cluster.node.host.interfaces import local_addresses, local_networks
 from cluster.node.lifecycle import NodeService
@@ -23,13 +20,17 @@ NAMED_MAX = 3
 
 
 class HostNotes(NodeService):
-    """`hidden` gives the names that lie below `mount`, `lost` says which addresses of its links the machine lacks, and
-    `changed` is called when `found` is another."""
+    """`hidden` lists the files under `mount`, and `lost` describes missing link addresses."""
 
     def __init__(
-        self, name: str, address: str, mount: Path | None, hidden: Callable[[], Sequence[str]],
-        lost: Callable[[], str], changed: Callable[[], None],
-    ) -> None:  # fmt: skip
+        self,
+        name: str,
+        address: str,
+        mount: Path | None,
+        hidden: Callable[[], Sequence[str]],
+        lost: Callable[[], str],
+        changed: Callable[[], None],
+    ) -> None:
         self.found: tuple[HostNote, ...] = ()
         self._name, self._address, self._mount = name, address, mount
         self._hidden, self._lost, self._changed = hidden, lost, changed
@@ -37,18 +38,16 @@ class HostNotes(NodeService):
     async def watch(self) -> None:
         while True:
             lost = self._lost()
-            found = await asyncio.to_thread(self._look)
+            found = await asyncio.to_thread(self._check)
             if lost:
-                found = (
-                    HostNote("link-address", Message("The address of {name} has changed", name=self._name), lost),
-                    *found,
-                )
+                title = Message("The address of {name} has changed", name=self._name)
+                found = (HostNote("link-address", title, lost), *found)
             if found != self.found:
                 self.found = found
                 self._changed()
             await asyncio.sleep(LOOK_EVERY_S)
 
-    def _look(self) -> tuple[HostNote, ...]:
+    def _check(self) -> tuple[HostNote, ...]:
         missing = _is_missing(self._address, local_addresses())
         hidden = self._hidden() if self._mount is not None else ()
         notes = (
@@ -65,9 +64,9 @@ def lost_link_addresses(options: Options, store: LocalStore) -> str:
 
 
 def _is_missing(address: str, here: Sequence[str] | dict[str, str]) -> bool:
-    """A loopback network is there as a whole, and "any address" is always there."""
-    asked = ipaddress.ip_address(address)
-    return not (asked.is_loopback or asked.is_unspecified) and str(asked) not in here
+    """Loopback addresses and the wildcard address are always available."""
+    wanted = ipaddress.ip_address(address)
+    return not (wanted.is_loopback or wanted.is_unspecified) and str(wanted) not in here
 
 
 def no_address(name: str, address: str) -> HostNote:
@@ -80,16 +79,13 @@ def no_address(name: str, address: str) -> HostNote:
 
 
 def below_the_mount(name: str, mount: Path, hidden: Sequence[str]) -> HostNote:
-    names = ", ".join(hidden[:NAMED_MAX]) + (
-        Message(" and {count} more", count=len(hidden) - NAMED_MAX) if len(hidden) > NAMED_MAX else ""
-    )
     sentence = Message(
         "The configuration mount on {name} hides local files in {mount}: {names}. To import them, run mount --bind"
-        " {parent} /mnt, copy them from /mnt/{name2} to {mount}, and delete the originals.",
+        " {parent} /mnt, copy them from /mnt/{folder} to {mount}, and delete the originals.",
         name=name,
         mount=mount,
-        names=names,
+        names=listed(hidden, NAMED_MAX) if len(hidden) > NAMED_MAX else ", ".join(hidden),
         parent=mount.parent,
-        name2=mount.name,
+        folder=mount.name,
     )
     return HostNote("hidden-files", Message("Hidden files under {mount}", mount=mount), sentence)

@@ -207,7 +207,7 @@ def test_only_a_refused_password_is_a_wrong_one_and_another_server_is_asked_othe
 ) -> None:
     both = server.settings(server1=ELSEWHERE, server2=ADDRESS, bind_dn="cn=config")
     assert right(both, "alice", "correct horse") and not right(both, "alice", "wrong")
-    assert f"{ELSEWHERE}: it answered 53 (unwillingToPerform)" in caplog.text and "correct horse" not in caplog.text
+    assert f"{ELSEWHERE} failed: result 53 (unwillingToPerform)" in caplog.text and "correct horse" not in caplog.text
     with pytest.raises(Unavailable, match="No directory server"):
         right(server.settings(server1=ELSEWHERE, bind_dn="cn=config"), "alice", "correct horse")
 
@@ -238,7 +238,7 @@ def test_a_certificate_nobody_vouches_for_lets_nobody_in(
     for more in ({}, {"verify": "1"}, {"capath": str(server.folder / "other.pem")}, {"capath": "/nowhere"}):
         with pytest.raises(Unavailable):
             right(over_tls(server, mode, **more), "alice", "correct horse")
-    assert "its certificate is not one the realm trusts" in caplog.text and "correct horse" not in caplog.text
+    assert "its certificate is not trusted" in caplog.text and "correct horse" not in caplog.text
     assert right(over_tls(server, mode, verify="0"), "alice", "correct horse"), "somebody wants it so"
 
 
@@ -321,7 +321,7 @@ async def test_a_directory_that_cannot_be_read_to_the_end_costs_nobody_their_pla
         await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", server.settings(**wrong), "reading"))
         await node.ask(ask.UserAdd(ROOT, "alice@office"))
         status, _ = await sync(node, **{"remove-vanished": "acl;entry;properties"})
-        assert "No directory server" in status or "names nobody" in status
+        assert "No directory server" in status or "returned no users" in status
         assert (await node.ask(ask.UserShow(ROOT, "alice@office")))["enable"] == 1
 
 

@@ -75,14 +75,14 @@ async def test_a_confirmed_bridge_has_the_card_s_network_also_after_a_restart_of
 async def test_one_that_nobody_confirms_goes_again(tmp_path, tasks) -> None:
     bridges = await started(tmp_path, tasks)
     ended = await tasks.wait(await bridges.begin("vmbr0", "card0", 0, "root@pam"), 30)
-    assert ended.status == "Nobody confirmed vmbr0 in time: card0 is as it was before."
+    assert ended.status == "Bridge vmbr0 was not confirmed in time and was reverted."
     assert await network_of("card0") == WHOLE and "vmbr0" not in await iproute.links()
 
 
 async def test_so_does_one_whose_daemon_was_killed_meanwhile(tmp_path, tasks) -> None:
     killed = await started(tmp_path, tasks)
     await killed.begin("vmbr0", "card0", 60, "root@pam")
-    with pytest.raises(Conflict, match="waits for its confirmation"):
+    with pytest.raises(Conflict, match="is pending confirmation"):
         await killed.begin("vmbr1", "cable0", 60, "root@pam")
     await started(tmp_path, tasks)
     assert await network_of("card0") == WHOLE and "vmbr0" not in await iproute.links()
@@ -91,8 +91,8 @@ async def test_so_does_one_whose_daemon_was_killed_meanwhile(tmp_path, tasks) ->
 @pytest.mark.parametrize(
     ("name", "port", "reason"),
     [
-        ("-x", "card0", "must be a letter"), ("cable0", "card0", "is there already"), ("vmbr0", "eth9", "no interface"),
-        ("vmbr0", "lo", "must be a network card"), ("vmbr0", "cable0", "by DHCP"),
+        ("-x", "card0", "must be a letter"), ("cable0", "card0", "already exists"), ("vmbr0", "eth9", "does not exist"),
+        ("vmbr0", "lo", "must be a NIC"), ("vmbr0", "cable0", "uses DHCP"),
     ],
 )  # fmt: skip
 async def test_what_cannot_be_bridged_is_refused_with_the_reason(tmp_path, tasks, name, port, reason) -> None:
@@ -155,4 +155,4 @@ async def test_a_port_that_gets_a_dhcp_lease_leaves_the_bridge_and_the_log_says_
     on_the_port = {"vmbr0": (set(), set()), "card0": (WHOLE[0] | {"203.0.113.7"}, WHOLE[1])}
     await watch_until(confirmed, on_the_port, None, lease)
     await confirmed.startup()
-    assert "Detaching card0 from the bridge vmbr0" in caplog.text and caplog.text.count("by DHCP") == 1
+    assert "Detaching card0 from the bridge vmbr0" in caplog.text and caplog.text.count("uses DHCP") == 1

@@ -142,4 +142,4 @@ def test_damaged_input_is_reported_without_its_content():
     with pytest.raises(Unavailable):
         fingerprint(b"nothing")
     with pytest.raises(InvalidInput):
-        new_node_certificate(AUTHORITY, AUTHORITY_KEY, "alpha", ["not an address"], NOW)
+        new_node_certificate(AUTHORITY, AUTHORITY_KEY, "alpha", ["not a valid IP address"], NOW)

@@ -50,12 +50,12 @@ def test_keys_of_every_usual_kind_are_taken(key: ec.EllipticCurvePrivateKey) -> 
 @pytest.mark.parametrize(
     ("certificates", "key", "field", "says"),
     [
-        (b"", CERTIFICATE_KEY, "certificates", "holds no certificate"),
-        (CERTIFICATE, b"nonsense", "key", "no private key"),
-        (CERTIFICATE, OTHER_KEY, "key", "another certificate"),
-        (OTHER + CERTIFICATE, CERTIFICATE_KEY, "key", "first of the chain"),
+        (b"", CERTIFICATE_KEY, "certificates", "must be a PEM certificate"),
+        (CERTIFICATE, b"nonsense", "key", "must be a PEM private key"),
+        (CERTIFICATE, OTHER_KEY, "key", "does not match"),
+        (OTHER + CERTIFICATE, CERTIFICATE_KEY, "key", "first certificate of the chain"),
         (*pair(CURVE, sealed=serialization.BestAvailableEncryption(b"hush")), "key", "encrypted"),
-        (*pair(CURVE, days=-1), "certificates", "ended on"),
+        (*pair(CURVE, days=-1), "certificates", "expired on"),
         (*pair(rsa.generate_private_key(65537, 1024)), "certificates", "key too small"),
     ],
 )

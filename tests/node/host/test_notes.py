@@ -22,7 +22,7 @@ MOUNT = Path("/etc/pve")
 )
 def test_an_address_that_no_interface_has_is_missing(address: str, kinds: list[str]) -> None:
     notes = HostNotes("alpha", address, None, lambda: ["never asked"], str, lambda: None)
-    assert [note.kind for note in notes._look()] == kinds
+    assert [note.kind for note in notes._check()] == kinds
 
 
 async def test_files_below_the_mount_are_named_with_the_way_in_until_they_are_gone(
