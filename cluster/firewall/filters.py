@@ -11,9 +11,9 @@ from typing import NamedTuple
 
 from cluster.errors import InvalidInput
 from cluster.firewall.addresses import Addresses, Names, united, written
-from cluster.firewall.cards import Card
 from cluster.firewall.file import FirewallFile, Row
 from cluster.firewall.matches import Context, Match, matches, service
+from cluster.firewall.nics import Nic
 from cluster.firewall.options import options_of
 from cluster.message import Message
 
@@ -92,10 +92,10 @@ class Filters:
             *_policy(self.options, way),
         ]
 
-    def of_guest(self, file: FirewallFile, cards: tuple[Card, ...], way: str) -> list[Step]:
+    def of_guest(self, file: FirewallFile, nics: tuple[Nic, ...], way: str) -> list[Step]:
         """The steps for all of a guest's filtered NICs. An `iface` is a NIC's key."""
         options, context = options_of(file, "guest"), self.context("guest", file)
-        if options["enable"] != "1" or not any(each.filtered for each in cards):
+        if options["enable"] != "1" or not any(each.filtered for each in nics):
             return []
         ports = [each if way == "in" else each[::-1] for each in (("68", "67"), ("546", "547"))]
         steps = [*self._connections(), *self._bad_sources()] if way == "in" else []
@@ -108,19 +108,19 @@ class Filters:
             if options["radv"] != "1":
                 why = Message("Router advertisements are disabled for the guest.")
                 steps.append(Step(service("icmpv6", "134,137"), "DROP", why))
-            for card in cards:
-                if card.filtered and (own := self.own_addresses(file, card)) is not None:
+            for nic in nics:
+                if nic.filtered and (own := self.own_addresses(file, nic)) is not None:
                     why = Message("The source address does not belong to the NIC.")
-                    steps.append(Step(Match(iface=card.key, not_from=own), "DROP", why))
+                    steps.append(Step(Match(iface=nic.key, not_from=own), "DROP", why))
             steps += self._connections()
         steps += [Step(_NEIGHBOURS, "ACCEPT", ALWAYS)] * (options["ndp"] == "1")
         return [*steps, *self._rules(file.rules, way, "guest", context), *_policy(options, way)]
 
-    def own_addresses(self, file: FirewallFile, card: Card) -> Addresses | None:
+    def own_addresses(self, file: FirewallFile, nic: Nic) -> Addresses | None:
         """The allowed source addresses, or None for any. 0.0.0.0 and :: are needed to obtain an address."""
-        if (name := f"ipfilter-{card.key}") not in file.sets and options_of(file, "guest")["ipfilter"] != "1":
+        if (name := f"ipfilter-{nic.key}") not in file.sets and options_of(file, "guest")["ipfilter"] != "1":
             return None
-        given = written(",".join(("0.0.0.0", "::", card.link_local, *card.addresses)))
+        given = written(",".join(("0.0.0.0", "::", nic.link_local, *nic.addresses)))
         return united(self.context("guest", file).names.own_set(name), given)
 
     def _cluster_traffic(self, way: str) -> Iterator[Step]:

@@ -11,10 +11,10 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 
 from cluster.firewall.addresses import Ranges
-from cluster.firewall.cards import Card
 from cluster.firewall.file import FirewallFile
 from cluster.firewall.filters import Filters, Step
 from cluster.firewall.matches import Match
+from cluster.firewall.nics import Nic
 from cluster.firewall.options import LOG_LEVELS, options_of
 from cluster.firewall.protocols import ICMP, ICMP6
 from cluster.guests.properties import parse_properties
@@ -32,7 +32,7 @@ _REFUSAL = (
     "meta l4proto udp reject with icmpx port-unreachable", "reject with icmpx admin-prohibited",
 )  # fmt: skip
 
-Guests = Mapping[int, tuple[FirewallFile, tuple[Card, ...]]]
+Guests = Mapping[int, tuple[FirewallFile, tuple[Nic, ...]]]
 
 
 def ruleset(filters: Filters, guests: Guests, *, bridges_track: bool, on_trial: bool = False) -> str:
@@ -57,8 +57,8 @@ def ruleset(filters: Filters, guests: Guests, *, bridges_track: bool, on_trial: 
 def _add_vlan_zone(node: _Table, bridge: _Table | None, guests: Guests) -> None:
     """A tagged guest's packets cross two bridges. Tracked twice in one zone, the second pass would be misjudged: a
     reset that refuses a connection would be invalid."""
-    filtered = (cards for file, cards in guests.values() if options_of(file, "guest")["enable"] == "1")
-    names = {each.vlan_bridge for cards in filtered for each in cards if each.filtered}
+    filtered = (nics for file, nics in guests.values() if options_of(file, "guest")["enable"] == "1")
+    names = {each.vlan_bridge for nics in filtered for each in nics if each.filtered}
     if quoted := ", ".join(f'"{name}"' for name in sorted(names) if _INTERFACE.fullmatch(name)):
         table, field = (bridge, "meta ibrname") if bridge else (node, "iifname")
         table.chain("vlan_zone", [f"{field} {{ {quoted} }} ct zone set {VLAN_ZONE}"], "prerouting priority -300")
@@ -67,11 +67,11 @@ def _add_vlan_zone(node: _Table, bridge: _Table | None, guests: Guests) -> None:
 def _add_guests(table: _Table, filters: Filters, guests: Guests) -> bool:
     """→ whether any is filtered."""
     targets: dict[str, list[str]] = {"in": [], "out": []}
-    for guest_id, (file, cards) in guests.items():
-        devices = {each.key: each.device for each in cards if each.filtered}
+    for guest_id, (file, nics) in guests.items():
+        devices = {each.key: each.device for each in nics if each.filtered}
         for way in targets:
-            if steps := filters.of_guest(file, cards, way):
-                forged = _forged(table, filters, file, cards) if way == "out" else ()
+            if steps := filters.of_guest(file, nics, way):
+                forged = _forged(table, filters, file, nics) if way == "out" else ()
                 steps = [each for each in steps if each.match.iface in ("", *devices)]
                 lines = [*forged, "meta protocol arp accept"]
                 for is_common, run in itertools.groupby(steps, _is_common):
@@ -89,14 +89,14 @@ def _is_common(step: Step) -> bool:
     return step.rule is None and step.log == "nolog" and not step.match.iface
 
 
-def _forged(table: _Table, filters: Filters, file: FirewallFile, cards: Iterable[Card]) -> Iterator[str]:
+def _forged(table: _Table, filters: Filters, file: FirewallFile, nics: Iterable[Nic]) -> Iterator[str]:
     yield from (f"meta protocol {tag} drop" for tag in ("0x8100", "0x88a8"))  # a second VLAN tag hides what is inside
-    for card in (each for each in cards if each.filtered):
-        if card.mac and options_of(file, "guest")["macfilter"] == "1":
-            yield f'iifname "{card.device}" ether saddr != {card.mac} drop'
-            yield f'iifname "{card.device}" meta protocol arp arp saddr ether != {card.mac} drop'
-        if (own := filters.own_addresses(file, card)) is not None:
-            yield f'iifname "{card.device}" meta protocol arp arp saddr ip != {table.value("ipv4_addr", own.four)} drop'
+    for nic in (each for each in nics if each.filtered):
+        if nic.mac and options_of(file, "guest")["macfilter"] == "1":
+            yield f'iifname "{nic.device}" ether saddr != {nic.mac} drop'
+            yield f'iifname "{nic.device}" meta protocol arp arp saddr ether != {nic.mac} drop'
+        if (own := filters.own_addresses(file, nic)) is not None:
+            yield f'iifname "{nic.device}" meta protocol arp arp saddr ip != {table.value("ipv4_addr", own.four)} drop'
 
 
 class _Table:

@@ -7,10 +7,10 @@ import socket
 import statistics
 import time
 
-from cluster.firewall.cards import Card
 from cluster.firewall.file import parse
 from cluster.firewall.filters import Filters, Network
 from cluster.firewall.nftables import NOTHING, ruleset
+from cluster.firewall.nics import Nic
 from cluster.node.firewall.kernel import Nftables
 from demo.bench.ui import Line
 from demo.noise import noise
@@ -47,8 +47,8 @@ def run_firewall() -> list[Line]:
     ]
 
 
-def _card(guest_id: int) -> Card:
-    return Card("net0", f"tap{guest_id}i0", "vmbr0", f"02:{guest_id.to_bytes(5).hex(':')}", True, ())
+def _card(guest_id: int) -> Nic:
+    return Nic("net0", f"tap{guest_id}i0", "vmbr0", f"02:{guest_id.to_bytes(5).hex(':')}", True, ())
 
 
 def _text(guest_id: int) -> bytes:

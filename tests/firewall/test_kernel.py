@@ -7,9 +7,9 @@ from dataclasses import replace
 
 import pytest
 
-from cluster.firewall.cards import cards_of
 from cluster.firewall.file import parse
 from cluster.firewall.nftables import NOTHING
+from cluster.firewall.nics import nics_of
 from cluster.firewall.options import ACTIONS
 from cluster.firewall.protocols import ICMP, ICMP6, MACROS, MESSAGES, TCP, UDP
 from cluster.firewall.verdicts import Packet
@@ -136,7 +136,7 @@ def test_a_filtered_guest_behind_a_vlan_bridge_sees_a_refused_connection_as_refu
     world, mac = World({"cluster.fw": ON}), "02:00:00:00:30:00"
     world.guests[300] = (
         parse(ON.encode()),
-        cards_of(300, Kind.MACHINE, {"net0": f"virtio={mac},bridge=br,tag=20,firewall=1"}),
+        nics_of(300, Kind.MACHINE, {"net0": f"virtio={mac},bridge=br,tag=20,firewall=1"}),
     )
     world.load(wires)
     with Namespace() as guest, Namespace() as server:

@@ -2,10 +2,10 @@
 
 import asyncio
 
-from cluster.firewall.cards import Card
 from cluster.firewall.file import parse
 from cluster.firewall.filters import Filters, Network
 from cluster.firewall.nftables import ruleset
+from cluster.firewall.nics import Nic
 from cluster.firewall.verdicts import Packet, decide
 from cluster.node.firewall.kernel import Nftables
 from lab.wires import HOST, Wires
@@ -18,7 +18,7 @@ NETWORK = Network("172.16.1.0/24", (*NODES, MANAGED_AT), 8006, "5405:5412", link
 CONTAINERS = {200: ("10.0.200.1",), 201: ("10.0.200.2",)}
 CARDS = {
     guest: tuple(
-        Card(f"net{n}", f"tap{guest}i{n}", HOST, f"02:00:00:00:{guest:x}:0{n}", True, CONTAINERS.get(guest, ()))
+        Nic(f"net{n}", f"tap{guest}i{n}", HOST, f"02:00:00:00:{guest:x}:0{n}", True, CONTAINERS.get(guest, ()))
         for n in range(cards)
     )
     for guest, cards in {100: 3, 101: 1, 110: 1, 200: 1, 201: 1}.items()

@@ -77,7 +77,7 @@ CONSUMERS = {
     "guests/changes.py": "protection",
     "guests/forecast.py": "migrate_downtime",
     "guests/snapshots.py": "lock",
-    "firewall/cards.py": "net0.firewall",
+    "firewall/nics.py": "net0.firewall",
     "hypervisor/containers/worker.py": "ostype rootfs.volume rootfs.acl rootfs.ro rootfs.mountoptions mp0.volume "
     "mp0.acl mp0.ro mp0.mountoptions dev0.uid dev0.gid dev0.mode dev0.deny-write timezone",
     "node/guests/consoles.py": "cmode",

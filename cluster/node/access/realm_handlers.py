@@ -14,7 +14,7 @@ from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.node.access import ldap, require
 from cluster.node.access.directory import Directory, Draft
-from cluster.node.access.people import Reader
+from cluster.node.access.ldap_reader import Reader
 from cluster.node.access.realms import credentials
 from cluster.node.access.rights import Rights
 from cluster.node.access.sessions import SessionRegistry

@@ -9,12 +9,12 @@ from collections.abc import Callable
 from cluster.firewall.filters import Network
 from cluster.model import ClusterState
 from cluster.node.firewall.changes import FirewallChanges
+from cluster.node.firewall.environment import network_of
 from cluster.node.firewall.files import FirewallFiles
 from cluster.node.firewall.kernel import Nftables, SimulatedKernel
 from cluster.node.firewall.loading import LOOK_S, Loading
 from cluster.node.firewall.packet_log import PacketLog
 from cluster.node.firewall.reach import Reach
-from cluster.node.firewall.surroundings import network_of
 from cluster.node.firewall.trials import Trials
 from cluster.node.guests.files import GuestFiles
 from cluster.node.lifecycle import NodeService

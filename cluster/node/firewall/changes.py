@@ -18,8 +18,8 @@ from cluster.firewall.options import options_of, unused
 from cluster.firewall.protocols import TCP
 from cluster.firewall.verdicts import Packet, decide
 from cluster.message import Message
+from cluster.node.firewall.environment import attached, is_address, own_address_towards
 from cluster.node.firewall.files import CLUSTER, FirewallFiles, guest_of, level_of, path_of
-from cluster.node.firewall.surroundings import attached, is_address, own_address_towards
 from cluster.node.guests.files import TRIES
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, digest_of
 
@@ -46,10 +46,10 @@ class FirewallChanges:
         if level == "guest" and options["enable"] == "1":
             if not is_on(self._files.read(CLUSTER), time.time()):
                 notes.append(Message("The datacenter firewall is disabled, so no traffic is filtered."))
-            cards = (each.key for each in self._files.cards(guest_of(place)) if not each.filtered)
+            nics = (each.key for each in self._files.nics(guest_of(place)) if not each.filtered)
             notes += [
                 Message("{key} is not filtered. Connect the NIC to a bridge and enable its Firewall option.", key=key)
-                for key in cards
+                for key in nics
             ]
 
         def annotated(rows: list[Row]) -> list[ConfigRow]:

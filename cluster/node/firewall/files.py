@@ -6,12 +6,12 @@ import re
 from collections.abc import Callable, Mapping
 
 from cluster.errors import NotFound
-from cluster.firewall.cards import Card, cards_of
 from cluster.firewall.file import FirewallFile, parse
 from cluster.firewall.filters import Filters, Network
+from cluster.firewall.nics import Nic, nics_of
 from cluster.firewall.options import Level
 from cluster.guests.keys import Kind
-from cluster.node.firewall.surroundings import services
+from cluster.node.firewall.environment import services
 from cluster.node.firewall.trials import Trials
 from cluster.node.guests.files import GuestFiles, Store, firewall_path
 
@@ -58,8 +58,8 @@ class FirewallFiles:
         every = (CLUSTER, *nodes, *(f"/vms/{each}" for each in self.guests.ids()))
         return [each for each in every if re.fullmatch(_PLACE, each) and self.store.tree.find(path_of(each))]
 
-    def cards(self, guest_id: int) -> tuple[Card, ...]:
-        return cards_of(guest_id, self.guests.kind(guest_id) or Kind.MACHINE, self.guests.settings(guest_id))
+    def nics(self, guest_id: int) -> tuple[Nic, ...]:
+        return nics_of(guest_id, self.guests.kind(guest_id) or Kind.MACHINE, self.guests.settings(guest_id))
 
     def filters(self, node: str = "", instead: Mapping[str, FirewallFile] | None = None) -> Filters:
         """Of this node unless another is named; `instead` are files as they would be."""

@@ -18,9 +18,9 @@ from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.firewall.assembly import Firewall
 from cluster.node.firewall.changes import Caller
+from cluster.node.firewall.environment import is_address
 from cluster.node.firewall.files import CLUSTER, path_of
 from cluster.node.firewall.reach import connect
-from cluster.node.firewall.surroundings import is_address
 from cluster.node.outgoing.permission import demand_network
 from cluster.replica.operations import digest_of
 

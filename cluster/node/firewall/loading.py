@@ -100,7 +100,7 @@ class Loading:
             own = (CLUSTER, f"/nodes/{node}")
             on_trial = any(path_of(each) in trials for each in own)
             ids = (guest_of(each) for each in files.places() if level_of(each) == "guest")
-            guests = {each: (files.text(f"/vms/{each}"), files.cards(each)) for each in ids}
+            guests = {each: (files.text(f"/vms/{each}"), files.nics(each)) for each in ids}
             wanted = (*map(files.text, own), files.network(node), guests, on_trial)
             if wanted != self._loaded:
                 filters = files.filters()

@@ -9,16 +9,16 @@ from dataclasses import dataclass
 
 from cluster.control.firewall_requests import FilterResult, Reachability
 from cluster.errors import wrong_field
-from cluster.firewall.cards import Card
 from cluster.firewall.file import rule_text
 from cluster.firewall.filters import is_on
 from cluster.firewall.matches import service
+from cluster.firewall.nics import Nic
 from cluster.firewall.protocols import MESSAGES, WITH_PORTS
 from cluster.firewall.verdicts import UNFILTERED, Packet, decide
 from cluster.message import Message
 from cluster.model import NodeState
+from cluster.node.firewall.environment import attached, is_address, services
 from cluster.node.firewall.files import CLUSTER, FirewallFiles
-from cluster.node.firewall.surroundings import attached, is_address, services
 from cluster.storage.subprocesses import Subprocesses
 
 CONNECT_S = 3
@@ -38,7 +38,7 @@ class End:
     address: str
     node: str = ""
     guest_id: int = 0
-    card: Card | None = None
+    nic: Nic | None = None
 
     @property
     def place(self) -> str:
@@ -61,7 +61,7 @@ class Reach:
         found = next((each for each in named if each.address and address in ("", each.address)), named[0])
         if not is_address(address or found.address):
             raise wrong_field(field, Message("add its address, like {name} 192.0.2.7", name=name))
-        return End(address or found.address, found.node, found.guest_id, found.card)
+        return End(address or found.address, found.node, found.guest_id, found.nic)
 
     def explain(self, source: End, dest: End, proto: str, port: str) -> Reachability:
         packet, steps = _packet(source, dest, proto, port), []
@@ -83,21 +83,21 @@ class Reach:
         files, step = self._files, UNFILTERED
         if is_on(files.read(CLUSTER), time.time()):
             filters = files.filters(end.node)
-            if end.card is None:
+            if end.nic is None:
                 iface = "lo" if other.place == end.place else attached(other.address)[0] or attached(end.address)[0]
                 step = decide(filters.of_node(way), packet, "" if iface == "lo" and other.place != end.place else iface)
-            elif end.card.filtered:
-                step = decide(filters.of_guest(files.read(end.place), (end.card,), way), packet, end.card.key)
+            elif end.nic.filtered:
+                step = decide(filters.of_guest(files.read(end.place), (end.nic,), way), packet, end.nic.key)
         rule = rule_text(step.rule) if step.rule else ""
-        verdict = step.verdict.replace("REJECT", "DROP") if end.card else step.verdict
+        verdict = step.verdict.replace("REJECT", "DROP") if end.nic else step.verdict
         return {"at": str(end.guest_id or end.node), "way": way, "verdict": verdict, "why": step.why, "rule": rule}
 
     def _known(self) -> Iterator[End]:
         for node in self._nodes():
             yield from (End(each, node.name) for each in (node.address, *(link.address for link in node.links)))
         for guest_id, (name, _) in self._files.guests.ids().items():
-            for card in self._files.cards(guest_id):
-                yield from (End(each, name, guest_id, card) for each in card.addresses or ("",))
+            for nic in self._files.nics(guest_id):
+                yield from (End(each, name, guest_id, nic) for each in nic.addresses or ("",))
 
 
 async def connect(address: str, port: int, entering: Sequence[str] = ()) -> str:

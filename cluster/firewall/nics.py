@@ -1,4 +1,4 @@
-"""A guest's network cards as the firewall knows them."""
+"""A guest's NICs, with the properties that the firewall needs."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from cluster.guests.vlans import vlans_of
 _MAC = re.compile(r"(?i)\b[0-9a-f]{2}(?::[0-9a-f]{2}){5}\b")
 
 
-class Card(NamedTuple):
-    """`device` is its end on the node; `addresses` are those that its settings give it. `vlan_bridge` is empty
-    unless it is tagged."""
+class Nic(NamedTuple):
+    """`device` is its interface on the host, and `addresses` are its configured ones. `vlan_bridge` is set if
+    tagged."""
 
     key: str
     device: str
@@ -35,16 +35,16 @@ class Card(NamedTuple):
         return str(ipaddress.ip_address(b"\xfe\x80" + bytes([0] * 6 + [own[0] ^ 2, *own[1:3], 255, 254, *own[3:]])))
 
 
-def cards_of(guest_id: int, kind: Kind, values: Values) -> tuple[Card, ...]:
+def nics_of(guest_id: int, kind: Kind, values: Values) -> tuple[Nic, ...]:
     found, vlan_bridges = [], {key: vlan.bridge for key, vlan in vlans_of(values).items()}
-    for number, card in series(values, "net").items():
-        given, addresses = card | parse_properties(values.get(f"ipconfig{number}", "")), []
+    for number, nic in series(values, "net").items():
+        given, addresses = nic | parse_properties(values.get(f"ipconfig{number}", "")), []
         for key in ("ip", "ip6"):
             with contextlib.suppress(ValueError):  # dhcp, or none
                 addresses.append(str(ipaddress.ip_interface(given.get(key, "")).ip))
-        mac = next((text.lower() for text in card.values() if _MAC.fullmatch(text)), "")
-        bridge = card.get("bridge", "")
-        filtered = is_true(card.get("firewall")) and bool(bridge)
+        mac = next((text.lower() for text in nic.values() if _MAC.fullmatch(text)), "")
+        bridge = nic.get("bridge", "")
+        filtered = is_true(nic.get("firewall")) and bool(bridge)
         key, device = f"net{number}", kind.device(guest_id, number)
-        found.append(Card(key, device, bridge, mac, filtered, tuple(addresses), vlan_bridges.get(key, "")))
+        found.append(Nic(key, device, bridge, mac, filtered, tuple(addresses), vlan_bridges.get(key, "")))
     return tuple(found)

@@ -1,4 +1,4 @@
-"""What filters need to know of this host and its cluster: addresses, ports, and names of ports."""
+"""The facts about this host and its cluster that filters need: addresses, ports and service names."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from cluster.node.bridges.nat import nat_bridges
 
 
 def network_of(name: str, state: ClusterState | None, own_address: str, port: int, corosync_conf: bytes) -> Network:
-    """Another node's local network is known only where this one is in it too, and its NAT bridges are taken to be
-    like this one's."""
+    """Another node's local network is known only if this node is in it too. Its NAT bridges are assumed to be the
+    same."""
     nodes = state.nodes if state else ()
     address = next((each.address for each in nodes if each.name == name and each.address), own_address)
     links = sorted({link.address for each in nodes for link in each.links if is_address(link.address)})
@@ -40,7 +40,7 @@ def is_address(text: str) -> bool:
 
 
 def attached(address: str) -> tuple[str, str]:
-    """The interface of this host in whose network the address is, and that network; else no name, and the address."""
+    """The interface and the local network that contain the address. Without one: no name, and the address itself."""
     if not is_address(address):
         return "", ""
     found = []
@@ -54,7 +54,7 @@ def attached(address: str) -> tuple[str, str]:
 
 
 def own_address_towards(address: str) -> str:
-    """By the routes; nothing is sent. Empty where there is none."""
+    """The source address that the routing table selects, or empty. Nothing is sent."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     with contextlib.suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
         probe.connect((address, 9))
