@@ -1,8 +1,4 @@
-"""The frozen values every part of Quire shares: nodes, links, rings, views, quorum, samples, tasks, changes.
-
-Values only: nothing here reads a clock, a file or a socket. What the daemon publishes to pages and programs is
-`ClusterState` and the `Change`s that follow it. `cluster/replica/` decides with these, `cluster/node/` fills them in.
-"""
+"""The immutable values that the daemon and the site share. The daemon publishes a `ClusterState` and its `Change`s."""
 
 from __future__ import annotations
 
@@ -350,6 +346,10 @@ class TaskState:
     status: str = ""
     step: str = ""
     progress: float = 0.0  # 0..1
+
+    @property
+    def failed(self) -> bool:
+        return self.end_time_s is not None and self.status != "OK" and not self.status.startswith("WARNINGS")
 
 
 class EventRow(TypedDict):

@@ -17,6 +17,7 @@ from django.shortcuts import render
 from django.utils.translation import gettext
 
 from cluster.errors import QuireError, Unavailable
+from cluster.message import Message, joined
 
 logger = logging.getLogger(__name__)
 
@@ -38,7 +39,12 @@ class ProblemMiddleware:
     async def process_exception(self, request: Any, error: Exception) -> HttpResponse | None:
         if not isinstance(error, QuireError):
             return None
-        return problem(request, error.http_status, _headline(error), error.message)
+        reasons = (
+            Message("{field}: {reason}", field=field, reason=reason)
+            for field, reason in error.fields.items()
+            if reason not in error.message
+        )
+        return problem(request, error.http_status, _headline(error), joined([error.message, joined(reasons, "; ")]))
 
 
 def problem(request: Any, status: int, headline: str, sentence: str) -> HttpResponse:

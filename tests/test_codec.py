@@ -3,6 +3,7 @@
 import json
 from typing import Literal
 
+import msgpack
 import msgspec
 import pytest
 
@@ -11,6 +12,10 @@ from cluster.control import failures, protocol
 from cluster.control.framing import FRAME_SIZE_MAX, HEADER
 from cluster.errors import InvalidInput
 from cluster.message import Message, listed
+from cluster.model import Change
+from cluster.node.status import messages as status
+from datacenter.live.picture import read_change
+from datacenter.web.forward import Forwarder
 
 TEXT = Message("{nodes} are offline: {reason}", nodes=listed(["a", "b", "{c}"]), reason=Message("timeout"))
 
@@ -70,6 +75,19 @@ def test_the_control_socket_keeps_messages_unless_they_overfill_the_frame() -> N
     assert tree(received(TEXT)) == tree(TEXT)
     large = Message("Output: {text}", text="x" * (FRAME_SIZE_MAX // 2))
     assert tree(received(large)) == large
+
+
+def test_a_message_survives_the_status_group() -> None:
+    working = status.encode(status.Working((status.WorkingTask("UPID:…", 1, TEXT),)))
+    trouble, tasks = status.messages(status.encode(status.Together((status.encode(status.Trouble(TEXT)), working))))
+    assert tree(trouble.sentence) == tree(tasks.tasks[0].status) == tree(TEXT)
+
+
+def test_a_message_survives_the_channel_layer() -> None:
+    forwarder = Forwarder(layer=None)
+    forwarder.offer(Change(1, "task", {"steps": (TEXT,)}, 0.0))
+    change = read_change(msgpack.unpackb(msgpack.packb(forwarder._waiting[0])))
+    assert tree(change.value["steps"][0]) == tree(TEXT)
 
 
 def nested(template: str, depth: int) -> object:

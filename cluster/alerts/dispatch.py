@@ -1,8 +1,7 @@
-"""Who tells of which condition, and when: one node sends, once, and another takes over where it stopped. Pure.
+"""Decides which node sends which notification, and when. Pure.
 
-The lowest node id of the quorate view sends. What was sent is a mark that all nodes keep: `raised` or `over` per
-condition, and `sending-…` while it is under way, so that a node that takes over waits for one that may just have sent,
-and then sends itself. In a part without quorum nobody sends; what that part saw is told when it is back.
+The lowest node ID of the quorate view sends. Every node keeps a mark for each condition: `raised`, `over`, or
+`sending-…`, which makes a node that takes over wait before it sends again. A partition without quorum sends nothing.
 """
 
 from __future__ import annotations
@@ -15,15 +14,15 @@ import msgspec
 from cluster.alerts.condition import Condition
 
 HOLD_S = 4.0  # how long a condition must last, or be gone, to count
-CLAIM_S = 30.0  # how long somebody else's sending is waited for
+CLAIM_S = 30.0  # how long to wait for another node that is sending
 TRIES_MAX = 8
 BACKOFF_FIRST_S, BACKOFF_MAX_S = 5.0, 300.0
 MARKS_MAX = 512
-CURRENT_MAX = 384  # fewer than marks: what counts keeps its mark, or it would be told again and again
+CURRENT_MAX = 384  # below MARKS_MAX: an active alert that lost its mark would be sent again
 
 
 class Mark(msgspec.Struct, array_like=True, frozen=True):
-    """What was sent last of a condition. The newer one counts, of equal ones the one heard last."""
+    """The last notification of a condition. The newer mark wins; among equals, the one received last."""
 
     key: str
     word: str
@@ -32,7 +31,7 @@ class Mark(msgspec.Struct, array_like=True, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class Send:
-    """Do send this, to everybody, and say with `done` what came of it."""
+    """A notification to send to all targets. Report its result with `done`."""
 
     word: str
     condition: Condition
@@ -41,7 +40,7 @@ class Send:
 
 @dataclass(slots=True)
 class Alert:
-    """A condition that counts."""
+    """A condition that has lasted for HOLD_S."""
 
     condition: Condition
     since_s: float
@@ -49,19 +48,19 @@ class Alert:
 
 
 class Dispatcher:
-    """`marked` is told every new mark, for the other nodes. Times are unix, handed in."""
+    """`marked` gets every new mark, to share with the other nodes."""
 
     def __init__(self, marked: Callable[[Mark], None]) -> None:
         self._marked = marked
         self.current: dict[str, Alert] = {}
         self.marks: dict[str, Mark] = {}
-        self._known: dict[str, Condition] = {}  # of what was raised, for saying that it is over
+        self._known: dict[str, Condition] = {}  # raised conditions, for the text of their resolution
         self._first: dict[str, float] = {}
         self._under_way: set[str] = set()
         self._tries: dict[str, tuple[int, float]] = {}  # key → tries, not before
 
     def hear(self, marks: Iterable[Mark]) -> None:
-        """What another node sent, or is about to."""
+        """Merges the marks of another node."""
         for mark in marks:
             known = self.marks.get(mark.key)
             if known is None or known.time_s <= mark.time_s:
@@ -71,10 +70,10 @@ class Dispatcher:
             del self.marks[min(over, key=lambda key: self.marks[key].time_s)]
 
     def step(
-        self, now_s: float, leads: bool, there: Mapping[str, Condition], quiet: Callable[[Condition], bool]
+        self, now_s: float, leads: bool, active: Mapping[str, Condition], quiet: Callable[[Condition], bool]
     ) -> list[Send]:
-        """What to send now. `there` is all that is wrong, `quiet` what nobody wants to hear of."""
-        self._settle(now_s, there)
+        """The notifications that are due. `active` has all conditions, and `quiet` is true for silenced ones."""
+        self._settle(now_s, active)
         if not leads:
             self._tries.clear()
             return []
@@ -91,7 +90,7 @@ class Dispatcher:
         return found
 
     def done(self, sent: Send, arrived: bool, now_s: float) -> bool:
-        """→ whether that was the end of it: it arrived, or will not be tried again."""
+        """Returns whether the notification is finished: delivered, or out of retries."""
         key = sent.condition.key
         self._under_way.discard(key)
         tries = self._tries.get(key, (0, 0.0))[0] + 1
@@ -103,12 +102,12 @@ class Dispatcher:
         return False
 
     def unsent(self, key: str) -> bool:
-        """Is there something of this to tell that nobody has been told?"""
+        """Whether no notification of this condition was delivered."""
         mark = self.marks.get(key)
         return mark is None or mark.word not in ("raised", "sending-over")
 
-    def _settle(self, now_s: float, there: Mapping[str, Condition]) -> None:
-        for key, condition in there.items():
+    def _settle(self, now_s: float, active: Mapping[str, Condition]) -> None:
+        for key, condition in active.items():
             first_s = self._first.setdefault(key, now_s)
             known = self.current.get(key)
             if known is not None:
@@ -116,7 +115,7 @@ class Dispatcher:
             elif len(self.current) < CURRENT_MAX and (condition.once or now_s - first_s >= HOLD_S):
                 self.current[key] = Alert(condition, first_s, now_s)
                 self._known[key] = condition
-        for key in self._first.keys() - there.keys():
+        for key in self._first.keys() - active.keys():
             del self._first[key]
         for key in [key for key, one in self.current.items() if now_s - one.seen_s >= HOLD_S]:
             del self.current[key]

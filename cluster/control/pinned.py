@@ -24,6 +24,7 @@ from typing import Any, BinaryIO
 
 from cluster.errors import FingerprintMismatch, InvalidInput, PeerError
 from cluster.formats.addresses import unbracketed
+from cluster.message import Message
 
 PORT = 8006
 DEADLINE_S = 30.0
@@ -149,7 +150,11 @@ def checked_address(text: str) -> str:
 
 def place(address: str, port: int) -> str:
     """How messages name the other node."""
-    return f"The node at [{address}]:{port}" if ":" in address else f"The node at {address}:{port}"
+    return Message("The node at {address}", address=f"[{address}]:{port}" if ":" in address else f"{address}:{port}")
+        f"The node at [{address}]:{port}"
+        if ":" in address
+        else Message("The node at {address}", address=f"{address}:{port}")
+    )
 
 
 def _is_literal(text: str) -> bool:
@@ -188,27 +193,30 @@ class _Bounds:
         return PeerError(f"{self.where} answered with more than {self.size_max} bytes; the rest was not read.")
 
     def unreachable(self) -> PeerError:
-        return PeerError(f"{self.where} cannot be reached: nothing answered within {self.connect_s:g} s.")
+        reason = Message("nothing answered within {seconds} s", seconds=f"{self.connect_s:g}")
+        return PeerError(Message("{peer} cannot be reached: {reason}.", peer=self.where, reason=reason))
 
     def failed(self, error: Exception) -> PeerError:
-        return PeerError(f"{self.where} {self._reason(error)}")
+        return PeerError(self._reason(error, self.where))
 
-    def _reason(self, error: Exception) -> str:
+    def _reason(self, error: Exception, peer: str) -> str:
         if self.aborted:
-            return "was not asked to the end: the request was cancelled."
+            return f"{peer} was not asked to the end: the request was cancelled."
         if isinstance(error, TimeoutError):
-            return f"did not answer in full within {self._deadline_s:g} s."
+            seconds = f"{self._deadline_s:g}"
+            return Message("{peer} did not answer in full within {seconds} s.", peer=peer, seconds=seconds)
         if isinstance(error, ConnectionRefusedError):
-            return "refused the connection. Is Quire running there?"
+            return Message("{peer} refused the connection. Is Quire running there?", peer=peer)
         if isinstance(error, socket.gaierror):
-            return "cannot be found: its name does not resolve."
+            return Message("{peer} cannot be found: its name does not resolve.", peer=peer)
         if isinstance(error, ssl.SSLError) and not isinstance(error, ssl.SSLEOFError):
-            return f"could not agree on TLS 1.2 or later with this node ({error.reason or 'no TLS'})."
+            return f"{peer} could not agree on TLS 1.2 or later with this node ({error.reason or 'no TLS'})."
         if isinstance(error, (ConnectionError, ssl.SSLEOFError, http.client.RemoteDisconnected)):
-            return "closed the connection before it had answered."
+            return Message("{peer} closed the connection before it had answered.", peer=peer)
         if isinstance(error, OSError):
-            return f"cannot be reached: {error.strerror or type(error).__name__}."
-        return "answered with something that is not HTTP."
+            reason = error.strerror or type(error).__name__
+            return Message("{peer} cannot be reached: {reason}.", peer=peer, reason=reason)
+        return f"{peer} answered with something that is not HTTP."
 
 
 class _BoundedLine(ssl.SSLSocket):

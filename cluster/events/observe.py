@@ -100,7 +100,7 @@ def task(state: TaskState) -> Recorded:
     name = f"{state.type} {state.id}".strip()
     if state.end_time_s is None:
         return Recorded("task", "task-started", state.upid, Message("Task {task} started.", task=name), user=state.user)
-    code = "task-ended" if state.status == "OK" or state.status.startswith("WARNINGS") else "task-failed"
+    code = "task-failed" if state.failed else "task-ended"
     sentence = cut(Message("Task {task} ended: {status}", task=name, status=state.status))
     return Recorded("task", code, state.upid, sentence, user=state.user)
 

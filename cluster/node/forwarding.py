@@ -1,8 +1,6 @@
-"""Carries API calls to other nodes: only to members the cluster committed, only where they say they are, and only to
-the certificate they announced.
+"""Forwards API calls to other members, at their announced address and pinned to their announced certificate.
 
-A node that is known to be offline is refused at once; one that hangs holds up nobody, for every wait and every queue
-is bounded. What is asked is not looked into: the other node checks the caller's ticket itself.
+A call to an offline node fails at once, and every wait and queue is bounded. The other node checks the caller's ticket.
 """
 
 from __future__ import annotations
@@ -20,6 +18,7 @@ from typing import Any, TypeVar
 from cluster.control.node_requests import ForwardCall
 from cluster.control.pinned import Answer, Exchange
 from cluster.errors import Busy, FingerprintMismatch, InvalidInput, NotFound, PeerError
+from cluster.message import Message
 from cluster.model import ClusterState, NodeState
 from cluster.node.status.messages import Announcement
 
@@ -29,7 +28,7 @@ DEADLINE_S = 30.0
 ANSWER_BYTES_MAX = 3 << 20
 AT_ONCE_MAX = 24
 AT_ONCE_PER_NODE_MAX = 8
-HOPS_HEADER = "PVEDisableProxy"  # says that a call has been carried once
+HOPS_HEADER = "PVEDisableProxy"  # marks a call that was already forwarded
 
 METHODS = frozenset({"GET", "POST", "PUT", "DELETE"})
 FORWARDED_HEADERS = frozenset({"Cookie", "Authorization", "CSRFPreventionToken", "X-Quire-Messages"})
@@ -38,14 +37,12 @@ HEADER_VALUE = re.compile(r"[\x20-\x7e]{0,8000}")
 
 
 class Forwarding:
-    """`state` is the cluster as this node sees it, `announced` what a node said of itself."""
-
     def __init__(
         self, state: Callable[[], ClusterState | None], announced: Callable[[int], Announcement | None]
     ) -> None:
         self._state, self._announced = state, announced
         self._threads = ThreadPoolExecutor(AT_ONCE_MAX, "forward")
-        self._under_way: Counter[str] = Counter()
+        self._pending: Counter[str] = Counter()
 
     def locate(self, name: str) -> NodeState:
         """Raises NotFound."""
@@ -56,7 +53,6 @@ class Forwarding:
         return found
 
     def others(self, *, offline_too: bool = False) -> list[str]:
-        """The nodes that can be asked now."""
         state = self._state()
         nodes = state.nodes if state is not None else ()
         return [node.name for node in nodes if (node.online or offline_too) and not node.local]
@@ -64,35 +60,39 @@ class Forwarding:
     async def carry(
         self, request: ForwardCall, file: Path | None = None, deadline_s: float = DEADLINE_S
     ) -> dict[str, Any]:
-        """With `file` that is the body, which may be larger than memory."""
+        """`file` is a request body that may be larger than memory."""
         node = self.locate(request.node)
-        return await self.pinned(node, lambda said: self._carry(request, node, said, file, deadline_s))
+        return await self.pinned(node, lambda announcement: self._carry(request, node, announcement, file, deadline_s))
 
     async def pinned(self, node: NodeState, use: Callable[[Announcement], Awaitable[T]]) -> T:
-        """A node serves a new certificate a moment before the others hear of it. Nothing was sent to it then."""
-        said = self.reached(node)
+        """A node serves a new certificate just before its announcement arrives. A retry is safe: nothing was sent."""
+        announcement = self.reached(node)
         try:
-            return await use(said)
+            return await use(announcement)
         except FingerprintMismatch:
             for _ in range(ANNOUNCEMENT_LOOKS):
                 await asyncio.sleep(CONNECT_S / ANNOUNCEMENT_LOOKS)
-                if (anew := self.reached(node)).fingerprint != said.fingerprint:
-                    return await use(anew)
+                if (renewed := self.reached(node)).fingerprint != announcement.fingerprint:
+                    return await use(renewed)
             raise
 
     async def _carry(
-        self, request: ForwardCall, node: NodeState, said: Announcement, file: Path | None, deadline_s: float
+        self, request: ForwardCall, node: NodeState, announcement: Announcement, file: Path | None, deadline_s: float
     ) -> dict[str, Any]:
         exchange = Exchange(
-            said.address, said.port, said.fingerprint,
-            deadline_s=deadline_s, size_max=ANSWER_BYTES_MAX, connect_s=CONNECT_S,
-        )  # fmt: skip
+            announcement.address,
+            announcement.port,
+            announcement.fingerprint,
+            deadline_s=deadline_s,
+            size_max=ANSWER_BYTES_MAX,
+            connect_s=CONNECT_S,
+        )
         headers = _headers(request)
         if file is not None:
             headers |= {"Content-Type": request.content_type, "Content-Length": str(file.stat().st_size)}
-        if self._under_way[node.name] >= AT_ONCE_PER_NODE_MAX or self._under_way.total() >= AT_ONCE_MAX:
-            raise Busy(f"{self._under_way[node.name]} requests to node '{node.name}' wait for an answer already.")
-        self._under_way[node.name] += 1
+        if self._pending[node.name] >= AT_ONCE_PER_NODE_MAX or self._pending.total() >= AT_ONCE_MAX:
+            raise Busy(f"{self._pending[node.name]} requests to node '{node.name}' wait for an answer already.")
+        self._pending[node.name] += 1
         loop = asyncio.get_running_loop()
         path, body = f"/api2/{request.target}", request.body or None if file is None else file.open("rb")
         run = loop.run_in_executor(self._threads, exchange.run, request.http_method, path, headers, body)
@@ -112,27 +112,28 @@ class Forwarding:
         }
 
     def reached(self, node: NodeState) -> Announcement:
-        """Where another node is and what it shows. Raises PeerError when it is away."""
+        """Another node's address and certificate. Raises PeerError if it is offline."""
         if node.local:
             raise InvalidInput(f"'{node.name}' is this node: nothing is to be carried.")
-        said = self._announced(node.node_id)
+        announcement = self._announced(node.node_id)
+        if not node.online and node.since_s and announcement is not None:
+            raise PeerError(Message("node '{node}' is offline since {time}", node=node.name, time=_clock(node.since_s)))
         if not node.online:
-            since = f" since {_clock(node.since_s)}" if node.since_s and said is not None else ""
-            raise PeerError(f"node '{node.name}' is offline{since}")
-        if said is None or said.name != node.name:
-            raise PeerError(f"node '{node.name}' has not said yet where it is reached")
-        return said
+            raise PeerError(Message("node '{node}' is offline", node=node.name))
+        if announcement is None or announcement.name != node.name:
+            raise PeerError(Message("node '{node}' has not announced its address yet", node=node.name))
+        return announcement
 
     def _arrived(self, name: str, ended: asyncio.Future[Answer]) -> None:
         if not ended.cancelled():
-            ended.exception()  # looked at, for who asked may have left
-        self._under_way[name] -= 1
-        if not self._under_way[name]:
-            del self._under_way[name]
+            ended.exception()  # retrieved here, because the caller may be gone
+        self._pending[name] -= 1
+        if not self._pending[name]:
+            del self._pending[name]
 
 
 def _headers(request: ForwardCall) -> dict[str, str]:
-    """Raises InvalidInput for what no request of ours has."""
+    """Raises InvalidInput for a request that the site would never send."""
     credentials = {name: value.reveal() for name, value in request.credentials.items()}
     values = [*credentials.values(), request.content_type]
     if (

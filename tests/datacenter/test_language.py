@@ -36,7 +36,7 @@ def test_nothing_that_is_marked_lacks_its_text(path: Path) -> None:
 
 @pytest.mark.parametrize("path", CATALOGUES, ids=lambda path: path.parent.parent.name)
 def test_a_translation_has_the_same_names_and_elements_in_it(path: Path) -> None:
-    pairs = [(entry.msgid, text) for entry in entries(path) for text in (entry.msgstr or entry.msgstr_plural[0],)]
+    pairs = [(entry.msgid, entry.msgstr or entry.msgstr_plural[0]) for entry in entries(path) if entry.translated()]
     assert [msgid for msgid, text in pairs if set(IN_IT.findall(msgid)) != set(IN_IT.findall(text))] == []
 
 

@@ -82,7 +82,7 @@ async def test_an_offline_node_is_not_even_tried() -> None:
 
 async def test_a_node_that_has_said_nothing_or_calls_itself_otherwise_is_not_asked() -> None:
     for announcement in (None, said(1, certificate()[1], "gamma")):
-        with pytest.raises(PeerError, match="has not said yet"):
+        with pytest.raises(PeerError, match="has not announced its address"):
             await carrier(announcement).carry(to())
 
 
@@ -128,6 +128,6 @@ async def test_a_node_that_hangs_has_a_bounded_queue_and_leaving_callers_free_it
             task.cancel()
         await asyncio.gather(*waiting, return_exceptions=True)
     end_s = time.monotonic() + 10
-    while to_silent._under_way and time.monotonic() < end_s:  # noqa: ASYNC110 - the thread tells nobody
+    while to_silent._pending and time.monotonic() < end_s:  # noqa: ASYNC110 - the thread tells nobody
         await asyncio.sleep(0.02)
-    assert not to_silent._under_way
+    assert not to_silent._pending

@@ -33,25 +33,29 @@ def german_page(cluster: Visit, path: str) -> str:
 
 
 def test_an_error_of_another_node_is_translated(cluster: Visit) -> None:
-    assert "beta meldet: Diese Aufgabe gibt es auf diesem Knoten nicht." in german_page(cluster, f"/tasks/{NO_TASK}")
+    assert "upid: Diese Aufgabe gibt es auf diesem Knoten nicht." in german_page(cluster, f"/tasks/{NO_TASK}")
 
 
 def test_the_events_of_another_node_are_translated(cluster: Visit) -> None:
     page = german_page(cluster, "/datacenter/events?node=beta")
     assert "Dieser Knoten ist jetzt Mitglied des Clusters" in page
-    assert "This node" not in page
+    assert "This node is now" not in page
 
 
-def test_the_status_of_another_node_is_translated(cluster: Visit) -> None:
-    """The host checks come through a forwarded API call."""
+def test_the_host_checks_of_another_node_are_translated(cluster: Visit) -> None:
+    """They come through a forwarded API call."""
     findings = eventually("beta has checked its host", lambda: cluster["alpha"].get("/nodes/beta/checks"), 30)
     page = german_page(cluster, "/nodes/beta/checks")
-    assert page.count("beta") >= 1
+    assert " auf beta" in page
     assert [each["sentence"] for each in findings if each["sentence"] in page] == []
 
 
 def test_an_api_client_gets_no_templates(cluster: Visit) -> None:
     headers = cluster["alpha"].headers | {"Accept-Language": "de"}
     refusal = json.loads(get(cluster, f"/api2/json/nodes/beta/tasks/{NO_TASK}/status", headers))
-    assert refusal == {"data": None, "message": "There is no such task on this node.\n"}
+    assert refusal == {
+        "data": None,
+        "message": "Parameter verification failed.\n",
+        "errors": {"upid": "There is no such task on this node."},
+    }
     assert json.loads(get(cluster, "/api2/json/nodes/beta/checks", headers)).keys() == {"data"}

@@ -50,9 +50,8 @@ class Passing:
 
 
 class Alerting(NodeService):
-    """`state` is what pages see now; `news` is called when `current` has changed. `certificate_ends_s` is when the
-    served certificate does, in unix time. Each of `sources` is asked with every look what its service finds wrong: it
-    answers from memory, with kinds that are among `conditions.KINDS`."""
+    """`news` is called when `current` changes. `sources` return the conditions of other services, with kinds from
+    `conditions.KINDS`; they are called every second, and must not block."""
 
     def __init__(
         self,
@@ -68,27 +67,23 @@ class Alerting(NodeService):
     ) -> None:
         self._options, self._local_store, self._multicast, self._state = options, local_store, say, state
         self._certificate_ends_s, self._record_event, self._news = certificate_ends_s, record, news
-        self._unsaid: list[Mark] = []
-        self.dispatcher = Dispatcher(self._unsaid.append)
+        self._new_marks: list[Mark] = []
+        self.dispatcher = Dispatcher(self._new_marks.append)
         self._retries = Retries()
         self._facts = conditions.Facts(0.0)
         self._own: tuple[Condition, ...] = ()
-        self._said: dict[int, tuple[Condition, ...]] = {}
+        self._of_peers: dict[int, tuple[Condition, ...]] = {}
         self._passing: list[Passing] = []
         self._outage = QuorumOutage()
         self.sources = sources
         self.sending: set[asyncio.Task[None]] = set()
         self.current: tuple[AlertState, ...] = ()
-        board.subscribe(AlertsSaid, self._hear)
-        board.member_joined.connect(lambda: self._say(own=True, marks=tuple(self.dispatcher.marks.values())))
+        board.subscribe(AlertsSaid, self._received)
+        board.member_joined.connect(lambda: self._share(own=True, marks=tuple(self.dispatcher.marks.values())))
 
     @property
     def settings(self) -> settings.Settings:
-        return (
-            _settings_of(self._local_store.tree.read(settings.PATH))
-            if self._local_store.is_open
-            else settings.Settings()
-        )
+        return _settings_of(self._local_store.tree.read(settings.PATH) if self._local_store.is_open else None)
 
     @property
     def leads(self) -> bool:
@@ -111,7 +106,7 @@ class Alerting(NodeService):
             await asyncio.sleep(LOOK_EVERY_S)
 
     def task(self, state: TaskState) -> None:
-        if state.end_time_s is None or state.status == "OK" or state.status.startswith("WARNINGS"):
+        if not state.failed:
             return
         name = f"{state.type} {state.id}".strip()
         sentence = clipped(
@@ -131,14 +126,14 @@ class Alerting(NodeService):
         own = tuple(one for one in (*own, *(each.condition for each in self._passing)) if not current.is_off(one.kind))
         if own != self._own:
             self._own = own
-            self._say(own=True)
+            self._share(own=True)
         online = {node.node_id for node in state.nodes if node.online}
-        there = {one.key: one for node_id, said in self._said.items() if node_id in online for one in said}
-        there |= {one.key: one for one in own}
+        active = {one.key: one for node_id, shared in self._of_peers.items() if node_id in online for one in shared}
+        active |= {one.key: one for one in own}
         quiet = lambda one: self.settings.is_silenced(one, now_s)  # noqa: E731
-        there = folded(there, [node.name for node in state.nodes])
-        due = self.dispatcher.step(now_s, self.leads, there, quiet)
-        self._say_marks()
+        active = folded(active, [node.name for node in state.nodes])
+        due = self.dispatcher.step(now_s, self.leads, active, quiet)
+        self._share_marks()
         again = self._retries.due(now_s, self.dispatcher.marks)
         for work in (*map(self._send, grouped(due)), *map(self._send_again, again)):
             job = asyncio.get_running_loop().create_task(work)
@@ -174,21 +169,23 @@ class Alerting(NodeService):
 
     # --- the other nodes --------------------------------------------------------------------------------------------
 
-    def _say(self, own: bool = False, marks: tuple[Mark, ...] = ()) -> None:
+    def _share(self, own: bool = False, marks: tuple[Mark, ...] = ()) -> None:
         self._multicast(encode(AlertsSaid(self._own[:SHARED_MAX] if own else None, marks)))
 
-    def _say_marks(self) -> None:
+    def _share_marks(self) -> None:
         """Those that are new, in one message."""
-        if self._unsaid:
-            self._say(marks=tuple(self._unsaid))
-            self._unsaid.clear()
+        if self._new_marks:
+            self._share(marks=tuple(self._new_marks))
+            self._new_marks.clear()
 
-    def _hear(self, node_id: int, said: AlertsSaid) -> None:
+    def _received(self, node_id: int, shared: AlertsSaid) -> None:
         if node_id == self._local_store.replica.node_id:
             return
-        if said.conditions is not None:
-            self._said[node_id] = tuple(one for one in said.conditions[:SHARED_MAX] if one.kind in conditions.KINDS)
-        self.dispatcher.hear(said.marks)
+        if shared.conditions is not None:
+            self._of_peers[node_id] = tuple(
+                one for one in shared.conditions[:SHARED_MAX] if one.kind in conditions.KINDS
+            )
+        self.dispatcher.hear(shared.marks)
 
     # --- sending ----------------------------------------------------------------------------------------------------
 
@@ -199,7 +196,7 @@ class Alerting(NodeService):
         ended = [self.dispatcher.done(send, arrived, now_s) for send in notification.sends]
         if arrived and left:
             self._retries.add(Retry(notification, left), now_s)
-        self._say_marks()
+        self._share_marks()
         if any(ended) or left:
             where = Message("no notification targets")
             if targets:

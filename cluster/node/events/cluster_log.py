@@ -77,9 +77,8 @@ class ClusterLog:
             self.write(f"starting task {task.upid}", user=task.user, tag="task")
         elif task.end_time_s is not None:
             self._tasks.discard(task.upid)
-            fine = task.status == "OK" or task.status.startswith("WARNINGS")
             sentence = f"end task {task.upid} {task.status}"
-            self.write(sentence, user=task.user, tag="task", priority=NOTICE if fine else PROBLEM)
+            self.write(sentence, user=task.user, tag="task", priority=PROBLEM if task.failed else NOTICE)
 
     def share(self, node_id: int, before: frozenset[int], now: frozenset[int]) -> None:
         """Nodes have met. Of those that were together `before`, the lowest says what all of them know."""

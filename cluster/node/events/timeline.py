@@ -28,7 +28,7 @@ FORMS = ("", "csv", "json")
 
 
 class EventTimeline(NodeService):
-    """`name_of` a node id is its name, None when it is no member's."""
+    """`name_of` maps a node ID to its name, or to None if it is not a member."""
 
     def __init__(
         self,
@@ -42,7 +42,7 @@ class EventTimeline(NodeService):
     ) -> None:
         self._name, self._local_store, self._board, self._publisher = options.name, local_store, board, publisher
         self._name_of, self._corosync_key = name_of, corosync_key
-        self.recorder = Recorder(options.name, options.state_dir / "flight", time.time, monotonic_s, self._told)
+        self.recorder = Recorder(options.name, options.state_dir / "flight", time.time, monotonic_s, self._recorded)
         self.others = peer_events.PeerEvents(self._ask, time.time, monotonic_s)
         board.subscribe(Sampled, lambda node_id, sample: self._hear(node_id, sample.recorded))
 
@@ -68,7 +68,7 @@ class EventTimeline(NodeService):
     async def watch(self) -> None:
         await self.recorder.watch()
 
-    def _told(self, event: Recorded) -> None:
+    def _recorded(self, event: Recorded) -> None:
         self._publish(self._name, event.number)
 
     def _hear(self, node_id: int, number: int) -> None:

@@ -1,8 +1,4 @@
-"""The cluster as one value for pages and programs: configuration, membership, quorum, the board and the store, joined.
-
-Pure: everything is handed in. The nodelist of the committed corosync.conf says which nodes there are; the board says
-which are online; the engine's quorum notice says what votequorum counts.
-"""
+"""Builds the `ClusterState` from corosync.conf, the engine's view, the status board and the store. Pure."""
 
 from __future__ import annotations
 
@@ -10,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from cluster.corosync.conf import Document
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import ClusterState, Node, NodeState, Revision, StoreState, Trends
 from cluster.node.status.board import Board
 from cluster.replica.replica import Replica
@@ -19,7 +15,7 @@ from cluster.replica.views import View
 
 @dataclass(frozen=True, slots=True)
 class Self:
-    """This node as it knows itself. `is_listed` also where the nodelist has another name for it."""
+    """This node. `is_listed` is also true if the nodelist has it under another name."""
 
     name: str
     node_id: int
@@ -32,10 +28,16 @@ class Self:
 
 
 def cluster_state(
-    me: Self, engine: str, document: Document | None, view: View | None, board: Board, replica: Replica, problem: str,
+    me: Self,
+    engine: str,
+    document: Document | None,
+    view: View | None,
+    board: Board,
+    replica: Replica,
+    problem: str,
     trends: Callable[[str], Trends] = lambda name: Trends(),
-) -> ClusterState:  # fmt: skip
-    """What this node would show now. `document` is None on a stand-alone node."""
+) -> ClusterState:
+    """`document` is None on a standalone node."""
     nodes = _nodes(me, document)
     return ClusterState(
         local_node=me.name,
@@ -52,7 +54,7 @@ def cluster_state(
 
 
 def _nodes(me: Self, document: Document | None) -> tuple[Node, ...]:
-    """The nodelist, with this node by its own name; without a vote when the cluster has taken it out."""
+    """The nodelist, with this node under its own name, and without a vote if it was removed."""
     if document is None:
         return (Node(me.name, me.node_id, 1),)
     listed = document.nodes()
@@ -64,8 +66,7 @@ def _nodes(me: Self, document: Document | None) -> tuple[Node, ...]:
 
 
 def misnamed(me: Self, document: Document | None, board: Board, renamed: Callable[[str], bool]) -> str:
-    """A sentence where a node that is here calls itself otherwise than the nodelist does. `renamed` tells of a name
-    whether its node was given it and is about to take it."""
+    """The problem, if an online node's name differs from the nodelist. `renamed` excuses a rename in progress."""
     called = {me.node_id: me.name} if me.is_listed else {}
     for node in document.nodes() if document is not None else ():
         card = board.card(node.node_id)
@@ -74,32 +75,32 @@ def misnamed(me: Self, document: Document | None, board: Board, renamed: Callabl
         name = called.get(node.node_id, node.name)
         if name != node.name and not renamed(node.name):
             return Message(
-                "corosync.conf lists {name} under a different name, {name2}. Correct the name in the file.",
+                "corosync.conf lists {name} under a different name, {listed}. Correct the name in the file.",
                 name=name,
-                name2=node.name,
+                listed=node.name,
             )
     return ""
 
 
 def _node_state(node: Node, me: Self, board: Board, trends: Trends, replica: Replica) -> NodeState:
     card = board.card(node.node_id)
-    said = card.announcement
+    announced = card.announcement
     local = node.name == me.name
     return NodeState(
         name=node.name,
         node_id=node.node_id,
         votes=node.votes,
         links=node.links,
-        address=me.address if local else (said.address if said else ""),
+        address=me.address if local else (announced.address if announced else ""),
         local=local,
         online=True if local else (card.online if card.since_s is not None else None),
         since_s=card.since_s,
-        fingerprint=me.fingerprint if local else (said.fingerprint if said else ""),
+        fingerprint=me.fingerprint if local else (announced.fingerprint if announced else ""),
         sample=card.sample,
         link_states=card.link_states,
         totem=card.totem,
-        version=me.version if local else (said.version if said else ""),
-        certificate_ends_s=me.certificate_ends_s if local else (said.certificate_ends_s if said else None),
+        version=me.version if local else (announced.version if announced else ""),
+        certificate_ends_s=me.certificate_ends_s if local else (announced.certificate_ends_s if announced else None),
         clock_apart_s=0 if local else card.clock_apart_s,
         trends=trends,
         storages=card.storages,
@@ -113,24 +114,18 @@ def _node_state(node: Node, me: Self, board: Board, trends: Trends, replica: Rep
 
 
 def store_state(replica: Replica, document: Document | None, board: Board, trouble: str = "") -> StoreState:
-    """Writable or not, and why in one sentence, with the nodes that are missing by name."""
+    """The reason for a read-only store names the missing nodes."""
     point = replica.machine.log.commit
     reason = "" if replica.writable else replica.reason
     if reason and document is not None and replica.needed_votes > replica.present_votes:
         missing = [node for node in document.nodes() if node.node_id not in replica.members]
-        if missing:
-            reason = f"{reason} Missing: {', '.join(node.name for node in missing)}."
-        troubled = [(node.name, board.card(node.node_id).trouble) for node in missing]
-        reason = " ".join(
-            [
-                reason,
-                *(
-                    Message("{name} reports: {trouble}", name=name, trouble=trouble)
-                    for name, trouble in troubled
-                    if trouble
-                ),
-            ]
-        )
+        names = ", ".join(node.name for node in missing)
+        reports = [
+            Message("{name} reports: {trouble}", name=node.name, trouble=reported)
+            for node in missing
+            if (reported := board.card(node.node_id).trouble)
+        ]
+        reason = joined([reason, Message("Missing: {names}.", names=names) if missing else "", *reports])
     late = {one.node_id for one in replica.behind}
     lagging = tuple(node.name for node in document.nodes() if node.node_id in late) if document is not None else ()
     return StoreState(replica.writable, reason, Revision(point.epoch, point.index), point.hash.hex(), trouble, lagging)
