@@ -151,10 +151,6 @@ def checked_address(text: str) -> str:
 def place(address: str, port: int) -> str:
     """How messages name the other node."""
     return Message("The node at {address}", address=f"[{address}]:{port}" if ":" in address else f"{address}:{port}")
-        f"The node at [{address}]:{port}"
-        if ":" in address
-        else Message("The node at {address}", address=f"{address}:{port}")
-    )
 
 
 def _is_literal(text: str) -> bool:
