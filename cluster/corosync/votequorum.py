@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from cluster.corosync.library import DISPATCH_ONE_NONBLOCKING, TRACK_CHANGES, ffi, library
 from cluster.corosync.status import TRY_AGAIN, check
 from cluster.errors import CorosyncError
-from cluster.message import Message
 from cluster.model import Quorum
 
 LOCAL = 0  # asks for the node one is on
@@ -22,7 +21,7 @@ _QUORATE = 2
 # In the order and the words of corosync-quorumtool.
 FLAGS = {
     1: "2Node",
-    2: Message("Quorate"),
+    2: "Quorate",
     4: "WaitForAll",
     8: "LastManStanding",
     16: "AutoTieBreaker",

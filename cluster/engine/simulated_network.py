@@ -17,8 +17,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.engine.simulated_node import SimulatedNode
-from cluster.engine.simulated_ring import Ring, RingStarted, groups_of, hear, recover, whole
+from cluster.engine.simulated_node import Ring, RingStarted, SimulatedNode, groups_of, hear, recover, whole
 from cluster.health.what_if.quorum import Options
 from cluster.model import RingId
 

@@ -1,14 +1,14 @@
-"""One node of a simulated cluster, as its group communication sees it: a place in a ring, groups, a queue, a process.
+"""The nodes of a simulated cluster and the rings that they form. `simulated_network.py` decides all timing.
 
-Delivers what its ring says in the ring's order and keeps no clock: when things arrive is decided by
-`simulated_network.py`. The process on the node is whoever gave `on_event`; it can die while the node stays.
+A node delivers its ring's items in order to its process (`on_event`), which can die while the node stays up.
 """
 
 from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from dataclasses import dataclass
+from typing import Protocol
 
 from cluster.engine.base import (
     MESSAGE_SIZE_MAX,
@@ -19,43 +19,116 @@ from cluster.engine.base import (
     GroupChanged,
     QuorumChanged,
 )
-from cluster.engine.simulated_ring import Item, Joined, Left, Ring, RingStarted
 from cluster.errors import Busy, InvalidInput, Unavailable
 from cluster.health.what_if import quorum
-from cluster.model import Member
+from cluster.model import Member, RingId
 
-if TYPE_CHECKING:
-    from cluster.engine.simulated_network import SimulatedNetwork
+
+@dataclass(frozen=True, slots=True)
+class Joined:
+    group: str
+    member: Member
+
+
+@dataclass(frozen=True, slots=True)
+class Left:
+    group: str
+    member: Member
+
+
+@dataclass(frozen=True, slots=True)
+class RingStarted:
+    """The first item of every ring: who is in which group as it begins."""
+
+    groups: dict[str, tuple[Member, ...]]
+
+
+Item = Delivered | Joined | Left | RingStarted
+
+
+class Ring:
+    """One agreed membership of nodes and the one order of what happens in it.
+
+    `log[k - base]` is item k and the node id it came from. While `stalled_at_ms` is set the token is about to be, or
+    is, lost: after that moment nobody adds to the order, and before it only those who hear the node that has it.
+    """
+
+    __slots__ = ("base", "id", "log", "members", "stalled_at_ms", "token_at")
+
+    def __init__(self, ring_id: RingId, members: list[SimulatedNode], started: RingStarted) -> None:
+        self.id = ring_id
+        self.members = members
+        self.log: list[tuple[int, Item]] = [(ring_id.representative, started)]
+        self.base = 0
+        self.stalled_at_ms: float | None = None
+        self.token_at: SimulatedNode | None = None
+
+    @property
+    def length(self) -> int:
+        return self.base + len(self.log)
+
+    def forget_delivered(self) -> None:
+        """Drop what every node still in this ring has delivered, so that a long ring does not grow without bound."""
+        lowest = min((node.delivered for node in self.members if node.ring is self), default=self.length)
+        del self.log[: lowest - self.base]
+        self.base = lowest
+
+
+def hear(one: SimulatedNode, other: SimulatedNode) -> bool:
+    return one.up and other.up and one.side == other.side
+
+
+def whole(ring: Ring) -> bool:
+    """All its members are in it still and hear each other."""
+    side = ring.members[0].side
+    return all(node.ring is ring and node.up and node.side == side for node in ring.members)
+
+
+def groups_of(members: list[SimulatedNode]) -> dict[str, tuple[Member, ...]]:
+    groups: dict[str, list[Member]] = {}
+    for node in members:
+        for group in node.joined:
+            groups.setdefault(group, []).append(node.member)
+    return {group: tuple(sorted(listed)) for group, listed in sorted(groups.items())}
+
+
+def recover(ring: Ring, together: list[SimulatedNode]) -> None:
+    """Nodes that leave a ring together deliver the same of it: all that any of them has, up to the first hole, and
+    behind it only what they sent themselves."""
+    senders = {node.node_id for node in together}
+    accepted: list[int] = []
+    hole = False
+    for k in range(min(node.delivered for node in together), ring.length):
+        origin = ring.log[k - ring.base][0]
+        if k == 0 or origin in senders:
+            accepted.append(k)
+        elif not any(node.holds(k) for node in together):
+            hole = True
+        elif not hole:
+            accepted.append(k)
+    for node in together:
+        for k in [k for k in accepted if k >= node.delivered]:
+            if node.ring is not ring:
+                break
+            node.delivered = k
+            node.deliver(ring.log[k - ring.base][1])
+
+
+class Network(Protocol):
+    votes: dict[int, int]
+    options: quorum.Options
+
+    def boot(self, node_id: int) -> None: ...
+
+    def visit_soon(self, node: SimulatedNode) -> None: ...
+
+    def tell_quorum_later(self, node: SimulatedNode) -> None: ...
 
 
 class SimulatedNode:
     """Methods are called by whoever plays the process, at once and in any order; events come when the clock moves."""
 
-    __slots__ = (
-        "_backlog",
-        "_network",
-        "_on_event",
-        "_paused",
-        "_pid",
-        "_wanted",
-        "delivered",
-        "delay_ms",
-        "got",
-        "groups",
-        "joined",
-        "member",
-        "node_id",
-        "queue",
-        "ring",
-        "ring_sequence",
-        "side",
-        "up",
-        "visited_soon",
-        "votes",
-        "waiting_for_all",
-    )
-
-    def __init__(self, network: SimulatedNetwork, node_id: int) -> None:
+    def __init__(self, network: Network, node_id: int) -> None:
         self._network = network
         self.node_id = node_id
         self.up = True

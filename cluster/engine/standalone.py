@@ -11,7 +11,6 @@ import os
 from collections.abc import Callable, Collection
 
 from cluster.engine.base import Delivered, EngineEvent, EngineStatus, GroupChanged, Measured, QuorumChanged, Running
-from cluster.message import Message
 from cluster.model import Member, Quorum, RingId
 
 RING = RingId(1, 0)
@@ -60,7 +59,7 @@ class StandaloneEngine:
         return Measured()
 
     def _quorum(self) -> Quorum:
-        return Quorum(True, 1, 1, 1, 1, (Message("Quorate"),))
+        return Quorum(True, 1, 1, 1, 1, ("Quorate",))
 
     def _tell(self, event: EngineEvent) -> None:
         """Later, in order: a sender never hears itself before its own call has returned."""

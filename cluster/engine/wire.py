@@ -24,7 +24,6 @@ from pathlib import Path
 from cluster.engine import wire_frames as frames
 from cluster.engine.wire_server import Line, Wire
 from cluster.errors import Unavailable
-from cluster.message import Message
 
 
 def serve(path: Path) -> int:
@@ -122,7 +121,7 @@ def main(arguments: list[str]) -> int:
     wish = parser.add_mutually_exclusive_group()
     wish.add_argument("--split", metavar="SIDES", help="node ids of each side, as in 1/2,3")
     wish.add_argument("--heal", action="store_true", help="undo the split")
-    wish.add_argument("--drop", metavar="ID", type=int, help=Message("hang up on this node"))
+    wish.add_argument("--drop", metavar="ID", type=int, help="disconnect this node")
     wish.add_argument("--end", action="store_true", help="end the wire")
     asked = parser.parse_args(arguments)
     path = asked.path.absolute()

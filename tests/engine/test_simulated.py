@@ -11,7 +11,7 @@ import pytest
 
 from cluster.engine.base import Delivered, EngineEvent, EngineLost, GroupChanged, QuorumChanged
 from cluster.engine.simulated import SimulatedEngine, SimulatedNetwork, Timing
-from cluster.engine.simulated_ring import recover
+from cluster.engine.simulated_node import recover
 from cluster.errors import Busy, Unavailable
 from cluster.health.what_if.quorum import Options
 from tests.engine import contract

@@ -9,20 +9,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from cluster.corosync import conf
 from cluster.errors import Forbidden, InvalidInput, QuireError
 from cluster.message import Message, joined
+from cluster.node.engine.backend import Backend
 from cluster.node.engine.configuration import members_of
+from cluster.node.store.local_store import LocalStore
 from cluster.replica.entry import clean
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Expect, Remove, Rename, Write, digest_of
 from cluster.replica.tree import AnyOperation, Tree
-
-if TYPE_CHECKING:
-    from cluster.node.engine.backend import Backend
-    from cluster.node.store.local_store import LocalStore
 
 
 @dataclass(frozen=True, slots=True)
