@@ -23,7 +23,9 @@ FILE_BYTES = 1678  # 10,000 files are 16 MiB
 WRITERS = 16
 GOAL_FILES, START_S_MAX, MEMORY_MIB_MAX = 10_000, 2.0, 112.0
 START, MEMORY = "start until pages answer", "memory of the largest node, pages included"
-REST_S = 4.0
+CPU, CPU_GROWTH_MAX = "processor for that", 1.1  # per file, from the smallest size to the largest
+IDLE, IDLE_PERCENT_MAX = "a daemon at rest", 2.0
+REST_S = 30.0  # long enough to include the periodic loops
 
 Figures = dict[str, tuple[float, str]]
 
@@ -39,9 +41,12 @@ def grow(on: Nodes, sizes: Sequence[int], starts: int) -> list[Line]:
             lines.setdefault(name, []).append(line)
             if files == GOAL_FILES and (limit := {START: START_S_MAX, MEMORY: MEMORY_MIB_MAX}.get(name)):
                 line.verdicts.append(at_most(f"{limit:g} {unit}", value, limit, 1))
-    for first, *_, last in lines.values():
-        if first.value and last.value:
-            last.verdicts.append(at_most(f"that of {sizes[0]}", last.value, first.value, sizes[-1] / sizes[0]))
+    for name, (first, *_, last) in lines.items():
+        if name == IDLE:
+            last.verdicts.append(at_most(f"{IDLE_PERCENT_MAX:g} %", last.value or 0.0, IDLE_PERCENT_MAX, 1))
+        elif first.value and last.value:
+            times = sizes[-1] / sizes[0] * (CPU_GROWTH_MAX if name == CPU else 1)
+            last.verdicts.append(at_most(f"that of {sizes[0]}", last.value, first.value, times))
     return [line for of_one_kind in lines.values() for line in of_one_kind]
 
 
@@ -63,12 +68,12 @@ def at_size(on: Nodes, files: int, starts: int) -> Figures:
     at_rest = (on.ticks() - before)["daemon"] * TICK_MS / 1000 / REST_S / len(NAMES)
     return {
         "all written, two nodes up": (written.told["wall_s"], "s"),
-        "processor for that": (written.total_ms * written.told["n"] / 1000, "s"),
+        CPU: (written.total_ms * written.told["n"] / 1000, "s"),
         "caught up with that": (caught_up_s, "s"),
         START: (median(answered for answered, _ in started), "s"),
         "start until signed in": (median(signed_in for _, signed_in in started), "s"),
         "first listing of half of them": (listed_ms, "ms"),
-        "a daemon at rest": (100 * at_rest, "% of a core"),
+        IDLE: (100 * at_rest, "% of a core"),
         MEMORY: (max(pss_mib(node.pid) for node in on.visit.nodes.values()), "MiB"),
         "memory of the node that has just started": (pss_mib(last.pid), "MiB"),
     }
