@@ -35,6 +35,8 @@ class Text:
 
 def read_text(data: bytes, code_page: str = "") -> Text:
     """Never fails. With `code_page` a byte that is not UTF-8 is a letter of that one, where it has one."""
+    if data.isascii() and b"\r" not in data and b"\0" not in data:  # nearly every file, and many times faster
+        return Text(data.decode())
     encoding = _encoding(data)
     mark = next((mark for mark, name in _MARKS if name == encoding and data.startswith(mark)), b"")
     body = data[len(mark) :]
