@@ -1,5 +1,5 @@
-# Rules for Prometheus about what /metrics of each node tells; docs/tasks/metrics.md says how they are used. An expression
-# keeps the label `cluster` that a scrape configuration gives, so that one Prometheus can watch several clusters.
+# Prometheus alerting rules for Quire. See docs/tasks/metrics.md for the setup.
+# Every expression keeps the `cluster` label from the scrape config, so one Prometheus can monitor several clusters.
 # Tested by tests/datacenter/alerts_test.yml.
 groups:
   - name: quire-quorum
@@ -9,25 +9,25 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no quorum: its configuration is read-only."
+          summary: "{{ $labels.instance }} has lost quorum. Its configuration is read-only."
       - alert: QuireQuorumAtRisk
         expr: max by (cluster) (quire_votes == quire_votes_needed < quire_votes_expected)
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Only {{ $value }} votes are left, as many as quorum takes: the next node that fails stops the cluster."
+          summary: "Only {{ $value }} votes are left. The cluster will lose quorum if another node fails."
       - alert: QuireNodeOffline
         expr: max by (cluster, node) (quire_node_online) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "No other node sees {{ $labels.node }}."
+          summary: "Node {{ $labels.node }} is offline."
       - alert: QuireNodeNotScraped
         expr: up{job="quire"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} tells no metrics: Prometheus's page of targets says why."
+          summary: "{{ $labels.instance }} cannot be scraped. See the Targets page in Prometheus."
 
   - name: quire-links
     rules:
@@ -38,26 +38,26 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Link {{ $labels.link }} from {{ $labels.instance }} to {{ $labels.peer }} is down; another one carries on."
+          summary: "Link {{ $labels.link }} from {{ $labels.instance }} to {{ $labels.peer }} is down. Another link is still up."
       - alert: QuireLinkUnsteady
         expr: increase(quire_link_flaps_total[15m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: "Link {{ $labels.link }} from {{ $labels.instance }} to {{ $labels.peer }} goes down again and again."
+          summary: "Link {{ $labels.link }} from {{ $labels.instance }} to {{ $labels.peer }} is flapping."
       - alert: QuireLinkSlow
         expr: quire_link_latency_seconds > 0.01
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: >-
-            A round trip on link {{ $labels.link }} from {{ $labels.instance }} to {{ $labels.peer }} takes
-            {{ $value | humanizeDuration }}; each change of the configuration waits for it.
+            High latency on link {{ $labels.link }} from {{ $labels.instance }} to {{ $labels.peer }}
+            ({{ $value | humanizeDuration }}) slows down configuration changes.
       - alert: QuireClockApart
         expr: quantile by (cluster, node) (0.5, abs(quire_node_clock_offset_seconds)) >= 10
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.node }} is {{ $value }} s away from the others': sign-ins and logs suffer."
+          summary: "The clock of {{ $labels.node }} is off by {{ $value }} s. Check its time synchronization."
 
   - name: quire-store
     rules:
@@ -66,24 +66,24 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has quorum and cannot change its configuration: its pages say why."
+          summary: "{{ $labels.instance }} has quorum but is read-only. Its web UI shows the reason."
       - alert: QuireStoreLagging
         expr: max by (cluster) (quire_store_lagging_nodes) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Nodes that do not keep up with what the others write: {{ $value }}. The page of the cluster names them."
+          summary: "Nodes lagging behind on configuration changes: {{ $value }}. See Datacenter → Cluster."
       - alert: QuireStoreDamaged
         expr: quire_store_scrub_findings > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} read its copy of the configuration again and found {{ $value }} faults."
+          summary: "The configuration store on {{ $labels.instance }} is damaged (scrub errors: {{ $value }})."
       - alert: QuireStoreAlmostFull
         expr: quire_store_size_bytes / quire_store_size_limit_bytes > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The configuration fills {{ $value | humanizePercentage }} of what it may hold."
+          summary: "The configuration store is {{ $value | humanizePercentage }} full."
 
   - name: quire-upkeep
     rules:
@@ -92,33 +92,33 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.node }} ends in {{ $value | humanizeDuration }}."
+          summary: "The certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
       - alert: QuireTaskFailed
         expr: increase(quire_tasks_total{outcome="failed"}[10m]) > 0
         labels: {severity: info}
         annotations:
-          summary: "A task failed on {{ $labels.instance }}; Datacenter → Tasks has its log."
+          summary: "A task failed on {{ $labels.instance }}. See its log under Datacenter → Tasks."
       - alert: QuireStorageUnreachable
         expr: quire_storage_up == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not reach the storage {{ $labels.storage }}."
+          summary: "Storage {{ $labels.storage }} is unavailable on {{ $labels.instance }}."
       - alert: QuireStorageAlmostFull
         expr: quire_storage_used_bytes / quire_storage_size_bytes > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The storage {{ $labels.storage }} of {{ $labels.instance }} is full to {{ $value | humanizePercentage }}."
+          summary: "Storage {{ $labels.storage }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full."
       - alert: QuireVersionsDiffer
         expr: count by (cluster) (count by (cluster, version) (quire_node_info)) > 1
         for: 1d
         labels: {severity: info}
         annotations:
-          summary: "The nodes run {{ $value }} versions of Quire: an upgrade was begun and not finished."
-      - alert: QuireAlert  # what only the node itself can judge
+          summary: "The nodes run {{ $value }} different versions of Quire. Finish the upgrade."
+      - alert: QuireAlert  # conditions that only the node can evaluate
         expr: quire_alerts{kind=~"disk|configuration|witness-gone"} > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} raises the alert {{ $labels.kind }}; Datacenter → Alerts has its sentence."
+          summary: "{{ $labels.instance }} has an active {{ $labels.kind }} alert. See Datacenter → Alerts."

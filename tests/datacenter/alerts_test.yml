@@ -24,18 +24,18 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: critical, cluster: office, node: gamma}
-            exp_annotations: {summary: "No other node sees gamma."}
+            exp_annotations: {summary: "Node gamma is offline."}
       - alertname: QuireQuorumAtRisk
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: warning, cluster: office}
             exp_annotations:
-              summary: "Only 2 votes are left, as many as quorum takes: the next node that fails stops the cluster."
+              summary: "Only 2 votes are left. The cluster will lose quorum if another node fails."
       - alertname: QuireNodeNotScraped
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, job: quire, cluster: office, instance: gamma}
-            exp_annotations: {summary: "gamma tells no metrics: Prometheus's page of targets says why."}
+            exp_annotations: {summary: "gamma cannot be scraped. See the Targets page in Prometheus."}
       - {alertname: QuireQuorumLost, eval_time: 10m}
       - {alertname: QuireLinkDown, eval_time: 10m}  # the node is gone, which says it all
 
@@ -53,7 +53,7 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {severity: critical, cluster: office, instance: alpha}
-            exp_annotations: {summary: "alpha has no quorum: its configuration is read-only."}
+            exp_annotations: {summary: "alpha has lost quorum. Its configuration is read-only."}
       - {alertname: QuireStoreReadOnly, eval_time: 5m}  # as every node without quorum
       - {alertname: QuireNodeOffline, eval_time: 5m}  # beta sees itself
 
@@ -93,18 +93,18 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {severity: warning, instance: alpha, link: "1", peer: beta}
-            exp_annotations: {summary: "Link 1 from alpha to beta is down; another one carries on."}
+            exp_annotations: {summary: "Link 1 from alpha to beta is down. Another link is still up."}
       - alertname: QuireLinkUnsteady
         eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, instance: alpha, link: "0", peer: beta}
-            exp_annotations: {summary: "Link 0 from alpha to beta goes down again and again."}
+            exp_annotations: {summary: "Link 0 from alpha to beta is flapping."}
       - alertname: QuireLinkSlow
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, instance: alpha, link: "0", peer: beta}
             exp_annotations:
-              summary: "A round trip on link 0 from alpha to beta takes 50ms; each change of the configuration waits for it."
+              summary: "High latency on link 0 from alpha to beta (50ms) slows down configuration changes."
 
   - name: the clock of one node, which sees all the others' as wrong
     interval: 30s
@@ -123,7 +123,7 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: warning, node: gamma}
-            exp_annotations: {summary: "The clock of gamma is 60 s away from the others': sign-ins and logs suffer."}
+            exp_annotations: {summary: "The clock of gamma is off by 60 s. Check its time synchronization."}
 
   - name: the store
     interval: 30s
@@ -140,23 +140,23 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: {severity: critical, instance: alpha}
-            exp_annotations: {summary: "alpha has quorum and cannot change its configuration: its pages say why."}
+            exp_annotations: {summary: "alpha has quorum but is read-only. Its web UI shows the reason."}
       - alertname: QuireStoreLagging
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "Nodes that do not keep up with what the others write: 1. The page of the cluster names them."
+              summary: "Nodes lagging behind on configuration changes: 1. See Datacenter → Cluster."
       - alertname: QuireStoreDamaged
         eval_time: 1m
         exp_alerts:
           - exp_labels: {severity: critical, instance: beta}
-            exp_annotations: {summary: "beta read its copy of the configuration again and found 2 faults."}
+            exp_annotations: {summary: "The configuration store on beta is damaged (scrub errors: 2)."}
       - alertname: QuireStoreAlmostFull
         eval_time: 8m
         exp_alerts:
           - exp_labels: {severity: warning, instance: alpha}
-            exp_annotations: {summary: "The configuration fills 90% of what it may hold."}
+            exp_annotations: {summary: "The configuration store is 90% full."}
 
   - name: upkeep
     interval: 1m
@@ -176,31 +176,31 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, node: beta}
-            exp_annotations: {summary: "The certificate of beta ends in 9d 23h 50m 0s."}
+            exp_annotations: {summary: "The certificate of beta expires in 9d 23h 50m 0s."}
       - alertname: QuireTaskFailed
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: info, instance: alpha, outcome: failed}
-            exp_annotations: {summary: "A task failed on alpha; Datacenter → Tasks has its log."}
+            exp_annotations: {summary: "A task failed on alpha. See its log under Datacenter → Tasks."}
       - {alertname: QuireTaskFailed, eval_time: 30m}
       - alertname: QuireStorageUnreachable
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, instance: alpha, storage: nfs}
-            exp_annotations: {summary: "alpha does not reach the storage nfs."}
+            exp_annotations: {summary: "Storage nfs is unavailable on alpha."}
       - alertname: QuireStorageAlmostFull
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, instance: alpha, storage: local}
-            exp_annotations: {summary: "The storage local of alpha is full to 95%."}
+            exp_annotations: {summary: "Storage local on alpha is 95% full."}
       - {alertname: QuireVersionsDiffer, eval_time: 2h}  # an upgrade takes its time
       - alertname: QuireVersionsDiffer
         eval_time: 1d1h
         exp_alerts:
           - exp_labels: {severity: info}
-            exp_annotations: {summary: "The nodes run 2 versions of Quire: an upgrade was begun and not finished."}
+            exp_annotations: {summary: "The nodes run 2 different versions of Quire. Finish the upgrade."}
       - alertname: QuireAlert
         eval_time: 2m
         exp_alerts:
           - exp_labels: {severity: warning, instance: alpha, kind: witness-gone}
-            exp_annotations: {summary: "alpha raises the alert witness-gone; Datacenter → Alerts has its sentence."}
+            exp_annotations: {summary: "alpha has an active witness-gone alert. See Datacenter → Alerts."}
