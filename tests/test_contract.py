@@ -1,8 +1,6 @@
-"""Every promise of docs/internals/contract.md is a check by name: the tests that try it exist, and every promise has
-some.
+"""Maps each guarantee in docs/internals/contract.md to its tests, and checks that those tests exist.
 
-Only names are looked at here; what they try is written where they are. A scenario on real nodes stands beside the pure
-test of the same promise where there is one.
+Where possible, a guarantee has both a test of the pure logic and a scenario on real nodes.
 """
 
 from __future__ import annotations
@@ -124,25 +122,25 @@ def functions(path: Path) -> frozenset[str]:
 
 
 @pytest.mark.parametrize("clause", CHECKS)
-def test_the_checks_of_a_promise_exist(clause: str) -> None:
+def test_the_checks_of_a_guarantee_exist(clause: str) -> None:
     for check in CHECKS[clause]:
         name, _, function = check.partition("::")
         assert (TESTS / name).is_file(), f"{clause}: there is no tests/{name} any more"
         assert function in functions(TESTS / name), f"{clause}: tests/{name} has no {function} any more"
 
 
-def test_every_promise_has_checks_and_every_check_a_promise() -> None:
+def test_the_contract_and_the_checks_list_the_same_guarantees() -> None:
     text = CONTRACT.read_text(encoding="utf-8")
     assert re.findall(r"^## (C\d+) ", text, re.MULTILINE) == list(CHECKS) == [f"C{number}" for number in range(1, 15)]
 
 
-def test_every_promise_says_how_it_is_kept_and_what_it_does_not_say() -> None:
+def test_every_guarantee_states_its_implementation_and_its_limits() -> None:
     for section in CONTRACT.read_text(encoding="utf-8").split("\n## ")[1:]:
-        for word in ("**Promise.**", "**Kept by**", "**Not promised.**"):
+        for word in ("**Guarantee.**", "**Implementation.**", "**Not covered.**"):
             assert section.count(word) == 1, f"{section.partition(' ')[0]} lacks {word}"
 
 
-def test_what_the_contract_points_to_is_there() -> None:
+def test_the_links_of_the_contract_resolve() -> None:
     for target in re.findall(r"\]\(([^)#]+)\)", CONTRACT.read_text(encoding="utf-8")):
         assert (CONTRACT.parent / target).is_file(), (
             f"docs/internals/contract.md points to {target}, which is not there"
