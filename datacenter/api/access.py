@@ -1,4 +1,4 @@
-"""/access/ticket: signing in. Users are `users.py`, realms `realms.py`, rights `rights.py`."""
+"""/access/ticket: sign-in."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""/nodes/{node}/bridges: a bridge for machines, made at once and on trial. Proxmox VE has no such calls."""
+"""/nodes/{node}/bridges: bridges that are applied at once and then confirmed. Specific to Quire."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a firewall does: its log, and Quire's own `status`, `trials`, `reach` and `try`."""
+"""The firewall's log, and Quire's own `status`, `trials`, `reach` and `try` endpoints."""
 
 from __future__ import annotations
 
@@ -58,11 +58,11 @@ async def trials(call: Call, _asked: Any) -> list[requests.PendingChange]:
     return await gateway.call(requests.FirewallTrials(call.user))
 
 
-async def keep(call: Call, asked: Any) -> None:
+async def confirm(call: Call, asked: Any) -> None:
     await gateway.call(requests.EndFirewallTrial(asked.place or "/", True, call.user))
 
 
-async def take_back(call: Call, asked: Any) -> None:
+async def revert(call: Call, asked: Any) -> None:
     await gateway.call(requests.EndFirewallTrial(asked.place or "/", False, call.user))
 
 
@@ -93,10 +93,10 @@ ENDPOINTS = (
         list[OpenRow], SIGNED_IN,
     ),
     endpoint(
-        CLUSTER, "POST", "/trials", "Confirm a pending firewall change.", keep, {"place": ObjectPath}, None, CHANGE,
+        CLUSTER, "POST", "/trials", "Confirm a pending firewall change.", confirm, {"place": ObjectPath}, None, CHANGE,
     ),
     endpoint(
-        CLUSTER, "DELETE", "/trials", "Revert a pending firewall change immediately.", take_back, {"place": ObjectPath},
+        CLUSTER, "DELETE", "/trials", "Revert a pending firewall change immediately.", revert, {"place": ObjectPath},
         None, CHANGE,
     ),
     Endpoint(

@@ -1,4 +1,4 @@
-"""/nodes/{node}/…: what a node's host tells of itself. Asked of that node's daemon, which reads it from the host."""
+"""/nodes/{node}/…: a host's time, DNS, services, packages, journal, certificates and config."""
 
 from __future__ import annotations
 

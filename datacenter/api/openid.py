@@ -1,4 +1,4 @@
-"""/access/openid: signing in with a provider's word. A browser is sent to the address, and comes back with a code."""
+"""/access/openid: sign-in with OpenID Connect."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""/access/domains: the realms one can sign in to. The list is for everybody, as it stands on the sign-in page."""
+"""/access/domains: authentication realms. The list is public, because the sign-in page shows it."""
 
 from __future__ import annotations
 

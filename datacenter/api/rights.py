@@ -1,4 +1,4 @@
-"""/access/groups, /access/roles, /access/acl and /access/permissions: who may what, and in what words."""
+"""/access/groups, /access/roles, /access/acl and /access/permissions."""
 
 from __future__ import annotations
 

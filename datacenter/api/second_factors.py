@@ -1,4 +1,4 @@
-"""/access/tfa: second factors. A secret is in the answer that makes it, and nowhere else."""
+"""/access/tfa: two-factor authentication."""
 
 from __future__ import annotations
 

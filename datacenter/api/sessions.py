@@ -1,4 +1,4 @@
-"""/access/sessions: who is signed in from where, and ending it. Quire's own; other clients do not know it."""
+"""/access/sessions: list and end sessions. Specific to Quire."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""/access/users/{userid}/token: API tokens. A value is in the answer that makes it, and nowhere else."""
+"""/access/users/{userid}/token: API tokens."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""/access/users and /access/password. Who may is decided in the daemon, user by user."""
+"""/access/users and /access/password. The daemon checks the permissions, which depend on the user."""
 
 from __future__ import annotations
 

@@ -1,8 +1,4 @@
-"""A signed-in browser's fresh ticket: from its present one, or, after this node joined a cluster, from its former one.
-
-A full page always begins with a fresh ticket and the anti-forgery token that belongs to it. How tickets are made is the
-daemon's business.
-"""
+"""Obtains a ticket and its CSRF token for a browser: from a password, a second factor or an earlier ticket."""
 
 from __future__ import annotations
 
@@ -22,7 +18,7 @@ from datacenter.access.sign_in import SignedIn
 
 @dataclass(frozen=True, slots=True)
 class Fresh:
-    """What a browser needs to go on. `csrf` travels in the page, the ticket in a cookie scripts cannot read."""
+    """`csrf` is sent in the page, and the ticket in an HttpOnly cookie."""
 
     username: str
     ticket: Secret
@@ -31,44 +27,43 @@ class Fresh:
 
 @dataclass(frozen=True, slots=True)
 class Half:
-    """The password was right, and a second factor is due: within five minutes, for this user alone."""
+    """A partial ticket: the password was correct, and a second factor is required."""
 
     username: str
     ticket: str = field(repr=False)
 
     @property
     def asked(self) -> dict[str, Any]:
-        """The kinds there are: `totp` and `recovery` if true, `webauthn` with what the browser is asked."""
+        """The available factors: `totp` and `recovery` if true, and `webauthn` with its request options."""
         try:
-            said = json.loads(unquote(self.ticket.split(":")[1].removeprefix("!tfa!")))
+            factors = json.loads(unquote(self.ticket.split(":")[1].removeprefix("!tfa!")))
         except (ValueError, IndexError):
             return {}
-        return said if isinstance(said, dict) else {}
+        return factors if isinstance(factors, dict) else {}
 
 
 async def from_password(username: str, password: str, address: str, origin: str) -> Fresh | Half:
-    """`origin` is this site, as https://host:port. Raises Unauthenticated, with one sentence for every cause but a
-    second factor that is due and cannot be given; Busy, Unavailable."""
+    """`origin` is this site, as https://host:port. Raises Unauthenticated, Busy, Unavailable."""
     login = Login(username, Secret(password), address, origin=origin)
-    answer = await gateway.call(login, gateway.PASSWORD_TIMEOUT_S)
-    return Half(answer["username"], answer["ticket"]) if answer.get("NeedTFA") else _fresh(answer)
+    response = await gateway.call(login, gateway.PASSWORD_TIMEOUT_S)
+    return Half(response["username"], response["ticket"]) if response.get("NeedTFA") else _fresh(response)
 
 
-async def from_second_factor(half: Half, code: str, key_s_answer: str, address: str) -> Fresh:
-    """`code` is an authenticator's digits, or a recovery code. Raises as `from_password`."""
-    kind = "webauthn" if key_s_answer else "totp" if code.isdecimal() else "recovery"
-    told = f"{kind}:{key_s_answer or code}"
-    login = Login(half.username, Secret(told), address, Secret(half.ticket))
+async def from_second_factor(half: Half, code: str, key_response: str, address: str) -> Fresh:
+    """`code` is a TOTP code or a recovery code."""
+    kind = "webauthn" if key_response else "totp" if code.isdecimal() else "recovery"
+    proof = f"{kind}:{key_response or code}"
+    login = Login(half.username, Secret(proof), address, Secret(half.ticket))
     return _fresh(await gateway.call(login, gateway.PASSWORD_TIMEOUT_S))
 
 
 async def from_ticket(user: SignedIn) -> Fresh:
-    """Raises Unauthenticated when the ticket has ended meanwhile."""
+    """Raises Unauthenticated if the ticket is no longer valid."""
     return _fresh(await gateway.call(Login(username=user.username, password=user.ticket)))
 
 
 async def after_join(cookies: Mapping[str, str]) -> Fresh | None:
-    """For a ticket of the node's life before it joined; None when the daemon takes none of the browser's for one."""
+    """Exchanges a ticket from before the node joined a cluster; None if the browser has no such ticket."""
     for ticket in cookie.all_of(cookies):
         try:
             fresh = _fresh(await gateway.call(RenewAfterJoin(ticket=ticket)))

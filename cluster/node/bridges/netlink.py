@@ -1,10 +1,11 @@
-"""Notifications from the kernel that an interface, an address or a route has changed."""
+"""Parses netlink messages, and waits for the kernel to report a changed interface, address or route."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
 import socket
+import struct
 from collections.abc import Iterator
 
 from cluster.deadline import time_limit
@@ -12,6 +13,17 @@ from cluster.deadline import time_limit
 # RTMGRP_LINK, and RTMGRP_*_IFADDR and RTMGRP_*_ROUTE of IPv4 and IPv6
 _GROUPS = 0x1 | 0x10 | 0x40 | 0x100 | 0x400
 _DRAIN_MAX = 10_000
+MESSAGE = struct.Struct("=IHHII")  # length, type, flags, sequence, port
+ATTRIBUTE = struct.Struct("=HH")  # length, type
+
+
+def records(data: bytes, header: struct.Struct) -> Iterator[tuple[int, bytes]]:
+    """The type and the body of each message or attribute."""
+    at = 0
+    while at + header.size <= len(data):
+        length, kind = header.unpack_from(data, at)[:2]
+        yield kind, data[at + header.size : at + length]
+        at += max((length + 3) & ~3, header.size)
 
 
 @contextlib.contextmanager

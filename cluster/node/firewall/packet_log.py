@@ -10,15 +10,14 @@ import socket
 import struct
 import time
 from collections import deque
-from collections.abc import Iterator
 
 from cluster.control.firewall_requests import LoggedPacket
 from cluster.firewall.nftables import LOG_GROUP
 from cluster.firewall.protocols import PROTOCOLS, WITH_PORTS
+from cluster.node.bridges.netlink import ATTRIBUTE, MESSAGE, records
 
 LINES_MAX, PACKET_BYTES, REST_S = 5000, 64, 0.05
 NETLINK_NETFILTER, PACKET, CONFIG, PAYLOAD, PREFIX = 12, 0x400, 0x401, 9, 10
-_MESSAGE, _ATTRIBUTE = struct.Struct("=IHHII"), struct.Struct("=HH")
 _NAMES = {number: name for name, number in reversed(PROTOCOLS.items())}
 
 log = logging.getLogger(__name__)
@@ -41,8 +40,8 @@ class PacketLog:
             log.warning("The firewall's log cannot be read: %s", error.strerror)
 
     def _receive(self, data: bytes) -> None:
-        for type_, body in _records(data, _MESSAGE):
-            attributes = dict(_records(body[4:], _ATTRIBUTE)) if type_ == PACKET else {}
+        for type_, body in records(data, MESSAGE):
+            attributes = dict(records(body[4:], ATTRIBUTE)) if type_ == PACKET else {}
             with contextlib.suppress(KeyError, ValueError, IndexError):  # not ours, or not IP
                 self.lines.append(_packet(attributes[PREFIX], attributes[PAYLOAD]))
 
@@ -50,16 +49,8 @@ class PacketLog:
 def _binding() -> bytes:
     """NFULNL_CFG_CMD_BIND, and NFULNL_COPY_PACKET of the first bytes."""
     body = struct.pack(">xxH", LOG_GROUP) + struct.pack("=HHB3x", 5, 1, 1)
-    body += _ATTRIBUTE.pack(10, 2) + struct.pack(">IB3x", PACKET_BYTES, 2)
-    return _MESSAGE.pack(_MESSAGE.size + len(body), CONFIG, 1, 0, 0) + body
-
-
-def _records(data: bytes, head: struct.Struct) -> Iterator[tuple[int, bytes]]:
-    at = 0
-    while at + head.size <= len(data):
-        length, type_ = head.unpack_from(data, at)[:2]
-        yield type_, data[at + head.size : at + length]
-        at += max((length + 3) & ~3, head.size)
+    body += ATTRIBUTE.pack(10, 2) + struct.pack(">IB3x", PACKET_BYTES, 2)
+    return MESSAGE.pack(MESSAGE.size + len(body), CONFIG, 1, 0, 0) + body
 
 
 def _packet(prefix: bytes, data: bytes) -> LoggedPacket:
