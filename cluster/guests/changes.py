@@ -1,4 +1,4 @@
-"""What a change of settings does to a guest's config: now, or at its next start where the machine cannot. Pure."""
+"""Applies a change of settings to a config: at once, or pending until the next start. Pure."""
 
 from __future__ import annotations
 
@@ -40,8 +40,7 @@ _HOTPLUG = "network,disk,usb"
 
 @dataclass(slots=True)
 class Plan:
-    """What is done to the running machine before the file says so: by key, the former value and the new one, None for
-    absent. `pending` are the keys that wait."""
+    """`live` has the old and the new value (None if absent) of each key to hotplug. `pending` keys wait for a start."""
 
     live: dict[str, tuple[str | None, str | None]] = field(default_factory=dict)
     pending: list[str] = field(default_factory=list)
@@ -51,7 +50,7 @@ def change(
     config: GuestConfig, given: Mapping[str, str], delete: Iterable[str] = (), revert: Iterable[str] = (),
     running: bool = False,
 ) -> Plan:  # fmt: skip
-    """Changes `config` in place. What is `live` stands in it as done: who cannot do it calls `postpone`."""
+    """Changes `config` in place. `live` keys are stored as applied: call `postpone` for any that fails."""
     wanted: dict[str, str | None] = {**dict.fromkeys(delete), **given}
     both = set(given) & set(delete)
     if both:
@@ -78,7 +77,7 @@ def change(
 
 
 def postpone(config: GuestConfig, plan: Plan, key: str) -> None:
-    """The machine did not take it: it waits for the next start."""
+    """Make a key pending after its hotplug has failed."""
     before, value = plan.live.pop(key)
     _put(config.main, key, before)
     _postpone(config, key, value)
@@ -87,7 +86,7 @@ def postpone(config: GuestConfig, plan: Plan, key: str) -> None:
 
 
 def apply_pending(config: GuestConfig, is_meant: Callable[[str], bool] = lambda key: True) -> None:
-    """At a start: what waited is so. Between starts: the keys that are meant."""
+    """Apply all pending changes, or only the selected keys."""
     gone = _names(config.pending.pop("delete", ""))
     before = config.copy()
     for key in filter(is_meant, gone):
@@ -101,7 +100,7 @@ def apply_pending(config: GuestConfig, is_meant: Callable[[str], bool] = lambda 
 
 
 def keep_disks(before: GuestConfig, config: GuestConfig) -> None:
-    """A disk that is taken out of a machine stays as an unused one, unless it is another key's now."""
+    """Keep a detached disk as an unused one, unless another key now has it."""
     there = {volume for values in (config.main, config.pending) for _, volume in snapshots.volumes(config, values)}
     for key in [key for key, value in config.main.items() if key.startswith("unused") and value in there]:
         del config.main[key]  # deleting it would delete a disk in use
@@ -109,22 +108,6 @@ def keep_disks(before: GuestConfig, config: GuestConfig) -> None:
     for key, volume in (*snapshots.volumes(before, before.main), *snapshots.volumes(before, before.pending)):
         if volume not in there and key not in waiting and volume not in config.main.values():
             config.main[snapshots.free_unused(config.main)] = volume
-
-
-def pending_rows(config: GuestConfig) -> list[dict[str, object]]:
-    """As the API lists them: exactly `key` and `value` for what does not change."""
-    gone = _names(config.pending.get("delete", ""))
-    rows: list[dict[str, object]] = []
-    for key in sorted({*config.main, *config.pending} - {"delete"}):
-        row: dict[str, object] = {"key": key}
-        if key in config.main:
-            row["value"] = config.main[key]
-        if key in config.pending:
-            row["pending"] = config.pending[key]
-        if key in gone:
-            row["delete"] = 1
-        rows.append(row)
-    return rows
 
 
 def check_protected(config: GuestConfig, action: str) -> None:

@@ -14,7 +14,7 @@ from typing import Any
 from cluster.errors import InvalidInput
 from cluster.guests import ssh_keys
 from cluster.guests.config import GuestConfig
-from cluster.guests.keys import is_drive, series_of
+from cluster.guests.keys import is_drive, series_name, series_of
 from cluster.guests.properties import is_true, parse_properties, render_properties
 from cluster.guests.schema.vm import CLOUD_INIT
 
@@ -29,7 +29,7 @@ _MAC = re.compile(r"(?:[0-9a-f]{2}:){5}[0-9a-f]{2}", re.IGNORECASE)
 
 def is_for_it(key: str) -> bool:
     """Is this a setting that nobody but the system inside reads, from the disc?"""
-    return key in PLAIN_KEYS or (series_of(key) or ("",))[0] == "ipconfig"
+    return key in PLAIN_KEYS or series_name(key) == "ipconfig"
 
 
 def is_disc(volume: str) -> bool:
@@ -96,7 +96,7 @@ def _user(values: Mapping[str, str], guest_id: int) -> dict[str, Any]:
 def _network(values: Mapping[str, str]) -> dict[str, Any]:
     """Cards are known by their addresses. The first one asks by DHCP where nothing is said of any."""
     cards = sorted(series[1] for key in values if (series := series_of(key)) and series[0] == "net")
-    is_said = any((series_of(key) or ("",))[0] == "ipconfig" for key in values)
+    is_said = any(series_name(key) == "ipconfig" for key in values)
     told: list[dict[str, Any]] = []
     for number in cards:
         said = values.get(f"ipconfig{number}", "" if is_said or number != cards[0] else "ip=dhcp")

@@ -10,7 +10,7 @@ from cluster.errors import InvalidInput
 from cluster.guests import creation
 from cluster.guests.config import Values
 from cluster.guests.drives import GIB, DriveWish, Wish
-from cluster.guests.keys import Kind, is_mount, series_of
+from cluster.guests.keys import Kind, is_mount, series_name, series_of
 from cluster.guests.properties import Properties, parse_properties, render_properties
 from cluster.message import Message
 
@@ -37,7 +37,7 @@ def checked(
                 raise ValueError(Message("has a character that cannot be printed"))
             if is_mount(key):
                 values[key] = _mount(key, value)
-            elif (series_of(key) or ("",))[0] == "net":
+            elif series_name(key) == "net":
                 address = parse_properties(before.get(key, "")).get("hwaddr") or creation.new_mac(random, mac_prefix)
                 values[key] = _card_text({"hwaddr": address, "type": "veth"} | parse_properties(value))
         except ValueError as error:

@@ -11,7 +11,7 @@ from cluster.formats import sections
 from cluster.formats.key_values import before_comment, read_key_values
 from cluster.guests import schema, ssh_keys
 from cluster.guests.config import Values
-from cluster.guests.keys import Kind, is_drive, series_of
+from cluster.guests.keys import Kind, is_drive, series_name, series_of
 from cluster.guests.properties import Properties, parse_properties, render_properties
 from cluster.guests.schema.formats import suggestion
 from cluster.guests.schema.vm_devices import NIC
@@ -152,7 +152,7 @@ def _first_to_boot(values: Values) -> list[str]:
     drives = sorted((key for key in values if is_drive(key) and not key.startswith(("efi", "tpm"))), key=boot_rank)
     discs = [key for key in drives if "media=cdrom" in values[key]]
     disks = [key for key in drives if key not in discs]
-    cards = sorted((key for key in values if (series_of(key) or ("",))[0] == "net"), key=boot_rank)
+    cards = sorted((key for key in values if series_name(key) == "net"), key=boot_rank)
     loaded = [key for key in discs if not values[key].startswith("none") and "cloudinit" not in values[key]]
     return [*disks[:1], *loaded[:1], *cards[:1]]
 

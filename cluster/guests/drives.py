@@ -1,9 +1,7 @@
-"""What is asked for where a disk is to be: a new one of so many GiB, a copy of an image, one over a template's, a disc
-for cloud-init, or one that is there already.
+"""Parses a drive setting, which requests a new disk, an import, a linked clone, a cloud-init drive or a volume.
 
-`STORE:32` · `STORE:0,import-from=VOLUME` · `STORE:cloudinit` · `STORE:100/vm-100-disk-0.qcow2`, each with options
-behind. In the place of VOLUME may be the address of an image on the web, with `checksum=sha256:…` beside it;
-and so may that of a disc, with `media=cdrom`.
+The forms are `STORE:32`, `STORE:0,import-from=VOLUME`, `STORE:cloudinit` and `STORE:100/vm-100-disk-0.qcow2`, each
+followed by options. An import or a `media=cdrom` drive may name a URL, with `checksum=sha256:…`.
 """
 
 from __future__ import annotations
@@ -38,8 +36,8 @@ class Wish(Enum):
 
 @dataclass(frozen=True, slots=True)
 class DriveWish:
-    """`source` is what is copied, linked to, or there; `size` in bytes, 0: as large as it; `options` are what
-    the config keeps."""
+    """`source` is the volume to copy, link to or attach. `size` is in bytes; 0 for the size of the source. `options`
+    are stored in the config."""
 
     key: str
     wish: Wish
@@ -53,7 +51,7 @@ class DriveWish:
     source_format: str = ""  # of a host path that a guest has as a drive; any other path is detected
 
     def value(self, volume: str, size: int = 0) -> str:
-        """What the config says once the volume is there."""
+        """The config value once the volume exists."""
         kept = dict(self.options or {}) | {"file": volume}
         if size:
             kept["size"] = size_text(size)
@@ -61,7 +59,7 @@ class DriveWish:
 
 
 def is_address(source: str) -> bool:
-    """Of the web, and no volume."""
+    """Whether it is a URL."""
     return source.startswith(("http://", "https://"))
 
 
@@ -79,7 +77,7 @@ def is_base(volume: str) -> bool:
 
 
 def owner_of(volume: str) -> int | None:
-    """The guest in whose folder an image lies."""
+    """The guest whose directory holds the image."""
     if volume.startswith("/") or is_address(volume):
         return None
     parts = volume.partition(":")[2].split("/")
@@ -133,7 +131,7 @@ def read_wish(key: str, value: str) -> DriveWish:
 
 
 def grown(before: int, size: str) -> int:
-    """`size` is the new one, or begins with `+`. Raises InvalidInput, also for a smaller one."""
+    """`size` is the new size, or an increment with `+`. Raises InvalidInput, also for shrinking."""
     wanted = size_bytes(size.removeprefix("+"))
     if wanted is None:
         raise InvalidInput(Message("The size is invalid."), fields={"size": Message("must be like 32G or +8G")})

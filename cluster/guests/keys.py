@@ -40,6 +40,11 @@ def series_of(key: str) -> tuple[str, int] | None:
     return (match[1], int(match[2])) if match else None
 
 
+def series_name(key: str) -> str:
+    """`net` for net0; empty for a key without a number."""
+    return (series_of(key) or ("",))[0]
+
+
 def is_drive(key: str) -> bool:
     series = series_of(key)
     return series is not None and series[0] in DRIVES
@@ -47,4 +52,4 @@ def is_drive(key: str) -> bool:
 
 def is_mount(key: str) -> bool:
     """What a drive is to a machine."""
-    return key == "rootfs" or (series_of(key) or ("",))[0] == "mp"
+    return key == "rootfs" or series_name(key) == "mp"

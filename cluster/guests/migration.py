@@ -1,7 +1,4 @@
-"""The plan of a machine's migration to one node: which volumes travel and how, and what hinders, with its way out.
-
-Pure: what both nodes have is handed in. How long it takes is `forecast.py`.
-"""
+"""Plans a guest's migration to one node: which volumes are transferred and how, and what blocks it. Pure."""
 
 from __future__ import annotations
 
@@ -17,7 +14,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.disks import brings_unsafe_iothreads
 from cluster.guests.drives import owner_of
 from cluster.guests.firmware import TPM_DISK
-from cluster.guests.keys import Kind, is_drive, is_mount, series_of
+from cluster.guests.keys import Kind, is_drive, is_mount, series_name
 from cluster.guests.processors import OLDEST, Processor, common_model
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.snapshots import STATE_KEYS
@@ -25,13 +22,13 @@ from cluster.guests.vlans import vlans_of
 from cluster.message import Message, joined
 
 _STORAGE = r"[A-Za-z][A-Za-z0-9_.-]*"
-LOCAL = "local"  # where files of an adopted machine go
+LOCAL = "local"  # the target storage for an adopted VM's files
 _DEVICES = ("hostpci", "usb", "parallel", "serial", "dev")
 
 
 @dataclass(frozen=True, slots=True)
 class Space:
-    """A storage as one node has it; `room` in bytes, None where that is not known."""
+    """A storage on one node. `room` is the free space in bytes, or None if unknown."""
 
     shared: bool = False
     content: frozenset[str] = frozenset({"images", "rootdir"})
@@ -41,8 +38,8 @@ class Space:
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """A node. `problem` says why it takes no guest; `volumes` are those it was asked about and has, with their sizes.
-    Memory is in bytes. `bridges` is None where machines are pretended."""
+    """A node. `problem` is why it accepts no guests. `volumes` has the sizes of the requested volumes that it has.
+    Memory is in bytes. `bridges` is None if guests are simulated."""
 
     name: str
     problem: str = ""
@@ -54,7 +51,7 @@ class Host:
     bridges: frozenset[str] | None = None
     storages: dict[str, Space] = field(default_factory=dict)
     volumes: dict[str, int] = field(default_factory=dict)
-    lacks: dict[Kind, str] = field(default_factory=dict)  # why it runs none of a kind
+    lacks: dict[Kind, str] = field(default_factory=dict)  # why it cannot run a kind of guest
     loads_tpm: bool = False  # from tpmstate0; release 0.2.0 does not, and omits this field
     tags_nics: bool = False  # likewise: release 0.2.0 may put a tagged guest into the untagged network
 
@@ -64,7 +61,7 @@ class Host:
 
 @dataclass(frozen=True, slots=True)
 class Image:
-    """A volume on the source, in bytes. `other_guest` uses it too, or is linked to it."""
+    """A volume on the source; sizes in bytes. `other_guest` also uses it, or is linked to it."""
 
     path: str
     size: int
@@ -74,7 +71,7 @@ class Image:
 
 @dataclass(frozen=True, slots=True)
 class Migrant:
-    """A machine on its source. `images` are its volumes that exist and are not shared."""
+    """A guest on its source. `images` are its existing volumes on local storage."""
 
     guest_id: int
     config: GuestConfig
@@ -94,7 +91,7 @@ class Migrant:
 
 @dataclass(frozen=True, slots=True)
 class Transfer:
-    """A volume that becomes `to`. One that the machine writes is `mirrored` while it runs, any other copied before."""
+    """A volume that becomes `to`. It is `mirrored` if the running VM writes to it, and otherwise copied first."""
 
     volume: str
     to: str
@@ -118,7 +115,7 @@ class Hindrance:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """`discs` are ISO images that the target gets a copy of, with their sizes; `warnings` do not keep the machine."""
+    """`discs` has the sizes of the ISO images that are copied to the target. `warnings` do not block."""
 
     target: str
     transfers: tuple[Transfer, ...] = ()
@@ -136,7 +133,7 @@ class Plan:
         return sum(each.image.used for each in self.transfers) + sum(self.discs.values())
 
     def room(self) -> Counter[str]:
-        """Bytes that it takes on each storage of the target."""
+        """Bytes needed on each storage of the target."""
         taken: Counter[str] = Counter()
         for volume, size in (*((each.to, each.takes) for each in self.transfers), *self.discs.items()):
             taken[storage_of(volume)] += size
@@ -144,7 +141,7 @@ class Plan:
 
 
 def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, str] | None = None) -> Plan:
-    """`storages` as `storage_map` gives them."""
+    """`storages` comes from `storage_map`."""
     if problem := target.problem or target.lacks.get(migrant.config.kind):
         return Plan(target.name, hindrances=(Hindrance(problem),))
     if migrant.config.kind is Kind.CONTAINER and adoption.is_adopted(migrant.config):
@@ -162,7 +159,7 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
 
 
 def storage_map(text: str) -> dict[str, str]:
-    """`1` (the same names), `fast`, `local:fast,slow`: the target's storage by the source's, "" for the rest."""
+    """Parse `1` (same names), `fast` or `local:fast,slow` to target storages by source; the key "" is the default."""
     found = {}
     for part in re.split(r"[,;\s]+", text):
         if match := re.fullmatch(rf"(?:({_STORAGE}):)?({_STORAGE})", part):
@@ -171,9 +168,6 @@ def storage_map(text: str) -> dict[str, str]:
             reason = Message("must be a storage, or pairs like local:fast")
             raise InvalidInput("Parameter verification failed.", fields={"targetstorage": reason})
     return found
-
-
-# --- volumes ----------------------------------------------------------------------------------------------------------
 
 
 def storage_of(volume: str) -> str:
@@ -189,12 +183,12 @@ def is_of_host(volume: str) -> bool:
 
 
 def is_image(volume: str) -> bool:
-    """A guest's own, and not one of the library."""
+    """A guest's disk image, as opposed to an ISO image, a snippet or an import."""
     return not is_of_host(volume) and not volume.partition(":")[2].startswith(("iso/", "snippets/", "import/"))
 
 
 def volumes_of(config: GuestConfig) -> list[str]:
-    """All that it names, now, at its next start or in a snapshot, but those said to be the same on every node."""
+    """All volumes in the current and pending settings and in snapshots, except those with `shared=1`."""
     drives = (parse_properties(values[key], "file") for values, key in _drives(config))
     named = [each.get("file", "none") for each in drives if not is_true(each.get("shared"))]
     return [each for each in dict.fromkeys([*named, *cloud_init.own_documents(config.main).values()]) if each != "none"]
@@ -207,11 +201,11 @@ def rename_volumes(config: GuestConfig, names: Mapping[str, str]) -> None:
 
 
 def devices_of(config: GuestConfig) -> list[str]:
-    """Keys that pass a device of the node through."""
+    """The keys that pass through a host device."""
     return sorted(
         key
         for key, value in config.main.items()
-        if (series_of(key) or ("",))[0] in _DEVICES and value != "socket" and "spice" not in value
+        if series_name(key) in _DEVICES and value != "socket" and "spice" not in value
     )
 
 
@@ -223,7 +217,7 @@ def _drives(config: GuestConfig) -> Iterator[tuple[dict[str, str], str]]:
 
 
 def _transfers(migrant: Migrant, target: Host, storages: Mapping[str, str]) -> Iterator[Transfer]:
-    """The settings of UEFI are copied: QEMU sends them with the memory as well, and writes them on the target."""
+    """The EFI disk is copied: QEMU also sends it with the RAM, and writes it on the target."""
     attached = (
         parse_properties(value, "file")
         for key, value in migrant.config.main.items()
@@ -242,15 +236,12 @@ def _transfers(migrant: Migrant, target: Host, storages: Mapping[str, str]) -> I
 
 
 def _free_name(volume: str, guest_id: int, taken: set[str]) -> str:
-    """The disc of cloud-init is known by its name, and takes the place of one that was left behind."""
+    """The cloud-init drive is recognized by its name, so it replaces a leftover one."""
     if volume not in taken or cloud_init.is_disc(volume):
         return volume
     kind, format_ = "base" if "/base-" in volume else "vm", volume.rpartition(".")[2]
     names = (f"{storage_of(volume)}:{guest_id}/{kind}-{guest_id}-disk-{n}.{format_}" for n in itertools.count())
     return next(name for name in names if name not in taken)
-
-
-# --- what hinders -----------------------------------------------------------------------------------------------------
 
 
 def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
@@ -272,7 +263,7 @@ def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
         yield Hindrance(Message("{kind} is locked ({lock}).", kind=config.kind.title, lock=lock), way_out)
     for key in devices_of(config):
         yield Hindrance(Message("{key} is a local device.", key=key), Message("Remove it from the VM."))
-    cards = (value for key, value in config.main.items() if (series_of(key) or ("",))[0] == "net")
+    cards = (value for key, value in config.main.items() if series_name(key) == "net")
     for bridge in sorted({parse_properties(card).get("bridge", "") for card in cards}):
         if bridge and target.bridges is not None and bridge not in target.bridges:
             yield Hindrance(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster.guests.container import volume_of
 from cluster.guests.drives import is_address
-from cluster.guests.keys import is_drive, is_mount, series_of
+from cluster.guests.keys import is_drive, is_mount, series_name, series_of
 from cluster.guests.properties import parse_properties
 from cluster.guests.snapshots import STATE_KEYS
 
@@ -35,7 +35,7 @@ def privilege_for(key: str) -> str:
 
 def storage_of_new(key: str, value: str) -> str:
     """The storage on which a drive's value wants room, "/" for a path of the host, "" for neither."""
-    if (series_of(key) or ("",))[0] == "dev":
+    if series_name(key) == "dev":
         return "/"
     if key == "vmstatestorage":
         return value

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from cluster.errors import InvalidInput
 from cluster.guests import changes, cloud_init
 from cluster.guests.config import GuestConfig
-from cluster.guests.keys import is_drive, is_mount, series_of
+from cluster.guests.keys import is_drive, is_mount, series_name
 from cluster.guests.properties import parse_properties
 
 
@@ -31,7 +31,7 @@ def requirements(config: GuestConfig) -> Requirements:
             volumes.append(parse_properties(value, "file").get("file", ""))
         elif is_mount(key):
             volumes.append(parse_properties(value, "volume").get("volume", ""))
-        elif (series_of(key) or ("",))[0] == "net":
+        elif series_name(key) == "net":
             bridges.append(parse_properties(value).get("bridge", ""))
     with contextlib.suppress(InvalidInput):  # the start reports it
         volumes += cloud_init.own_documents(config.main).values()

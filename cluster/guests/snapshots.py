@@ -1,7 +1,7 @@
-"""What becomes of a guest's config when a snapshot is made, deleted or rolled back to.
+"""The config changes that create, delete and roll back to a snapshot. Pure.
 
-Each takes several steps with work on disks between them, so each step is a function of its own: what it leaves in the
-file is what another node finds if this one dies there. Pure; who works on the disks is `cluster/node/guests/`.
+Disk operations run between the steps, so each step is a function. What it leaves in the config is what another node
+finds if this one fails.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.guests import cloud_init
 from cluster.guests.config import GuestConfig, Values, is_snapshot_name
 from cluster.guests.firmware import EFI_DISK, STATE_DISKS, TPM_DISK
-from cluster.guests.keys import DRIVES, Kind, series_of
+from cluster.guests.keys import DRIVES, Kind, series_name, series_of
 from cluster.guests.properties import parse_properties
 from cluster.message import Message
 
@@ -22,9 +22,9 @@ NO_MEMORY = "A container's memory cannot be kept in a snapshot."
 COPY_KEYS = {EFI_DISK: "vmstate-efi", TPM_DISK: "vmstate-tpm"}
 STATE_KEYS = ("vmstate", *COPY_KEYS.values())  # each names a volume that belongs to one snapshot
 
-# What belongs to the guest and not to a moment of it.
+# Keys that belong to the guest and not to a snapshot.
 _NOT_IN_SNAPSHOTS = ("lock", "description", "digest")
-# What belongs to a moment alone.
+# Keys that only a snapshot has.
 _ONLY_IN_SNAPSHOTS = (
     "description", "snaptime", "snapstate", "parent", "runningmachine", "runningcpu", "running-nets-host-mtu",
     *STATE_KEYS,
@@ -32,14 +32,14 @@ _ONLY_IN_SNAPSHOTS = (
 
 
 def check_unlocked(config: GuestConfig, *but: str) -> None:
-    """Raises Conflict in the words programs look for."""
+    """Raises Conflict with the text that API clients match."""
     lock = config.main.get("lock")
     if lock is not None and lock not in but:
         raise Conflict(Message("{kind} is locked ({lock})", kind=config.kind.title, lock=lock))
 
 
 def volumes(config: GuestConfig, values: Values) -> Iterator[tuple[str, str]]:
-    """(key, volume id) of each disk, without optical drives and empty ones."""
+    """The key and volume of each disk, without CD/DVD drives and empty drives."""
     places = [(place, key) for key in values if (place := _place(config.kind, key)) is not None]
     for _, key in sorted(places):
         volume, *options = values[key].split(",")
@@ -51,7 +51,7 @@ def volumes(config: GuestConfig, values: Values) -> Iterator[tuple[str, str]]:
 
 
 def kept_volumes(config: GuestConfig, values: Values) -> list[tuple[str, str]]:
-    """Those that a snapshot keeps: not cloud-init's disc, which is made anew from the settings."""
+    """The volumes in a snapshot. The cloud-init drive is not one: it is regenerated from the settings."""
     return [(key, volume) for key, volume in volumes(config, values) if not cloud_init.is_disc(volume)]
 
 
@@ -71,8 +71,7 @@ def internal_disks(config: GuestConfig, snapshot: Values) -> list[tuple[str, str
 
 
 def has_feature(config: GuestConfig, feature: str, snapshot: str = "") -> bool:
-    """Can a snapshot be made, a linked clone (of a template), a copy? With `snapshot`: of what the guest was then.
-    Raises NotFound."""
+    """Whether the guest, or its `snapshot`, supports a snapshot, a linked clone or a copy. Raises NotFound."""
     values = find(config, snapshot) if snapshot else config.main
     if feature == "clone":
         return values.get("template") == "1"
@@ -80,14 +79,11 @@ def has_feature(config: GuestConfig, feature: str, snapshot: str = "") -> bool:
 
 
 def _place(kind: Kind, key: str) -> tuple[int, int] | None:
-    """Where a disk comes in the order of work; None for what is none."""
+    """A disk's position in the order of processing; None for other keys."""
     series = series_of(key)
     if kind is Kind.CONTAINER:
         return (0, 0) if key == "rootfs" else (1, series[1]) if series and series[0] == "mp" else None
     return (DRIVES.index(series[0]), series[1]) if series and series[0] in DRIVES else None
-
-
-# --- making one -------------------------------------------------------------------------------------------------------
 
 
 def prepare(config: GuestConfig, name: str, now_s: int, description: str = "", memory: Values | None = None) -> None:
@@ -98,7 +94,7 @@ def prepare(config: GuestConfig, name: str, now_s: int, description: str = "", m
             Message("The snapshot name is invalid."),
             fields={
                 "snapname": Message(
-                    "must start with a letter, have at most 40 letters, digits, - and _, and not be 'current' or 'pending'"
+                    "must be a letter and up to 39 letters, digits, - and _, but not 'current' or 'pending'"
                 )
             },
         )
@@ -135,15 +131,12 @@ def find(config: GuestConfig, name: str) -> Values:
 
 
 def settings_of(config: GuestConfig, name: str) -> Values:
-    """What the guest was then."""
+    """The guest's settings in a snapshot."""
     return {key: value for key, value in find(config, name).items() if key not in _ONLY_IN_SNAPSHOTS}
 
 
-# --- deleting one -----------------------------------------------------------------------------------------------------
-
-
 def begin_deletion(config: GuestConfig, name: str) -> None:
-    """Also of one whose making or deletion was cut short: both leave their own lock."""
+    """Also after an interrupted creation or deletion, each of which leaves its lock."""
     snapshot = find(config, name)
     check_unlocked(config, *(["snapshot", "snapshot-delete"] if "snapstate" in snapshot else []))
     snapshot["snapstate"] = "delete"
@@ -151,7 +144,7 @@ def begin_deletion(config: GuestConfig, name: str) -> None:
 
 
 def volume_deleted(config: GuestConfig, name: str, key: str, volume: str) -> None:
-    """One disk's part of the snapshot is gone; should the next one fail, the file says how far it came."""
+    """Record that one disk's part of the snapshot is deleted, in case the next one fails."""
     snapshot = find(config, name)
     del snapshot[key]
     snapshot[free_unused(snapshot)] = volume
@@ -167,11 +160,11 @@ def keep_as_unused(config: GuestConfig, released: Iterable[str]) -> None:
 
 
 def _disk_values(values: Values) -> Iterator[str]:
-    return (value for key, value in values.items() if (series_of(key) or ("",))[0] in (*DRIVES, "unused"))
+    return (value for key, value in values.items() if series_name(key) in (*DRIVES, "unused"))
 
 
 def finish_deletion(config: GuestConfig, name: str) -> None:
-    """Whoever came after it comes after its parent now."""
+    """Its children get its parent."""
     gone = find(config, name)
     del config.snapshots[name]
     for values in (config.main, *config.snapshots.values()):
@@ -186,9 +179,6 @@ def free_unused(values: Values) -> str:
     return next(key for number in range(256) if (key := f"unused{number}") not in values)
 
 
-# --- going back to one ------------------------------------------------------------------------------------------------
-
-
 def begin_rollback(config: GuestConfig, name: str) -> None:
     snapshot = find(config, name)
     if "vmstate" in snapshot and config.kind is Kind.CONTAINER:
@@ -200,7 +190,7 @@ def begin_rollback(config: GuestConfig, name: str) -> None:
 
 
 def finish_rollback(config: GuestConfig, name: str) -> None:
-    """The guest is what it was then. Disks it got since are kept as unused ones."""
+    """Restore the snapshot's settings. Disks that were added since are kept as unused disks."""
     snapshot, before = find(config, name), config.main
     now = settings_of(config, name)
     if "description" in before:

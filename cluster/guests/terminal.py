@@ -9,7 +9,6 @@ import re
 
 from cluster.errors import InvalidInput
 
-GREETING_BYTES_MAX = 4096
 TYPED_BYTES_MAX = 1 << 20
 _HEAD = re.compile(rb"0:([0-9]{1,7}):|1:[0-9]{1,5}:[0-9]{1,5}:|2")
 _HEAD_BYTES_MAX = 14

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from cluster.errors import InvalidInput
 from cluster.guests.config import Values
-from cluster.guests.keys import Kind, series_of
+from cluster.guests.keys import Kind, series_name
 from cluster.guests.properties import Properties, parse_properties
 from cluster.message import Message, joined
 
@@ -73,7 +73,7 @@ def vlans_of(values: Values) -> dict[str, Vlan]:
     found = {}
     for key, value in values.items():
         with contextlib.suppress(InvalidInput):
-            if (series_of(key) or ("",))[0] == "net" and (vlan := vlan_of(key, parse_properties(value))):
+            if series_name(key) == "net" and (vlan := vlan_of(key, parse_properties(value))):
                 found[key] = vlan
     return found
 

@@ -34,28 +34,21 @@ class MachineBackups(Protocol):
         """Holds these disks' moment until `end`: what the guest overwrites goes to the folder `buffer` first. Each
         disk remembers under `mark` what is written from now on, until QEMU ends; of `bases` the first that it has
         counts. A disk that the machine cannot write has no export."""
-        ...
 
     async def end(self, guest_id: int, owner: str = OWNER) -> None:
         """Done as well where nothing was begun."""
-        ...
 
     async def forget(self, guest_id: int, is_unwanted: Callable[[str], bool], owner: str = OWNER) -> None:
         """Marks."""
-        ...
 
     def frozen(self, guest_id: int, warn: Callable[[str], None]) -> AbstractAsyncContextManager[None]:
         """Its file systems, where its agent answers. They are thawed in time whatever becomes of this process."""
-        ...
 
     async def thaw(self, guest_id: int) -> None:
         """Where they are frozen, and its agent answers."""
-        ...
 
     async def pull(self, guest_id: int, paths: Sequence[str]) -> float:
         """These disks take in what they read from other files. → how much is done; 1 when they stand by themselves."""
-        ...
 
     async def screen(self, guest_id: int) -> bytes:
         """A binary PPM."""
-        ...

@@ -1,7 +1,6 @@
-"""What a node asks of whatever runs its machines: a dozen calls, and word of what happens by itself.
+"""The interface to a node's hypervisor, implemented by `libvirt.py` and `simulated.py`.
 
-`libvirt.py` is the real one, `simulated.py` the pretended one beside it. Neither is asked for truth: what a guest is
-lies in the tree, and a machine is described anew at every start (`cluster/guests/domain.py`).
+The store, not the hypervisor, defines a guest: its domain XML is generated at every start (`cluster/guests/domain.py`).
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ from cluster.hypervisor.migrator import Migrator
 
 
 class Run(Enum):
-    """How a machine stands, in QEMU's words, which are the API's `qmpstatus`."""
+    """A guest's run state in QEMU's terms, which is the API's `qmpstatus`."""
 
     RUNNING = "running"
     PAUSED = "paused"
@@ -30,7 +29,7 @@ class Run(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Happening:
-    """A machine changed by itself or because it was told to. `reason`: crashed, shutdown, destroyed, io-error …"""
+    """A change of run state. `reason`: crashed, shutdown, destroyed, io-error …"""
 
     guest_id: int
     run: Run
@@ -39,13 +38,13 @@ class Happening:
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """What a running machine uses; counters since its start, in bytes, nanoseconds of processor time."""
+    """A running guest's resource usage. Counters are since its start; sizes are in bytes."""
 
     guest_id: int
     run: Run
     cpu_ns: int = 0
     memory_host: int = 0
-    memory_guest: int = 0  # what the guest says it uses; 0: it does not say
+    memory_guest: int = 0  # as reported by the guest; 0 if it does not report
     disk_read: int = 0
     disk_written: int = 0
     net_in: int = 0
@@ -58,8 +57,7 @@ class Usage:
 
 @dataclass(frozen=True, slots=True)
 class Abilities:
-    """`problem`: why no machine can run here, in a sentence; empty when they can. `lacked` are QEMU's CPU models that
-    ask for more than this processor has."""
+    """`problem` is why no VM can run here, if so. `lacked` are the QEMU CPU models that this CPU cannot provide."""
 
     problem: str = ""
     kvm: bool = False
@@ -71,7 +69,7 @@ class Abilities:
 
 @dataclass(frozen=True, slots=True)
 class Foreign:
-    """A machine that somebody made in libvirt itself. `xml` is what it starts from, `live_xml` what it is now."""
+    """An unmanaged libvirt VM. `xml` is its persistent definition, and `live_xml` its current one."""
 
     uuid: str
     name: str
@@ -81,32 +79,29 @@ class Foreign:
     live_xml: str
 
 
-Adopted = Callable[[], Mapping[int, str]]  # by guest, the UUID of a machine that has kept its own name
+Adopted = Callable[[], Mapping[int, str]]  # by guest ID, the UUID of each adopted VM
 
 
 class Hypervisor(Protocol):
-    """Every call raises Unavailable when the hypervisor does not answer in time, NotFound for a machine that does not
-    run, and TaskFailed with the hypervisor's own reason."""
+    """Every call raises Unavailable on a timeout, NotFound for a VM that is not running, and TaskFailed with the
+    hypervisor's reason."""
 
-    opens_disks: bool  # a pretended machine leaves its disks to the storage
+    opens_disks: bool  # false for simulated VMs
     migrator: Migrator
     backups: MachineBackups
 
     async def abilities(self) -> Abilities: ...
 
     async def running(self) -> dict[int, Run]:
-        """Machines of ours that run here, whoever started them."""
-        ...
+        """The managed VMs that run on this node."""
 
     async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None: ...
 
     async def shut_down(self, guest_id: int) -> None:
-        """Ask the guest to end; it may take its time or not listen."""
-        ...
+        """Request a shutdown. The guest may delay or ignore it."""
 
     async def stop(self, guest_id: int) -> None:
-        """Pull the plug. Done as well when the machine did not run."""
-        ...
+        """Power off. A stopped VM is no error."""
 
     async def reset(self, guest_id: int) -> None: ...
 
@@ -115,16 +110,13 @@ class Hypervisor(Protocol):
     async def resume(self, guest_id: int) -> None: ...
 
     async def save(self, guest_id: int, path: str) -> None:
-        """Write the machine's memory to this file, and end it."""
-        ...
+        """Write the VM's RAM to this file, and stop it."""
 
     async def restore(self, guest_id: int, path: str) -> None:
-        """The machine of such a file is there again, paused."""
-        ...
+        """Restore a saved VM, paused."""
 
     async def copy_memory(self, guest_id: int, path: str) -> None:
-        """As `save`, of a paused machine, which stays. Nothing may be done with its disks until it is resumed."""
-        ...
+        """Like `save`, but the paused VM stays. Its disks must not be touched until it is resumed."""
 
     async def attach(self, guest_id: int, device_xml: str) -> None: ...
 
@@ -134,71 +126,60 @@ class Hypervisor(Protocol):
 
     async def move_nics(self, guest_id: int, bridges: Mapping[str, str]) -> None:
         """Attach each of these taps to its bridge, unless it is there already."""
-        ...
 
     async def set_balloon(self, guest_id: int, size: int) -> None:
         """Request that the guest's balloon driver leave it `size` bytes. Returns before the guest has done so."""
-        ...
 
     async def add_iothread(self, guest_id: int, thread_id: int) -> None:
         """Does nothing if the VM already has this IO thread."""
-        ...
 
     async def mirror(self, guest_id: int, device: str, path: str, format: str) -> None:
-        """Write a disk to another image as well, which is there and as large; returns once both are the same."""
-        ...
+        """Mirror a disk to an existing image of the same size. Returns once both are in sync."""
 
     async def end_mirror(self, guest_id: int, device: str, *, switch: bool) -> None:
-        """From now on to one of them alone: the new one with `switch`, else the old one."""
-        ...
+        """Continue with the new image if `switch` is set, otherwise with the old one."""
 
     async def monitor(self, guest_id: int, command: str, arguments: dict[str, Any] | None = None) -> Any:
-        """One command of QEMU's own protocol, for what has no call here: what it returns."""
-        ...
+        """Run a QMP command and return its result."""
 
     async def ask_agent(self, guest_id: int, command: str, arguments: dict[str, Any] | None = None) -> Any: ...
 
     async def console(self, guest_id: int, socket: Path) -> Line:
-        """What the running machine has at this socket: `screen` speaks RFB, `serial0` is text. A serial port takes one
-        client at a time."""
-        ...
+        """Connect to a VM's socket: `screen` speaks RFB, and `serial0` is text for one client at a time."""
 
     async def usage(self) -> list[Usage]: ...
 
     def know(self, adopted: Adopted) -> None:
-        """These count as ours."""
-        ...
+        """Treat these adopted VMs as managed."""
 
     async def foreign(self) -> list[Foreign]: ...
 
     async def define(self, xml: str, *, autostart: bool) -> None:
-        """The hypervisor itself keeps this machine, whether or not it runs."""
-        ...
+        """Define a persistent libvirt domain, whether or not it is running."""
 
     def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]: ...
 
     async def close(self) -> None:
-        """Machines run on."""
-        ...
+        """VMs keep running."""
 
 
 async def has_disks_open(hypervisor: Hypervisor, guest_id: int) -> bool:
-    """What is done with an image is then asked of the machine that has it, and else of the storage."""
+    """If so, image operations must go through QEMU instead of the storage."""
     return hypervisor.opens_disks and guest_id in await hypervisor.running()
 
 
 async def nodes_of(hypervisor: Hypervisor, guest_id: int) -> dict[str, str]:
-    """What this QEMU calls the disks of a running machine, by their config keys."""
+    """The QEMU block node of each disk, by config key."""
     return await _of_disks(hypervisor, guest_id, "node-name")
 
 
 async def written_to(hypervisor: Hypervisor, guest_id: int) -> dict[str, str]:
-    """Where a running machine's disks are, by their config keys: the image that it writes to at this moment."""
+    """The image that each disk currently writes to, by config key."""
     return await _of_disks(hypervisor, guest_id, "file")
 
 
 async def snapshot_disks(hypervisor: Hypervisor, guest_id: int, keys: list[str], name: str) -> None:
-    """Of a running machine, all at the same moment."""
+    """Snapshot a running VM's disks atomically."""
     nodes = await nodes_of(hypervisor, guest_id)
     if missing := [key for key in keys if key not in nodes]:
         raise TaskFailed(f"The running VM does not have {', '.join(missing)}. Stop it and try again.")

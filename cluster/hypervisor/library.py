@@ -26,7 +26,7 @@ STATES = {1: "running", 2: "running", 3: "paused", 4: "running", 5: "stopped", 6
 COPY_TO_WHAT_IS_THERE, ABORT_PIVOT = 2, 2
 PAUSED_IOERROR = 5  # virDomainPausedReason
 # virDomainEventID, virDomainEventType
-EVENT_LIFECYCLE, EVENT_REBOOT = 0, 1
+EVENT_LIFECYCLE = 0
 STARTED, SUSPENDED, RESUMED, STOPPED, PMSUSPENDED, CRASHED = 2, 3, 4, 5, 7, 8
 STARTED_MIGRATED, SUSPENDED_IOERROR = 1, 2
 SHUT_OFF_MIGRATED = (5, 4)  # virDomainState, virDomainShutoffReason

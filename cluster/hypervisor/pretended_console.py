@@ -79,7 +79,7 @@ class _Queue:
             self._said.put_nowait(b"")
 
 
-class PretendedSerial(_Queue):
+class SimulatedSerial(_Queue):
     def __init__(self) -> None:
         super().__init__()
         self._shell = _Shell()
@@ -89,7 +89,7 @@ class PretendedSerial(_Queue):
         self.say(self._shell.type(data.decode("utf-8", "replace")).encode())
 
 
-class PretendedScreen(_Queue):
+class SimulatedScreen(_Queue):
     def __init__(self) -> None:
         super().__init__()
         self._shell, self._text = _Shell(), GREETING.replace("\r", "")

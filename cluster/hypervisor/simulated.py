@@ -16,7 +16,7 @@ from cluster.errors import NotFound, TaskFailed
 from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.base import Abilities, Adopted, Foreign, Happening, Run, Usage
 from cluster.hypervisor.migrator import Migrator
-from cluster.hypervisor.pretended_console import PretendedScreen, PretendedSerial
+from cluster.hypervisor.pretended_console import SimulatedScreen, SimulatedSerial
 from cluster.hypervisor.simulated_backups import SimulatedBackups
 from cluster.hypervisor.simulated_load import Workload
 from cluster.hypervisor.simulated_migration import SimulatedMigrator
@@ -29,15 +29,15 @@ class _Machine:
     since_s: float
     memory: int
     workload: Workload
-    said: list[tuple[str, Any]] = field(default_factory=list)
-    consoles: list[PretendedScreen | PretendedSerial] = field(default_factory=list)
+    calls: list[tuple[str, Any]] = field(default_factory=list)
+    consoles: list[SimulatedScreen | SimulatedSerial] = field(default_factory=list)
 
 
 class SimulatedHypervisor:
     opens_disks = False
 
     def __init__(self, now_s: Callable[[], float], *, listens: bool = True, host_memory: int = 0) -> None:
-        """With `listens` off, no guest ends when it is asked to."""
+        """Without `listens`, guests ignore shutdown requests."""
         self._now_s, self._listens, self._host_memory = now_s, listens, host_memory
         self._machines: dict[int, _Machine] = {}
         self._callbacks: list[Callable[[Happening], None]] = []
@@ -61,7 +61,7 @@ class SimulatedHypervisor:
         cores = next((each.get("current") or each.text for each in domain.iterfind("vcpu")), None)
         workload = Workload(guest_id, int(cores or 1), memory)
         self._machines[guest_id] = _Machine(xml, Run.PAUSED if paused else Run.RUNNING, self._now_s(), memory, workload)
-        self._tell(guest_id, self._machines[guest_id].run)
+        self._notify(guest_id, self._machines[guest_id].run)
 
     async def shut_down(self, guest_id: int) -> None:
         self._check("shut_down")
@@ -78,10 +78,10 @@ class SimulatedHypervisor:
         self._found(guest_id).since_s = self._now_s()
 
     async def pause(self, guest_id: int) -> None:
-        self._turn(guest_id, Run.PAUSED)
+        self._set_state(guest_id, Run.PAUSED)
 
     async def resume(self, guest_id: int) -> None:
-        self._turn(guest_id, Run.RUNNING)
+        self._set_state(guest_id, Run.RUNNING)
 
     async def save(self, guest_id: int, path: str) -> None:
         await self.copy_memory(guest_id, path)
@@ -129,7 +129,7 @@ class SimulatedHypervisor:
         return _interfaces(guest_id, self._found(guest_id).xml) if command == "guest-network-get-interfaces" else {}
 
     async def console(self, guest_id: int, socket: Path) -> Line:
-        made = PretendedScreen() if socket.name == "screen" else PretendedSerial()
+        made = SimulatedScreen() if socket.name == "screen" else SimulatedSerial()
         self._found(guest_id).consoles.append(made)
         return made
 
@@ -158,18 +158,14 @@ class SimulatedHypervisor:
     def end(self, guest_id: int, reason: str) -> None:
         for console in self._machines.pop(guest_id).consoles:
             console.close()
-        self._tell(guest_id, Run.STOPPED, reason)
-
-    # --- for tests --------------------------------------------------------------------------------------------------
+        self._notify(guest_id, Run.STOPPED, reason)
 
     def told(self, guest_id: int) -> list[tuple[str, Any]]:
-        """What a running machine was told, in order."""
-        return self._found(guest_id).said
+        """The calls made to a running VM, in order."""
+        return self._found(guest_id).calls
 
     def crash(self, guest_id: int) -> None:
         self.end(guest_id, "crashed")
-
-    # --- inside -----------------------------------------------------------------------------------------------------
 
     def _check(self, call: str) -> None:
         if call in self.refuse:
@@ -182,13 +178,13 @@ class SimulatedHypervisor:
 
     def _note(self, guest_id: int, what: str, value: Any) -> None:
         self._check(what)
-        self._found(guest_id).said.append((what, value))
+        self._found(guest_id).calls.append((what, value))
 
-    def _turn(self, guest_id: int, run: Run) -> None:
+    def _set_state(self, guest_id: int, run: Run) -> None:
         self._found(guest_id).run = run
-        self._tell(guest_id, run)
+        self._notify(guest_id, run)
 
-    def _tell(self, guest_id: int, run: Run, reason: str = "") -> None:
+    def _notify(self, guest_id: int, run: Run, reason: str = "") -> None:
         for callback in list(self._callbacks):
             callback(Happening(guest_id, run, reason))
 
@@ -214,13 +210,13 @@ def address_of(guest_id: int, nic: int) -> str:
 
 
 def _interfaces(guest_id: int, xml: str) -> list[dict[str, Any]]:
-    """As QEMU's agent tells of them, each with an address of its own."""
+    """In the guest agent's format."""
     found = [{"name": "lo", "hardware-address": "00:00:00:00:00:00", "ip-addresses": [_address("127.0.0.1", 8)]}]
     for number, card in enumerate(ET.fromstring(xml).iterfind("devices/interface")):
         mac = card.find("mac")
         address = _address(address_of(guest_id, number), 8)
-        found.append({"name": f"ens{18 + number}", "hardware-address": "" if mac is None else mac.get("address", ""),
-                      "ip-addresses": [address]})  # fmt: skip
+        hardware = "" if mac is None else mac.get("address", "")
+        found.append({"name": f"ens{18 + number}", "hardware-address": hardware, "ip-addresses": [address]})
     return found
 
 

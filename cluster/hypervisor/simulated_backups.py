@@ -1,4 +1,4 @@
-"""`backups.py` for pretended machines, which have no disks open: they note what they are told."""
+"""`backups.py` for simulated VMs, which have no disks open. Calls are only recorded."""
 
 from __future__ import annotations
 
@@ -15,13 +15,7 @@ class SimulatedBackups:
         self._note = note
 
     async def begin(
-        self,
-        guest_id: int,
-        paths: Mapping[str, str],
-        buffer: str,
-        mark: str,
-        bases: Sequence[str],
-        owner: str = OWNER,
+        self, guest_id: int, paths: Mapping[str, str], buffer: str, mark: str, bases: Sequence[str], owner: str = OWNER
     ) -> dict[str, Export]:
         await self._note(guest_id, "begin backup")
         return {}

@@ -1,4 +1,4 @@
-"""A pretended machine migrates as its description, over the lines that would carry a real one."""
+"""A simulated VM migrates by sending its XML over the streams that would carry a real one."""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ from cluster.control import guest_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Row
-from datacenter.api.guest_settings import typed
+from datacenter.api.guest_settings import typed_rows
 from datacenter.api.guests import AUDIT, GUEST, TASK_TIMEOUT_S, OfGuest
 from datacenter.api.permission import perm
 
@@ -31,14 +31,7 @@ class ChangeRow(Row, kw_only=True):
 
 
 async def changes(call: Call, params: OfGuest) -> list[dict[str, Any]]:
-    rows = await gateway.call(requests.CloudInitChanges(params.vmid, user=call.user))
-    return [
-        {
-            name: typed(str(row["key"]), str(value)) if name in ("value", "pending") else value
-            for name, value in row.items()
-        }
-        for row in rows
-    ]
+    return typed_rows(await gateway.call(requests.CloudInitChanges(params.vmid, user=call.user)))
 
 
 async def renew(call: Call, params: OfGuest) -> None:

@@ -171,18 +171,23 @@ async def config(call: Call, params: ConfigParameters) -> dict[str, Any]:
 
 async def pending(call: Call, params: OfGuest) -> list[dict[str, Any]]:
     found = await gateway.call(requests.GuestConfig(params.vmid, user=call.user))
-    gone = listed(found["pending"].get("delete", ""))
-    rows = []
-    for key in sorted({*found["values"], *found["pending"]} - {"delete"}):
-        row: dict[str, Any] = {"key": key}
-        if key in found["values"]:
-            row["value"] = typed(key, found["values"][key], found["type"])
-        if key in found["pending"]:
-            row["pending"] = typed(key, found["pending"][key], found["type"])
-        if key in gone:
-            row["delete"] = 1
-        rows.append(row)
+    return typed_rows(pending_rows(found["values"], found["pending"]), found["type"])
+
+
+def pending_rows(values: dict[str, str], pending: dict[str, str]) -> list[dict[str, str | int]]:
+    deleted, rows = listed(pending.get("delete", "")), []
+    for key in sorted({*values, *pending} - {"delete"}):
+        row: dict[str, str | int] = {"key": key}
+        row |= {name: section[key] for name, section in (("value", values), ("pending", pending)) if key in section}
+        rows.append(row | {"delete": 1} if key in deleted else row)
     return rows
+
+
+def typed_rows(rows: list[dict[str, str | int]], type_: str = "qemu") -> list[dict[str, Any]]:
+    return [
+        row | {name: typed(str(row["key"]), str(row[name]), type_) for name in ("value", "pending") if name in row}
+        for row in rows
+    ]
 
 
 async def change(call: Call, params: Any) -> None:
@@ -226,7 +231,7 @@ async def destroy(call: Call, params: DestroyParameters) -> str:
 
 
 def given(params: Any) -> dict[str, str]:
-    """The config's keys as they stand in the file; SSH keys come percent-encoded once more and stay so."""
+    """The config keys in the file's format. SSH keys arrive percent-encoded, and stay so."""
     values = {key: getattr(params, _field(key), None) for key in KEYS | CONTAINER_KEYS}
     return {
         key: str(int(value)) if isinstance(value, bool) else str(value)
@@ -236,7 +241,7 @@ def given(params: Any) -> dict[str, str]:
 
 
 def typed(key: str, value: str, type_: str = "qemu") -> Any:
-    """As programs read it."""
+    """Booleans and integers as numbers, as API clients expect."""
     kind = (KEYS if type_ == "qemu" else CONTAINER_KEYS).get(key)
     return int(value) if kind in (bool, int) and value.isdecimal() else value
 

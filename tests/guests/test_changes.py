@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from cluster.errors import InvalidInput
-from cluster.guests.changes import apply_pending, change, pending_rows, postpone
+from cluster.guests.changes import apply_pending, change, postpone
 from cluster.guests.config import GuestConfig, parse, render
+from datacenter.api.guest_settings import pending_rows
 
 CONFIG = b"cores: 2\nide2: none,media=cdrom\nmemory: 1024\nname: web\nnet0: virtio=BC:24:11:00:00:01,bridge=vmbr0\n"
 
@@ -46,7 +47,7 @@ def test_what_the_machine_refuses_waits_and_can_be_taken_back() -> None:
 def test_only_what_changes_has_more_than_key_and_value() -> None:
     config = guest()
     change(config, {"memory": "2048", "cpu": "host"}, ["cores"], running=True)
-    rows = {row.pop("key"): row for row in pending_rows(config)}
+    rows = {row.pop("key"): row for row in pending_rows(config.main, config.pending)}
     assert rows["name"] == {"value": "web"}
     assert rows["memory"] == {"value": "1024", "pending": "2048"}
     assert rows["cores"] == {"value": "2", "delete": 1}

@@ -41,11 +41,11 @@ def as_its_root(ranges: list[IdRange], work: Callable[[], Any], root: Path | Non
             lines = (f"{each.inside} {each.outside} {each.length}\n" for each in ranges if each.kind == kind)
             Path(f"/proc/{child}/{kind}id_map").write_text("".join(lines))
         near.sendall(b".")
-        told = json.loads(answer.read() or '{"error": "The helper process in the container was interrupted."}')
+        response = json.loads(answer.read() or '{"error": "The helper process in the container was interrupted."}')
     os.waitpid(child, 0)
-    if "error" in told:
-        raise TaskFailed(message_table.restore(told)["error"])
-    return told["answer"]
+    if "error" in response:
+        raise TaskFailed(message_table.restore(response)["error"])
+    return response["answer"]
 
 
 def _outcome(ranges: list[IdRange], work: Callable[[], Any], root: Path | None, parent: socket.socket) -> Any:

@@ -18,47 +18,47 @@ from cluster.hypervisor.simulated import SimulatedHypervisor, address_of
 
 class SimulatedContainers:
     def __init__(self, now_s: Callable[[], float], problem: str = "") -> None:
-        self.pretended, self._problem = SimulatedHypervisor(now_s), problem
+        self.simulated, self._problem = SimulatedHypervisor(now_s), problem
         self._nics: dict[int, list[Interface]] = {}
 
     async def abilities(self) -> Abilities:
         return Abilities(self._problem)
 
     async def running(self) -> dict[int, Run]:
-        return await self.pretended.running()
+        return await self.simulated.running()
 
     async def usage(self) -> list[Usage]:
-        return await self.pretended.usage()
+        return await self.simulated.usage()
 
     def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]:
-        return self.pretended.subscribe(callback)
+        return self.simulated.subscribe(callback)
 
     async def start(self, guest_id: int, config: GuestConfig, paths: Paths) -> list[str]:
         memory, cores = int(config.main.get("memory", MEMORY_MIB)), int(config.main.get("cores", 1))
         self._nics[guest_id] = [_nic(guest_id, *each) for each in series(config.main, "net").items()]
-        await self.pretended.start(guest_id, f"<domain><memory>{memory}</memory><vcpu>{cores}</vcpu></domain>")
+        await self.simulated.start(guest_id, f"<domain><memory>{memory}</memory><vcpu>{cores}</vcpu></domain>")
         return []
 
     async def shut_down(self, guest_id: int) -> None:
-        await self.pretended.shut_down(guest_id)
+        await self.simulated.shut_down(guest_id)
 
     async def stop(self, guest_id: int) -> None:
-        await self.pretended.stop(guest_id)
+        await self.simulated.stop(guest_id)
 
     async def ended(self, guest_id: int, timeout_s: float) -> bool:
         return guest_id not in await self.running()
 
     async def pause(self, guest_id: int) -> None:
-        await self.pretended.pause(guest_id)
+        await self.simulated.pause(guest_id)
 
     async def resume(self, guest_id: int) -> None:
-        await self.pretended.resume(guest_id)
+        await self.simulated.resume(guest_id)
 
     async def limit(self, guest_id: int, values: Values) -> None:
-        await self.pretended.monitor(guest_id, "limit", values)
+        await self.simulated.monitor(guest_id, "limit", values)
 
     async def console(self, guest_id: int, mode: str) -> Line:
-        return await self.pretended.console(guest_id, Path(mode))
+        return await self.simulated.console(guest_id, Path(mode))
 
     async def interfaces(self, guest_id: int) -> list[Interface]:
         return [_interface("lo", "00:00:00:00:00:00", "127.0.0.1/8"), *self._nics.get(guest_id, ())]

@@ -1,4 +1,4 @@
-"""Containers that were made with LXC's own tools: listed, adopted as they run, given back. Their files stay."""
+"""Unmanaged LXC containers on this host: list, adopt while running, or return to LXC. Their files are not changed."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Tasks
 from cluster.node.guests.provisioning import Provisioning
 
-PREFIX = "lxc:"  # with its name, in the place of a machine's UUID
+PREFIX = "lxc:"  # followed by the name, in place of a VM's UUID
 
 
 class ContainerAdoption:
@@ -26,7 +26,7 @@ class ContainerAdoption:
         host.know(self.names)
 
     def names(self) -> dict[int, str]:
-        """Of this node's: another node may have a container of the same name."""
+        """Only this node's: another node may have a container of the same name."""
         adopted = self._files.adopted(Kind.CONTAINER)
         return {each: name for each, name in adopted.items() if self._files.find(each).node == self._files.node}
 

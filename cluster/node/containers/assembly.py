@@ -1,4 +1,4 @@
-"""The containers of a node, put together."""
+"""Constructs the services for a node's containers."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from cluster.node.guests.room import Room
 
 
 def make_container_host(hypervisor: str) -> ContainerHost:
-    """Containers are as real as the node's machines."""
+    """Containers are simulated if VMs are."""
     if hypervisor == "libvirt":
         return LxcContainers()
     return SimulatedContainers(time.time, "" if hypervisor == "simulated" else REASON)
@@ -34,10 +34,18 @@ def make_container_host(hypervisor: str) -> ContainerHost:
 
 class Containers:
     def __init__(
-        self, files: GuestFiles, tasks: Tasks, host: ContainerHost, disks: Disks, guests: Provisioning,
-        deleted: DeletedGuests, room: Room, bring: Callable[[Task, str], Awaitable[None]], guard: Guard = unguarded,
+        self,
+        files: GuestFiles,
+        tasks: Tasks,
+        host: ContainerHost,
+        disks: Disks,
+        guests: Provisioning,
+        deleted: DeletedGuests,
+        room: Room,
+        bring: Callable[[Task, str], Awaitable[None]],
+        guard: Guard = unguarded,
         vlans: VlanBridges = SIMULATED_VLANS,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self.host, self.power = host, ContainerPower(files, tasks, host, disks, guard, vlans)
         self.volumes = ContainerVolumes(files, tasks, self.power, disks)
         parts = (files, tasks, self.power, self.volumes, disks)

@@ -1,4 +1,4 @@
-"""The life of this node's containers. Unlike a machine, one that is in the wrong state is refused before its task."""
+"""Power actions on this node's containers. Unlike with VMs, a wrong state is refused before the task starts."""
 
 from __future__ import annotations
 
@@ -24,8 +24,6 @@ class ContainerPower:
         self._files, self._tasks, self.host, self._disks = files, tasks, host, disks
         self._guard, self._vlans = guard, vlans
         self._starting: set[int] = set()
-
-    # --- what is asked ----------------------------------------------------------------------------------------------
 
     async def start(self, guest_id: int, user: str) -> str:
         self._files.here(guest_id)
@@ -60,8 +58,6 @@ class ContainerPower:
     async def resume(self, guest_id: int, user: str) -> str:
         return await self._of_running("vzresume", guest_id, user, lambda task: self.host.resume(guest_id))
 
-    # --- what is done -----------------------------------------------------------------------------------------------
-
     async def is_up(self, guest_id: int) -> bool:
         return guest_id in self._starting or guest_id in await self.host.running()
 
@@ -75,7 +71,7 @@ class ContainerPower:
         await self.launch(task, guest_id, lambda: self._files.change(guest_id, begin, task.user))
 
     async def launch(self, task: Task, guest_id: int, before: Callable[[], Awaitable[None]] | None = None) -> None:
-        """As its file stands, whatever lock it has."""
+        """Start a container from its current config, even if it is locked."""
         if guest_id in await self.host.running() or guest_id in self._starting:
             raise TaskFailed(Message("CT {guest_id} already running", guest_id=guest_id))
         self._starting.add(guest_id)

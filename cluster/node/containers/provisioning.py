@@ -1,4 +1,4 @@
-"""Containers come and go: made from a template, cloned, made a template, deleted."""
+"""Create, clone and delete containers, and convert them to templates."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ from cluster.node.guests.power import undo_all
 from cluster.node.guests.provisioning import OtherNode, Provisioning
 from cluster.node.guests.room import Room
 
-USUAL = {"unprivileged": "1", "memory": str(container.MEMORY_MIB), "swap": str(container.SWAP_MIB)}
+DEFAULTS = {"unprivileged": "1", "memory": str(container.MEMORY_MIB), "swap": str(container.SWAP_MIB)}
 
 
 @dataclass(frozen=True, slots=True)
 class ContainerProvisioning:
-    """`bring` copies a template from another node where this one lacks it."""
+    """`bring` copies a missing template from another node."""
 
     files: GuestFiles
     tasks: Tasks
@@ -46,8 +46,8 @@ class ContainerProvisioning:
     async def create(
         self, given: Mapping[str, str], seed: Seed, user: str, wanted_id: int | None = None, start: bool = False
     ) -> tuple[str, int]:
-        """→ the task, and the id. The seed's template is a volume."""
-        values = container.checked(USUAL | dict(given), os.urandom, {}, self.files.mac_prefix())
+        """Returns the UPID and the guest ID. The seed's template is a volume."""
+        values = container.checked(DEFAULTS | dict(given), os.urandom, {}, self.files.mac_prefix())
         self.disks.ownership.check_attachable(wanted_id, values)
         wishes = [container.wish_of(key, values[key]) for key in container.mounted(values)]
         if not any((each.key, each.wish) == ("rootfs", Wish.NEW) for each in wishes):
@@ -82,10 +82,16 @@ class ContainerProvisioning:
         return self.tasks.start("vzcreate", str(guest_id), user, work), guest_id
 
     async def clone(
-        self, source_id: int, user: str, wanted_id: int | None, given: Mapping[str, str], storage: str = "",
-        snapshot: str = "", target: OtherNode | None = None,
-    ) -> tuple[str, int]:  # fmt: skip
-        """Always a copy. `given` are settings in which it differs."""
+        self,
+        source_id: int,
+        user: str,
+        wanted_id: int | None,
+        given: Mapping[str, str],
+        storage: str = "",
+        snapshot: str = "",
+        target: OtherNode | None = None,
+    ) -> tuple[str, int]:
+        """Always a full clone. `given` overrides settings of the source."""
 
         def described() -> GuestConfig:
             source = self.files.here(source_id).config
@@ -138,7 +144,7 @@ class ContainerProvisioning:
         await self.files.change(guest_id, edit, user)
 
     async def destroy(self, guest_id: int, user: str, *, for_good: bool = False, force: bool = False) -> str:
-        """With `force` also a running one."""
+        """`force` stops a running container."""
 
         async def check() -> None:
             snapshots.check_unlocked(config := self.files.here(guest_id).config)
@@ -164,7 +170,7 @@ class ContainerProvisioning:
 
     @contextlib.asynccontextmanager
     async def _making(self, task: Task, guest_id: int, config: GuestConfig, node: str = "") -> AsyncIterator[None]:
-        """Afterwards the guest is what `config` says then, or it is gone."""
+        """On success, stores `config` as it is by then. On failure, deletes the guest."""
 
         def finish(file: GuestConfig) -> None:
             file.main, file.raw = dict(config.main), config.raw
@@ -179,7 +185,7 @@ class ContainerProvisioning:
 
 
 def _take(config: GuestConfig, found: Values) -> None:
-    """What a template says of itself, where nothing else was asked for. It is a stranger's text."""
+    """Apply the template's own settings as defaults. They are untrusted input."""
     raw = {key: found.pop(key) for key in sorted(found) if key.startswith("lxc.")}
     if not all(value.isprintable() for value in raw.values()):
         raise TaskFailed("The image's working directory contains an unprintable character.")

@@ -1,4 +1,4 @@
-"""Changing a container's settings. A running one takes its limits at once, and the rest at its next start."""
+"""Change a container's settings. Resource limits apply at once, and everything else at the next start."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class ContainerSettings:
         self._files, self._tasks, self._power, self._volumes, self._disks = files, tasks, power, volumes, disks
 
     async def change(self, guest_id: int, wanted: Wanted, user: str) -> list[str]:
-        """→ the keys that wait for the next start."""
+        """Returns the keys that are pending until the next start."""
         found = self._files.here(guest_id)
         now = found.config.main
         values = container.checked(wanted.given, os.urandom, now | found.config.pending, self._files.mac_prefix())
@@ -57,7 +57,7 @@ class ContainerSettings:
         return sorted([*plan.pending, *(await self._limit(guest_id, plan, user) if plan.live else ())])
 
     async def _limit(self, guest_id: int, plan: changes.Plan, user: str) -> list[str]:
-        """→ the keys that it did not take."""
+        """Returns the keys that could not be applied."""
 
         def postpone(config: GuestConfig) -> None:
             for key in plan.live:

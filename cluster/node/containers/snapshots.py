@@ -1,6 +1,6 @@
-"""Snapshots of a container: copies of its volumes, which share their blocks where the storage can.
+"""Container snapshots: copies of the volumes, which share blocks where the storage supports it.
 
-A snapshot's section names its own copies, so they are listed, migrated and deleted as any volume is.
+A snapshot's section names its copies, so they are listed, migrated and deleted like any other volume.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class ContainerSnapshots:
         self._files, self._tasks, self._power, self._volumes, self._disks = files, tasks, power, volumes, disks
 
     def take(self, guest_id: int, name: str, user: str, description: str = "") -> str:
-        snapshots.prepare(self._files.here(guest_id).config, name, 0)  # what is wrong is said before a task begins
+        snapshots.prepare(self._files.here(guest_id).config, name, 0)  # validate before the task starts
 
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)
@@ -59,8 +59,8 @@ class ContainerSnapshots:
         return self._tasks.start("vzdelsnapshot", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
     def roll_back(self, guest_id: int, name: str, user: str, start: bool = False) -> str:
-        """Its root file system is replaced. Its other volumes stay as unused ones: under the same key it may have
-        another by now, which the snapshot holds nothing of."""
+        """Replaces the root volume. Other volumes are kept as unused ones, because a key may by now name a volume that
+        is not in the snapshot."""
         self._files.here(guest_id)
 
         async def work(task: Task) -> None:

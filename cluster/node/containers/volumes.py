@@ -1,7 +1,7 @@
-"""A container's volumes: made, copied as of one moment, grown and moved.
+"""Create, copy, resize and move a container's volumes.
 
-All work has one form. The file is locked and notes the images that may be left over; one change makes the new ones
-count; `settle` deletes those that it does not name. So work that is cut off needs nothing but `settle`.
+Every operation locks the config and records the volumes that may be left over. One change commits the new volumes, and
+`settle` deletes those that the config does not name. So `settle` also recovers any interrupted operation.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ class ContainerVolumes:
     async def locked(
         self, task: Task, guest_id: int, digest: str, lock: str, images: Iterable[str] = ()
     ) -> AsyncIterator[None]:
-        """Of the file with this digest."""
+        """Raises Changed unless the config has this digest."""
 
         def begin(config: GuestConfig) -> None:
             snapshots.check_unlocked(config)
@@ -83,7 +83,8 @@ class ContainerVolumes:
         await self._files.change(guest_id, lambda config: config.main.update(values), task.user)
 
     async def settle(self, task: Task, guest_id: int) -> None:
-        """It goes on before the store is asked. Images go only after a change that no earlier one can follow."""
+        """Thaws first, which needs no quorum. Volumes are deleted only after a change that no earlier one can
+        follow."""
         if unfinished.said(self._files.here(guest_id).config, unfinished.PAUSE):
             await self._thaw(guest_id)
         if images := await self._files.change(guest_id, unfinished.close, task.user):
@@ -91,14 +92,14 @@ class ContainerVolumes:
         await self._files.change(guest_id, unfinished.end, task.user)
 
     async def make(self, guest_id: int, config: GuestConfig, wish: DriveWish, volume: str) -> str:
-        """→ what the file says of it."""
+        """Returns the config value."""
         value = await self._disks.make(guest_id, wish, [], volume)
         if wish.wish is Wish.NEW:
             await self._host.format(config, (await self._disks.source(volume)).path)
         return value
 
     async def planned(self, guest_id: int, volumes: Iterable[str], storage: str = "") -> dict[str, str]:
-        """By volume, what its copy for this guest is to be called."""
+        """The name of this guest's copy of each volume."""
         wishes = [DriveWish(each, Wish.COPY, storage or storage_of(each), format="raw") for each in volumes]
         if folder := next((each.key for each in wishes if not each.key.endswith(".raw")), None):
             raise Conflict(Message("{folder} is not a raw image and cannot be copied.", folder=folder))
@@ -110,7 +111,7 @@ class ContainerVolumes:
             await self._disks.duplicate(volume, copy)
 
     async def copy_moment(self, task: Task, guest_id: int, copies: Mapping[str, str]) -> None:
-        """Of a locked container, which stands still meanwhile."""
+        """Copy a locked container's volumes consistently, by freezing it."""
 
         def note(config: GuestConfig) -> None:
             config.special[unfinished.SECTION][unfinished.PAUSE] = "1"
@@ -131,7 +132,7 @@ class ContainerVolumes:
 
 
 def images_of(values: Values) -> dict[str, str]:
-    """By key; no folders of the host."""
+    """The volumes by key, without bind mounts."""
     return {key: volume for key, volume in container.mounted(values).items() if not volume.startswith("/")}
 
 

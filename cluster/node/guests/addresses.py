@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster.errors import QuireError
 from cluster.guests.config import Values
-from cluster.guests.keys import Kind, series_of
+from cluster.guests.keys import Kind, series_name
 from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
@@ -39,7 +39,6 @@ class AddressWatch:
         self._polls: dict[int, tuple[float, float]] = {}  # when a guest was first seen, and when it is next due
 
     async def watch(self) -> None:
-        """For ever."""
         while True:
             await asyncio.sleep(POLL_MIN_S)
             await self.poll(time.monotonic())
@@ -71,7 +70,7 @@ class AddressWatch:
 
 def configured(values: Values) -> Addresses:
     """The static addresses in a VM's Cloud-Init settings or a container's network devices."""
-    keys = sorted(key for key in values if (series_of(key) or ("",))[0] in ("ipconfig", "net"))
+    keys = sorted(key for key in values if series_name(key) in ("ipconfig", "net"))
     settings = [parse_properties(values[key], "") for key in keys if "ip" in values[key]]
     return usable(each.get(name, "").partition("/")[0] for each in settings for name in ("ip", "ip6"))
 

@@ -1,4 +1,4 @@
-"""Machines that were made in this host's libvirt: listed, adopted as they run, converted, or given back."""
+"""Unmanaged libvirt VMs on this host: list, adopt while running, convert, or return to libvirt."""
 
 from __future__ import annotations
 
@@ -22,9 +22,14 @@ from cluster.node.guests.provisioning import Provisioning
 
 class Adoption:
     def __init__(
-        self, files: GuestFiles, tasks: Tasks, hypervisor: Hypervisor, disks: Disks, power: PowerControl,
+        self,
+        files: GuestFiles,
+        tasks: Tasks,
+        hypervisor: Hypervisor,
+        disks: Disks,
+        power: PowerControl,
         provisioning: Provisioning,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._files, self._tasks, self._hypervisor, self._disks = files, tasks, hypervisor, disks
         self._power, self._provisioning, self._turn = power, provisioning, asyncio.Lock()
         hypervisor.know(files.adopted)
@@ -44,7 +49,7 @@ class Adoption:
         ]
 
     async def adopt(self, uuid: str, guest_id: int | None, user: str) -> int:
-        """The file comes before libvirt forgets the machine, so one of them has it at any moment."""
+        """The config is written before libvirt undefines the VM, so one of the two always has it."""
         async with self._turn:
             found = next((each for each in await self._hypervisor.foreign() if each.uuid == uuid.lower()), None)
             if found is None:
@@ -61,7 +66,7 @@ class Adoption:
             return guest_id
 
     def give_back(self, guest_id: int, user: str) -> str:
-        """To the libvirt of the node that it is on, with its disks where they are."""
+        """Define the VM in this node's libvirt. Its disks stay where they are."""
         _check(self._files.here(guest_id).config)
 
         async def work(task: Task) -> None:
@@ -74,7 +79,7 @@ class Adoption:
         return self._tasks.start("qmgiveback", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
     def convert(self, guest_id: int, storage: str, user: str) -> str:
-        """From now on it is described by its settings. What a failure leaves is taken back by `recovery.py`."""
+        """Afterwards the config defines the VM. `recovery.py` cleans up after a failure."""
         _check(self._files.here(guest_id).config)
 
         async def work(task: Task) -> None:

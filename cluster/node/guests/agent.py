@@ -1,7 +1,4 @@
-"""What is said to a running guest: to QEMU's agent inside it, and on its keyboard.
-
-Refusals have the words by which programs know a guest that is not ready yet from one that never will be.
-"""
+"""Guest agent queries and key presses. API clients match the error texts to decide whether to retry."""
 
 from __future__ import annotations
 
@@ -13,8 +10,8 @@ from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.base import Hypervisor
 from cluster.node.guests.files import GuestFiles
 
-# What only tells something; each stands for the agent's `guest-` command of that name.
-TELLING = frozenset({
+# The agent's commands, without their `guest-` prefix.
+READ_ONLY_COMMANDS = frozenset({
     "get-fsinfo", "get-host-name", "get-memory-block-info", "get-memory-blocks", "get-osinfo", "get-time",
     "get-timezone", "get-users", "get-vcpus", "info", "network-get-interfaces", "ping",
 })  # fmt: skip
@@ -27,10 +24,9 @@ class GuestAgent:
         self._files, self._hypervisor = files, hypervisor
 
     async def ask(self, guest_id: int, command: str) -> Any:
-        if command not in TELLING:
-            raise InvalidInput(
-                "This agent command is not supported.", fields={"command": f"one of {', '.join(sorted(TELLING))}"}
-            )
+        if command not in READ_ONLY_COMMANDS:
+            reason = f"one of {', '.join(sorted(READ_ONLY_COMMANDS))}"
+            raise InvalidInput("This agent command is not supported.", fields={"command": reason})
         config = self._files.here(guest_id).config
         if not is_true(parse_properties(config.main.get("agent", "0"), "enabled").get("enabled")):
             raise TaskFailed("No QEMU guest agent configured")
@@ -42,15 +38,17 @@ class GuestAgent:
             raise TaskFailed("QEMU guest agent is not running") from None
 
     async def press(self, guest_id: int, key: str) -> None:
-        """One key, or several at once with dashes between them."""
+        """One key, or a combination joined by dashes."""
         if not _KEY.fullmatch(key) or len(key) > KEY_LENGTH_MAX:
             raise InvalidInput("The key name is invalid.", fields={"key": "must be like ret, or ctrl-alt-delete"})
         self._files.here(guest_id)
         try:
-            told = await self._hypervisor.monitor(guest_id, "human-monitor-command", {"command-line": f"sendkey {key}"})
+            output = await self._hypervisor.monitor(
+                guest_id, "human-monitor-command", {"command-line": f"sendkey {key}"}
+            )
         except NotFound:
             raise TaskFailed(f"VM {guest_id} is not running") from None
         except QuireError as error:
             raise TaskFailed(f"The key could not be sent: {error.message}") from None
-        if told:
-            raise InvalidInput("The key name is invalid.", fields={"key": str(told).strip()})
+        if output:
+            raise InvalidInput("The key name is invalid.", fields={"key": str(output).strip()})

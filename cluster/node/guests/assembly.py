@@ -1,4 +1,4 @@
-"""The guests of a node, put together: their files, disks and machines, and what is asked of them."""
+"""Constructs the services for a node's guests."""
 
 from __future__ import annotations
 
@@ -65,73 +65,95 @@ def make_hypervisor(kind: str, host_memory: int = 0) -> Hypervisor:
 
 
 class Guests(NodeService):
-    """`folder` is where running machines have their sockets, `figures` where is kept what they used. `may` takes
-    a privilege, a user and a guest; `others` names the other nodes. A guest that `is_protected` is started and
-    stopped by high availability, not with the others of its node."""
+    """`folder` holds the sockets of running guests, and `figures` their usage history. `may` takes a privilege, a user
+    and a guest. `others` returns the other nodes. HA, not this node, starts and stops a guest that `is_protected`."""
 
     def __init__(
-        self, name: str, local_store: LocalStore, tasks: TaskRunner, storages: StorageWatch, volumes: NodeVolumes,
-        hypervisor: Hypervisor, folder: Path, say: Callable[[Machines], None], may: Callable[[str, str, int], bool],
-        open_line: OpenLine, figures: Path, downloads: Downloads, peer_images: PeerImages,
-        others: Callable[[], Sequence[str]], container_host: ContainerHost, guard: Guard,
+        self,
+        name: str,
+        local_store: LocalStore,
+        tasks: TaskRunner,
+        storages: StorageWatch,
+        volumes: NodeVolumes,
+        hypervisor: Hypervisor,
+        folder: Path,
+        say: Callable[[Machines], None],
+        may: Callable[[str, str, int], bool],
+        open_line: OpenLine,
+        figures: Path,
+        downloads: Downloads,
+        peer_images: PeerImages,
+        others: Callable[[], Sequence[str]],
+        container_host: ContainerHost,
+        guard: Guard,
         is_protected: Callable[[int], bool],
-    ) -> None:  # fmt: skip
-        self.hypervisor, self.ids, self.tasks = hypervisor, Identifiers(), GuestTasks(tasks)
-        self.files = GuestFiles(name, ApiDoor(local_store))
-        self.usage = UsageHistory(figures, self.files, time.time)
-        self.watcher = GuestWatch(hypervisor, container_host, self._tell)
+    ) -> None:
+        self.hypervisor, self.ids = hypervisor, Identifiers()
+        self.tasks = guest_tasks = GuestTasks(tasks)
+        store = ApiDoor(local_store)
+        self.files = files = GuestFiles(name, store)
+        self.usage = UsageHistory(figures, files, time.time)
+        self.watcher = GuestWatch(hypervisor, container_host, self._publish_states)
         self.addresses = AddressWatch(
-            self.files, hypervisor, container_host, self.watcher.running, self.watcher.set_addresses
+            files, hypervisor, container_host, self.watcher.running, self.watcher.set_addresses
         )
-        self._say = say
+        self._publish = say
         self._is_ready = lambda: local_store.is_open and local_store.replica.writable
-        self.disks = Disks(volumes, storages.one, Ownership(self.files, ApiDoor(local_store), storages.all))
+        self.disks = disks = Disks(volumes, storages.one, Ownership(files, store, storages.all))
         is_real = isinstance(hypervisor, LibvirtHypervisor)
         room = Room(lambda: int(psutil.virtual_memory().available) if is_real else None, storages.size)
         self.images = Images(
             downloads, volumes, lambda: (one for one in storages.all() if storages.room(one.name)), peer_images
         )
-        live_copies = LiveCopies(self.files, hypervisor, self.disks)
+        live_copies = LiveCopies(files, hypervisor, disks)
         self.vlans = VlanBridges(is_real=is_real)
-        self.power = PowerControl(self.files, self.tasks, hypervisor, self.disks, folder, room, guard, self.vlans)
-        self.settings = Settings(self.files, hypervisor, self.disks, os.urandom, self.vlans)
-        self.snapshots = GuestSnapshots(self.files, self.tasks, self.power, hypervisor, self.disks)
-        self.consoles = Consoles(self.files, tasks, hypervisor, container_host, folder, open_line)
-        self.deleted = DeletedGuests(self.files, ApiDoor(local_store), self.tasks, self.disks)
+        self.power = PowerControl(files, guest_tasks, hypervisor, disks, folder, room, guard, self.vlans)
+        self.settings = Settings(files, hypervisor, disks, os.urandom, self.vlans)
+        self.snapshots = GuestSnapshots(files, guest_tasks, self.power, hypervisor, disks)
+        self.consoles = Consoles(files, tasks, hypervisor, container_host, folder, open_line)
+        self.deleted = DeletedGuests(files, store, guest_tasks, disks)
         self.provisioning = Provisioning(
-            self.files,
-            self.tasks,
-            self.power,
-            self.disks,
-            self.ids,
-            self.deleted,
-            live_copies,
-            room=room,
-            images=self.images,
+            files, guest_tasks, self.power, disks, self.ids, self.deleted, live_copies, room=room, images=self.images
         )
         self.containers = Containers(
-            self.files, self.tasks, container_host, self.disks, self.provisioning, self.deleted, room,
-            self.images.from_peers, guard, self.vlans,
-        )  # fmt: skip
+            files,
+            guest_tasks,
+            container_host,
+            disks,
+            self.provisioning,
+            self.deleted,
+            room,
+            self.images.from_peers,
+            guard,
+            self.vlans,
+        )
         host = partial(this_host, name, hypervisor, container_host, storages)
         self.migration = Migration(
-            self.files, ApiDoor(local_store), self.tasks, tasks, hypervisor, self.disks, self.power,
-            self.containers.power, Surveyor(self.files, volumes, host, self.watcher.memory_used),
-            Peers(others, open_line, self.images.from_peers), partial(may, "VM.Migrate"),
-        )  # fmt: skip
-        self.adoption = Adoption(self.files, self.tasks, hypervisor, self.disks, self.power, self.provisioning)
-        self.agent = GuestAgent(self.files, hypervisor)
-        self.disk_moves = DiskMoves(self.files, self.tasks, hypervisor, self.disks, live_copies, self.power.firmware)
+            files,
+            store,
+            guest_tasks,
+            tasks,
+            hypervisor,
+            disks,
+            self.power,
+            self.containers.power,
+            Surveyor(files, volumes, host, self.watcher.memory_used),
+            Peers(others, open_line, self.images.from_peers),
+            partial(may, "VM.Migrate"),
+        )
+        self.adoption = Adoption(files, guest_tasks, hypervisor, disks, self.power, self.provisioning)
+        self.agent = GuestAgent(files, hypervisor)
+        self.disk_moves = DiskMoves(files, guest_tasks, hypervisor, disks, live_copies, self.power.firmware)
         power: dict[Kind, Power] = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
         self.together = GuestsTogether(
-            self.files,
-            self.tasks,
+            files,
+            guest_tasks,
             power,
             lambda user, guest_id: may("VM.PowerMgmt", user, guest_id) and not is_protected(guest_id),
         )
         self.boot = BootStart(
-            self.files,
-            self.tasks,
+            files,
+            guest_tasks,
             power,
             progress_file=folder.with_suffix(".started"),
             is_open=lambda: local_store.is_open,
@@ -142,9 +164,17 @@ class Guests(NodeService):
         )
         tasks.subscribe(self.boot.on_task)
         self.recovery = Recovery(
-            self.files, tasks, self.provisioning, self.snapshots, self.disk_moves, self.power.hibernation,
-            self.tasks.is_held, self._is_ready, self.migration.settle, self.containers.volumes.settle,
-        )  # fmt: skip
+            files,
+            tasks,
+            self.provisioning,
+            self.snapshots,
+            self.disk_moves,
+            self.power.hibernation,
+            guest_tasks.is_held,
+            self._is_ready,
+            self.migration.settle,
+            self.containers.volumes.settle,
+        )
 
     async def watch(self) -> None:
         async with asyncio.TaskGroup() as group:
@@ -160,12 +190,12 @@ class Guests(NodeService):
             group.create_task(Ballooning(self.files, self.hypervisor).watch())
             group.create_task(self.boot.begin())
 
-    def _tell(self, said: Machines) -> None:
-        self.usage.hear(said.machines)
-        self._say(said)
+    def _publish_states(self, states: Machines) -> None:
+        self.usage.hear(states.machines)
+        self._publish(states)
 
     async def close(self) -> None:
-        """Machines run on."""
+        """Guests keep running."""
         await self.consoles.close()
         await self.usage.close()
         await self.hypervisor.close()

@@ -1,4 +1,4 @@
-"""The disc that cloud-init reads, made anew at every start and when somebody asks for it."""
+"""The cloud-init drive, which is regenerated at every start and on request."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PASSWORD, MASK = "cipassword", "**********"
 
 
 def kept(values: Mapping[str, str]) -> dict[str, str]:
-    """The settings as the file has them: a password as its hash. Raises Unavailable."""
+    """The values as they are stored, with the password hashed. Raises Unavailable."""
     return {key: hashed(value) if key == PASSWORD else value for key, value in values.items()}
 
 
@@ -31,40 +31,40 @@ def changes(files: GuestFiles, guest_id: int) -> list[dict[str, str | int]]:
     apply_pending(config, cloud_init.is_for_it)
     rows = cloud_init.changes(config, config.main)
     return [
-        {name: MASK if row["key"] == PASSWORD and name in ("value", "pending") else told for name, told in row.items()}
+        {
+            name: MASK if row["key"] == PASSWORD and name in ("value", "pending") else value
+            for name, value in row.items()
+        }
         for row in rows
     ]
 
 
 async def document(files: GuestFiles, disks: Disks, guest_id: int, part: str) -> str:
-    """As the next disc has it, but for the password."""
+    """As it will be on the next drive, with the password masked."""
     values = files.here(guest_id).config.main
     shown = values | {PASSWORD: MASK} if part == "user" and PASSWORD in values else values
     return (await documents(disks, shown, guest_id))[part]
 
 
 async def documents(disks: Disks, values: Mapping[str, str], guest_id: int) -> dict[str, str]:
-    """By part, with the snippets that are somebody's own. Raises InvalidInput, NotFound, Unavailable."""
+    """By part, including custom snippets. Raises InvalidInput, NotFound, Unavailable."""
     own = {part: await disks.act(volume, "read") for part, volume in cloud_init.own_documents(values).items()}
     return cloud_init.documents(values, guest_id, own)
 
 
-async def write_disc(disks: Disks, values: Mapping[str, str], guest_id: int) -> bool:
-    """→ whether the machine has such a disc."""
-    volume = cloud_init.drive_of(values)
-    if volume:
+async def write_disc(disks: Disks, values: Mapping[str, str], guest_id: int) -> None:
+    if volume := cloud_init.drive_of(values):
         made = await documents(disks, values, guest_id)
         image = base64.b64encode(await asyncio.to_thread(disc, made)).decode()
         try:
             await disks.act(volume, "fill", data=image)
-        except NotFound:  # it went with another guest that had this id meanwhile
+        except NotFound:  # it was deleted with another guest that had this ID
             await disks.empty(guest_id, volume, CLOUD_INIT_BYTES)
             await disks.act(volume, "fill", data=image)
-    return bool(volume)
 
 
 async def renew(files: GuestFiles, disks: Disks, guest_id: int, user: str) -> None:
-    """With what waits for the next start as far as it is for cloud-init. A system that runs reads it when it starts."""
+    """Includes pending cloud-init changes. A running guest reads them at its next boot."""
 
     def edit(config: GuestConfig) -> GuestConfig:
         apply_pending(config, cloud_init.is_for_it)
@@ -83,8 +83,8 @@ async def renew(files: GuestFiles, disks: Disks, guest_id: int, user: str) -> No
 
 
 def disc(made: Mapping[str, str]) -> bytes:
-    """The documents as a system finds them: an ISO 9660 image with the label `cidata`."""
-    import pycdlib  # takes a tenth of a second, and many nodes never make a disc
+    """An ISO 9660 image of the documents, labeled `cidata`."""
+    import pycdlib  # takes a tenth of a second, and many nodes never need it
 
     iso = pycdlib.PyCdlib()
     iso.new(interchange_level=3, joliet=3, rock_ridge="1.09", vol_ident=LABEL)

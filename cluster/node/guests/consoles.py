@@ -1,7 +1,7 @@
-"""Consoles of every machine of the cluster, opened on this node: from QEMU's sockets here, from its node elsewhere.
+"""Guest consoles: from QEMU's sockets for a local guest, otherwise through the guest's node.
 
-A program asks for a console and comes for it within seconds, as Proxmox VE's clients do: meanwhile the line is open and
-waits under a number that they call a port. Nothing listens at such a port.
+An API client requests a console and connects within seconds. Until then the open stream waits under a number that the
+API calls a port. Nothing listens on that port.
 """
 
 from __future__ import annotations
@@ -11,7 +11,6 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 from cluster.control.line import Line
 from cluster.deadline import time_limit
@@ -22,13 +21,13 @@ from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Runner
 from cluster.node.guests.shared_line import SharedLine
 from cluster.node.guests.terminal_line import TerminalLine
 from cluster.node.peer_lines import ConsoleWanted, OpenLine
+from cluster.node.tasks.task_runner import TaskRunner
 
 PORTS = range(5900, 6000)
-WAIT_S = 10.0  # for who asked
+WAIT_S = 10.0  # for the client
 
 
 @dataclass(slots=True)
@@ -41,33 +40,33 @@ class _Offer:
 
 
 class Consoles:
-    """`folder` is where each running machine has its sockets, below its id."""
+    """`folder` has a directory with the sockets of each running guest."""
 
     def __init__(
         self,
         files: GuestFiles,
-        tasks: Runner,
+        tasks: TaskRunner,
         hypervisor: Hypervisor,
         containers: ContainerHost,
         folder: Path,
-        carry: OpenLine,
+        open_line: OpenLine,
     ) -> None:
         self._files, self._tasks, self._hypervisor, self._folder = files, tasks, hypervisor, folder
-        self._containers, self._carry = containers, carry
+        self._containers, self._open_line = containers, open_line
         self._offers: dict[int, _Offer] = {}
         self._port = PORTS[-1]
         self._shared: dict[Path, SharedLine] = {}
         self._opening = asyncio.Lock()
 
     async def offer(self, guest_id: int, user: str, *, text: bool, device: str = "") -> tuple[int, str]:
-        """→ the port that the line waits at, and the UPID of the task that waits with it."""
+        """Returns the port, and the UPID of the task that waits for the client."""
         if len(self._offers) == len(PORTS):
             raise Busy("Too many console tickets are pending. Try again in a few seconds.")
         line = await self.open(guest_id, user, text=text, device=device)
         offer, port = _Offer(guest_id, user, line, text), self._next_port()
         self._offers[port] = offer
 
-        async def wait(_task: Any) -> None:
+        async def wait(_task: object) -> None:
             try:
                 async with time_limit(WAIT_S):
                     await offer.taken.wait()
@@ -83,7 +82,7 @@ class Consoles:
             raise
 
     def take(self, port: int, guest_id: int, user: str, ticket: str) -> Line:
-        """Once: who comes again asks again. `ticket` is known to be good; terminals say it once more."""
+        """An offer can be taken once. `ticket` is already verified; a terminal client sends it again."""
         offer = self._offers.get(port)
         if offer is None or (offer.guest_id, offer.user) != (guest_id, user) or offer.taken.is_set():
             raise NotFound(f"No console is waiting on port {port}. Request a new ticket.")
@@ -91,10 +90,10 @@ class Consoles:
         return TerminalLine(offer.line, user, ticket) if offer.text else offer.line
 
     async def open(self, guest_id: int, user: str, *, text: bool, device: str = "") -> Line:
-        """Wherever the machine is. Raises NotFound, Conflict (no such device), NotRunning, PeerError."""
+        """For a guest on any node. Raises NotFound, Conflict (no such device), NotRunning, PeerError."""
         node = self._files.find(guest_id).node
         if node != self._files.node:
-            return await self._carry(node, ConsoleWanted(guest_id, user, text, device))
+            return await self._open_line(node, ConsoleWanted(guest_id, user, text, device))
         return await self.open_here(guest_id, text=text, device=device)
 
     async def open_here(self, guest_id: int, *, text: bool, device: str = "") -> Line:

@@ -1,7 +1,6 @@
-"""Deleted guests: kept for a week with their disks, brought back under their id, or deleted for good.
+"""The trash: deleted guests are kept with their disks for a week, and can be restored under their ID.
 
-Deleting is one change of the store: the guest's file moves to `nodes/<node>/deleted-guests/<id>-<when>.conf`, a
-container's to `<id>-<when>-lxc.conf`. Its id is free at once; its images stay where they are until the week is over.
+Deleting is one store change, which renames the config (`trash.py`). The ID is free at once.
 """
 
 from __future__ import annotations
@@ -35,8 +34,6 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Deleted:
-    """A deleted guest of this node."""
-
     guest_id: int
     deleted_s: int
     path: str
@@ -51,7 +48,7 @@ class DeletedGuests:
         self._entries = files.cached(self._scan)
 
     async def delete(self, guest_id: int, user: str) -> Deleted:
-        """Of a guest that does not run. Raises Changed when its file is another by now."""
+        """For a stopped guest. Raises if its config has changed meanwhile."""
         found, now_s = self._files.here(guest_id), int(self._now_s())
         while self._store.tree.find(path := trash.path_of(found.node, found.kind, guest_id, now_s)):
             now_s += 1  # the rename would replace a guest with this ID that was deleted in the same second
@@ -77,7 +74,7 @@ class DeletedGuests:
             task.log(f"{title} {guest_id} stays in the trash for seven days. Its disks use storage space until then.")
 
     def all(self) -> list[Deleted]:
-        """The newest first."""
+        """Newest first."""
         return list(map(self._load, self._entries()))
 
     def _scan(self) -> list[trash.Entry]:
@@ -89,7 +86,7 @@ class DeletedGuests:
         return Deleted(entry.guest_id, entry.deleted_s, entry.path, config)
 
     def one(self, guest_id: int) -> Deleted:
-        """The one of this id that was deleted last. Raises NotFound."""
+        """The most recently deleted guest with this ID. Raises NotFound."""
         found = next((each for each in self.all() if each.guest_id == guest_id), None)
         if found is None:
             raise NotFound(
@@ -112,7 +109,7 @@ class DeletedGuests:
         ]
 
     async def bring_back(self, guest_id: int, user: str) -> None:
-        """With its id, addresses, disks and snapshots. Raises Conflict when another guest has the id by now."""
+        """Raises Conflict if the ID is in use."""
         found = self.one(guest_id)
         path = path_of(self._files.node, found.config.kind, guest_id)
         try:
@@ -133,11 +130,10 @@ class DeletedGuests:
             ) from None
 
     def purge(self, guest_id: int, user: str) -> str:
-        """For good."""
         return self._purge(self.one(guest_id), user)
 
     def _moved(self, rules: str, to: str) -> list[AnyOperation]:
-        """Its firewall goes with it, and is not the next guest's of this id."""
+        """The firewall config moves along, so that the next guest with this ID does not inherit it."""
         return [Mkdir(to.rpartition("/")[0], parents=True), Rename(rules, to)] if self._store.tree.find(rules) else []
 
     def check_no_clones(self, guest_id: int, config: GuestConfig, *, for_good: bool) -> None:
@@ -158,13 +154,12 @@ class DeletedGuests:
         return self._tasks.start("qmdestroy", str(found.guest_id), user, lambda task: self.free(task, found))
 
     async def free(self, task: Task, found: Deleted) -> None:
-        """The images first: what is cut off is done again. One that another guest has by now stays."""
+        """Volumes first, so that an interrupted purge can be repeated. A volume in use by another guest is kept."""
         volumes = sorted(own_volumes(found.config, found.guest_id))
         await self._disks.free(found.guest_id, volumes, task.log, ignoring=lambda each: each.trash == found.path)
         await self._store.propose([Remove(found.path + end, missing_ok=True) for end in ("", ".fw")], task.user)
 
     async def watch(self) -> None:
-        """For ever: what was kept long enough goes."""
         while True:
             await asyncio.sleep(LOOK_EVERY_S)
             self.purge_expired()

@@ -1,7 +1,7 @@
-"""A guest's disk moved: to another storage or format, also under a running machine, or to another guest.
+"""Move a disk to another storage or format, also while the VM runs, or reassign it to another guest.
 
-The file notes the copy before it is begun (`cluster/guests/unfinished.py`), and names it as the disk before QEMU writes
-to it alone: whatever cuts the work short, the file never names an image that lacks what the guest has written.
+The config records the copy before it starts (`cluster/guests/unfinished.py`), and names it as the disk before QEMU
+switches to it. So after any interruption, the config names an image that has all of the guest's writes.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from cluster.guests import boot_order, cloud_init, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import is_base, owner_of, volume_in
 from cluster.guests.firmware import STATE_DISKS
-from cluster.guests.keys import series_of
+from cluster.guests.keys import series_name
 from cluster.guests.ownership import is_disk_image
 from cluster.guests.properties import parse_properties, render_properties
 from cluster.hypervisor.base import Hypervisor, written_to
@@ -41,8 +41,6 @@ class DiskMoves:
     ) -> None:
         self._live_copies, self._firmware = live_copies, firmware
         self._files, self._tasks, self._hypervisor, self._disks = files, tasks, hypervisor, disks
-
-    # --- to another storage -----------------------------------------------------------------------------------------
 
     def to_storage(
         self, guest_id: int, disk: str, storage: str, format: str, user: str, delete: bool = False, digest: str = ""
@@ -93,7 +91,7 @@ class DiskMoves:
         return self._tasks.start("qmmove", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
     async def _mirror(self, guest_id: int, disk: str, device: str, volume: str, copy: str, user: str) -> None:
-        """Under a running machine. When it fails the machine has its old disk, and so has the file."""
+        """Move a running VM's disk. After a failure, both QEMU and the config use the old volume."""
         await self._disks.empty(guest_id, copy, await self._disks.size(volume))
         target = await self._disks.source(copy)
         await self._hypervisor.mirror(guest_id, device, target.path, target.format)
@@ -102,13 +100,13 @@ class DiskMoves:
             await self._hypervisor.end_mirror(guest_id, device, switch=True)
         except QuireError:
             if (await written_to(self._hypervisor, guest_id)).get(disk) == target.path:
-                return  # it was done, and only the answer was lost
+                return  # the switch succeeded, and only the response was lost
             await self._files.change(guest_id, lambda config: _exchange_back(config, disk, volume, copy), user)
             await self._hypervisor.end_mirror(guest_id, device, switch=False)
             raise
 
     async def settle(self, task: Task, guest_id: int) -> None:
-        """One that was cut off: the disk is where the file says, and QEMU writes there alone."""
+        """Recover an interrupted move: afterwards QEMU writes only to the volume that the config names."""
         # An earlier change whose outcome is unknown must not take effect after its images have been touched.
         await self._files.change(guest_id, _close, task.user)
         config = self._files.here(guest_id).config
@@ -118,8 +116,6 @@ class DiskMoves:
         await self._live_copies.end_all(guest_id, switch=not copies)
         await self._disks.free(guest_id, copies, task.log)
         await self._files.change(guest_id, unfinished.end, task.user)
-
-    # --- from outside -----------------------------------------------------------------------------------------------
 
     def from_file(self, guest_id: int, path: str, storage: str, format: str, user: str) -> str:
         snapshots.check_unlocked(self._files.here(guest_id).config)
@@ -146,10 +142,8 @@ class DiskMoves:
 
         return self._tasks.start("qmmove", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
-    # --- to another guest -------------------------------------------------------------------------------------------
-
     def to_guest(self, guest_id: int, disk: str, other: int, other_disk: str, user: str, digest: str = "") -> str:
-        """Neither of the two may run with it."""
+        """A disk that a running VM uses cannot be reassigned."""
         found, volume = self._found(guest_id, disk, digest)
         target = self._files.here(other)
         snapshots.check_unlocked(target.config)
@@ -224,7 +218,7 @@ class DiskMoves:
                     await self._disks.act(renamed, "hand_over", guest=guest_id, file=volume.rpartition("/")[2])
 
     def _found(self, guest_id: int, disk: str, digest: str) -> tuple[Found, str]:
-        """The guest, and the volume of that disk."""
+        """The guest, and the volume of its disk."""
         found = self._files.here(guest_id)
         snapshots.check_unlocked(found.config)
         if digest and digest != found.digest:
@@ -247,7 +241,7 @@ def _close(config: GuestConfig) -> None:
 
 
 def _is_disk(key: str) -> bool:
-    return (series_of(key) or ("",))[0] in ("ide", "sata", "scsi", "virtio", "efidisk", "tpmstate", "unused", "mp")
+    return series_name(key) in ("ide", "sata", "scsi", "virtio", "efidisk", "tpmstate", "unused", "mp")
 
 
 def _volume_of(config: GuestConfig, disk: str) -> str:
@@ -259,7 +253,7 @@ def _is_in_snapshots(config: GuestConfig, volume: str) -> bool:
 
 
 def _exchange(config: GuestConfig, disk: str, old: str, new: str) -> None:
-    """The copy is the disk now, and the former one unused."""
+    """The copy becomes the disk, and the old volume an unused disk."""
     if _volume_of(config, disk) != old:
         raise Changed(f"{disk} was changed during the copy and was not moved.")
     options = parse_properties(config.main[disk], "file")

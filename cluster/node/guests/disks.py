@@ -1,4 +1,4 @@
-"""A guest's disks on this node's storages: what its config asks for is made, copied, grown, and given back."""
+"""Create, copy and delete a guest's volumes on this node's storages."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Undo = Callable[[], Awaitable[Any]]
 
 
 class Volumes(Protocol):
-    """`cluster/node/storage/volumes.py`."""
+    """Implemented by `NodeVolumes`."""
 
     async def look(self, storage: str, name: str, /, **given: Any) -> Any: ...
 
@@ -30,14 +30,13 @@ class Volumes(Protocol):
 
 
 class Disks:
-    """`storage` finds a storage's definition by name."""
+    """`storage` returns a storage's definition."""
 
     def __init__(self, volumes: Volumes, storage: Callable[[str], Storage], ownership: Ownership) -> None:
         self._volumes, self._storage, self.ownership = volumes, storage, ownership
         self._turns: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
     def format_of(self, storage: str) -> str:
-        """The default format of a storage's images."""
         return self._storage(storage).format
 
     def _check_holds_disks(self, storage: str, field: str) -> None:
@@ -47,7 +46,7 @@ class Disks:
             raise InvalidInput(f"{reason}: add that content type, or choose another storage.", fields={field: reason})
 
     def in_turn(self, guest_id: int, work: Work) -> Work:
-        """Clones, snapshots and moves of one guest's disks queue: each relies on the others leaving them alone."""
+        """Serialize disk operations on one guest: each assumes that no other changes the disks."""
 
         async def queued(task: Task) -> None:
             turn = self._turns.setdefault(guest_id, asyncio.Lock())
@@ -59,7 +58,7 @@ class Disks:
         return queued
 
     async def planned(self, guest_id: int, wishes: Iterable[DriveWish]) -> dict[str, str]:
-        """By config key the volumes that `make` would make, all with different names: noted before they are there."""
+        """The unique volume names that `make` will use, by config key, so that they can be recorded beforehand."""
         taken: dict[str, set[str]] = {}
         found = {}
         for wish in wishes:
@@ -76,8 +75,7 @@ class Disks:
         return found
 
     async def make(self, guest_id: int, wish: DriveWish, undo: list[Undo], volume: str = "") -> str:
-        """→ what the config says of the disk. What was made is taken back by what `undo` gets. `volume`: the name that
-        was planned for it."""
+        """Returns the config value. Appends the rollback to `undo`. `volume` is the name from `planned`."""
         if wish.wish is Wish.THERE:
             if wish.source in ("none", "cdrom") or wish.source.startswith("/"):
                 return wish.value(wish.source)
@@ -104,11 +102,11 @@ class Disks:
         return "qcow2" if wish.wish is Wish.LINK else wish.format or self.format_of(wish.storage)
 
     def _file(self, guest_id: int, wish: DriveWish) -> str:
-        """Of what has a name of its own."""
+        """Only the cloud-init drive has a fixed name."""
         return f"vm-{guest_id}-cloudinit.{self._format(wish)}" if wish.wish is Wish.CLOUD_INIT else ""
 
     async def source(self, volume: str) -> Source:
-        """Where a volume's bytes are. Raises NotFound, Unavailable with the storage's reason."""
+        """A volume's path and format. Raises NotFound, Unavailable."""
         if volume.startswith("/"):
             return Source(volume, is_block=volume.startswith("/dev/"))
         storage, is_volume, name = volume.partition(":")
@@ -122,12 +120,12 @@ class Disks:
         return {key: (await self.source(volume)).path for key, volume in volumes.items()}
 
     async def duplicate(self, volume: str, copy: str) -> None:
-        """A raw image, to the volume `copy`, which is not there yet."""
+        """Copy a raw image to the new volume `copy`."""
         source = (await self.source(volume)).path
         await self.act(copy, "duplicate", guest=owner_of(copy), source=source, name=copy.rpartition("/")[2])
 
     async def free(
-        self, guest_id: int, volumes: Iterable[str], say: Callable[[str], None], ignoring: Ignored = nothing
+        self, guest_id: int, volumes: Iterable[str], report: Callable[[str], None], ignoring: Ignored = nothing
     ) -> None:
         """Delete the volumes that the guest owns and nothing refers to, apart from the references in `ignoring`.
 
@@ -135,22 +133,22 @@ class Disks:
         """
         for volume in volumes:
             if reason := self.ownership.obstacle(guest_id, volume, ignoring):
-                say(f"{volume} is not deleted: {reason}")
+                report(f"{volume} is not deleted: {reason}")
                 continue
             storage, _, name = volume.partition(":")
             try:
                 await self._volumes.work(storage, "free", name=name)
-                say(f"{volume} is deleted")
+                report(f"{volume} is deleted")
             except NotFound:
-                say(f"{volume} does not exist")
+                report(f"{volume} does not exist")
 
     async def act(self, volume: str, name: str, /, **given: Any) -> Any:
-        """Another act of `cluster/storage/volumes.py` on one volume."""
+        """Run an operation of `cluster/storage/volumes.py` on one volume."""
         storage, _, file = volume.partition(":")
         return await self._volumes.work(storage, name, **{"name": file, **given})
 
     async def free_name(self, guest_id: int, storage: str, format: str) -> str:
-        """The volume that the guest's next image on a storage is to be."""
+        """The name of the guest's next volume on a storage."""
         file = names.free_name(guest_id, format, await self._files_of(guest_id, storage))
         return f"{storage}:{guest_id}/{file}"
 
@@ -160,14 +158,14 @@ class Disks:
         return {each["name"].rpartition("/")[2] for each in there}
 
     async def copy(self, guest_id: int, volume: str, copy: str, source_format: str = "") -> None:
-        """To the volume `copy`, which is not there yet. `source_format` is as in `DriveWish`."""
+        """Copy to the new volume `copy`. `source_format` is as in `DriveWish`."""
         storage, _, name = copy.partition(":")
         format_ = names.place_of(name).format
         wish = DriveWish("", Wish.COPY, storage, source=volume, format=format_, source_format=source_format)
         await self._copy(guest_id, wish, name.rpartition("/")[2])
 
     async def _copy(self, guest_id: int, wish: DriveWish, file: str) -> str:
-        """→ the new volume's name on its storage; `file` is empty for one that the storage chooses."""
+        """Returns the new volume's name on its storage. With an empty `file`, the storage chooses it."""
         source = await self.source(wish.source)
         # A guest controls the content of its disks, so they are never probed. Any other file is untrusted.
         source_format = source.format if owner_of(wish.source) is not None else wish.source_format
@@ -185,15 +183,12 @@ class Disks:
         return made
 
     async def empty(self, guest_id: int, volume: str, size: int) -> None:
-        """A new image of that name."""
         storage, _, name = volume.partition(":")
-        await self._volumes.work(
-            storage, "allocate", guest=guest_id, size=size, format=names.place_of(name).format,
-            name=name.rpartition("/")[2],
-        )  # fmt: skip
+        format_, file = names.place_of(name).format, name.rpartition("/")[2]
+        await self._volumes.work(storage, "allocate", guest=guest_id, size=size, format=format_, name=file)
 
     async def used(self, volume: str) -> int:
-        """Bytes that it takes on its storage; none when it is not there, or cannot be looked at."""
+        """Bytes in use on the storage; 0 if the volume is missing or unavailable."""
         storage, _, name = volume.partition(":")
         try:
             return int((await self._volumes.look(storage, "look", name=name))["used"])

@@ -1,4 +1,4 @@
-"""Guests' config files in the tree: found by the guest's id, read, and changed against what was read."""
+"""Guest config files in the store: lookup by ID, and changes with optimistic locking."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from cluster.replica.tree import Tree
 T = TypeVar("T")
 KINDS = {kind.value: kind for kind in Kind}
 OPTIONS = "datacenter.cfg"
-TRIES = 8  # of a change that others keep overtaking
+TRIES = 8  # of a change that conflicts with concurrent ones
 
 
 class Store(Protocol):
@@ -32,7 +32,7 @@ class Store(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """A guest's file as it is now."""
+    """A guest's current config file."""
 
     guest_id: int
     node: str
@@ -123,7 +123,6 @@ class GuestFiles:
         adoption.check_native(self.find(guest_id).config)
 
     def allowed_ids(self) -> range:
-        """For new guests."""
         return allowed(self._store.tree.read(OPTIONS) or b"")
 
     def mac_prefix(self) -> str:
@@ -135,12 +134,12 @@ class GuestFiles:
         return self._store.tree.read("virtual-guest/cpu-models.conf") or b""
 
     def find(self, guest_id: int) -> Found:
-        """Raises NotFound in the words programs look for."""
+        """Raises NotFound with the text that API clients match."""
         node, kind, path, data = self._read(guest_id)
         return Found(guest_id, node, kind, path, parse(data, kind), digest_of(data))
 
     def settings(self, guest_id: int) -> Values:
-        """For lists, which ask often and change nothing. Raises NotFound."""
+        """Cached and shared: do not change the result. Raises NotFound."""
         _, kind, _, data = self._read(guest_id)
         known = self._listed.get(guest_id)
         if known is None or known[0] != data:
@@ -159,23 +158,23 @@ class GuestFiles:
         return node, kind, path, data
 
     def here(self, guest_id: int) -> Found:
-        """One that lies on this node."""
+        """Like `find`, for a guest on this node."""
         found = self.find(guest_id)
         if found.node != self._node:
             raise NotFound(f"Configuration file '{path_of(self._node, found.kind, guest_id)}' does not exist")
         return found
 
     async def create(self, guest_id: int, config: GuestConfig, user: str, model_id: int = 0) -> None:
-        """With the firewall of `model_id`. Raises Conflict: of two that want one id, the store gives it to one."""
+        """Copies the firewall config of `model_id`. Raises Conflict if the ID is in use."""
         path = path_of(self._node, config.kind, guest_id)
-        making: list[AnyOperation] = [
+        operations: list[AnyOperation] = [
             Mkdir(path.rpartition("/")[0], parents=True),
             Write(path, render(config), create=True),
         ]
         if model_id and (rules := self._store.tree.read(firewall_path(model_id))):
-            making.append(Write(firewall_path(guest_id), rules))
+            operations.append(Write(firewall_path(guest_id), rules))
         try:
-            await self._store.propose(making, user)
+            await self._store.propose(operations, user)
         except StoreRefusal as error:
             if error.errno != errno.EEXIST:
                 raise
@@ -190,14 +189,16 @@ class GuestFiles:
             ) from None
 
     async def change(self, guest_id: int, edit: Callable[[GuestConfig], T], user: str, digest: str = "") -> T:
-        """`edit` is done on what the file holds at that moment, again when somebody was quicker. With `digest` only on
-        that state: raises Changed otherwise. Raises what `edit` does, and nothing is changed then."""
+        """Apply `edit` to the current config, and retry after a concurrent change. If `edit` raises, nothing changes.
+
+        With `digest`, raises Changed unless the file still has that digest.
+        """
         return await self._change((guest_id,), lambda configs: edit(configs[0]), user, digest)
 
     async def change_two(
         self, guest_ids: tuple[int, int], edit: Callable[[GuestConfig, GuestConfig], T], user: str
     ) -> T:
-        """Both files or neither."""
+        """Atomically."""
         return await self._change(guest_ids, lambda configs: edit(*configs), user)
 
     async def _change(
@@ -226,7 +227,7 @@ class GuestFiles:
         raise Changed(Message("The guest's config keeps being changed concurrently. Try again."))
 
     async def hand_over(self, guest_id: int, node: str, edit: Callable[[GuestConfig], None], user: str) -> None:
-        """The guest is that node's from now on, and edited, by one change. Raises StoreRefusal."""
+        """Edit the config and move it to `node` in one change. Raises StoreRefusal."""
         found = self.here(guest_id)
         edit(found.config)
         await self._store.propose(written(found, node), user)
@@ -245,7 +246,7 @@ def firewall_path(guest_id: int) -> str:
 
 
 def written(found: Found, node: str) -> list[AnyOperation]:
-    """What makes its config, as edited since it was found, a guest of `node`, unless the file has changed meanwhile."""
+    """The operations that store the edited config on `node`, unless the file has changed since it was read."""
     path = path_of(node, found.kind, found.guest_id)
     moved: list[AnyOperation] = [Mkdir(path.rpartition("/")[0], parents=True), Rename(found.path, path)]
     return [Expect(found.path, found.digest), *(moved if node != found.node else ()), Write(path, render(found.config))]

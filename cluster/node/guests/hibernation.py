@@ -1,7 +1,7 @@
-"""A machine's memory written to a storage, so that it ends and goes on later from there.
+"""Hibernation: save a VM's RAM to a storage, and resume from it later.
 
-The file says `lock: suspending` meanwhile and `lock: suspended` afterwards, with the volume as `vmstate`. Memory fits
-only the disks as they were: it is deleted before the machine takes its next step.
+The lock is `suspending` during the save and `suspended` afterwards, and `vmstate` names the volume. The saved RAM only
+matches the disks as they were, so it is deleted before the VM resumes.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class Hibernation:
         await self.finish(task, guest_id)
 
     async def finish(self, task: Task, guest_id: int) -> None:
-        """Also of one that was cut off, which libvirt may have brought to its end alone."""
+        """Also recovers an interrupted save, which libvirt may have completed by itself."""
         task.step("memory", 0.1)
         try:
             await self._hypervisor.save(guest_id, await self._path(guest_id))

@@ -1,4 +1,4 @@
-"""Which running task works on which guest: what says whether anybody still holds a lock in a guest's file."""
+"""Tracks which task works on which guest, to determine whether a lock in a config still has an owner."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ import contextlib
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Protocol
+
+from cluster.node.tasks.task_runner import TaskRunner
 
 
 class Task(Protocol):
@@ -25,7 +27,7 @@ class Task(Protocol):
 
 @dataclass
 class Account:
-    """What is told of work that no task does: it goes into the log of one that was cut off, or is another node's."""
+    """Collects the log of work that runs outside a task: a recovery, or a request from another node."""
 
     upid: str
     user: str = "root@pam"
@@ -45,8 +47,6 @@ class Account:
 
 
 class Tasks(Protocol):
-    """`GuestTasks`."""
-
     def start(
         self, type_: str, id_: str, user: str, work: Callable[[Any], Awaitable[None]], guest_id: int | None = None
     ) -> str: ...
@@ -54,24 +54,16 @@ class Tasks(Protocol):
     def expect(self, guest_id: int) -> contextlib.AbstractContextManager[None]: ...
 
 
-class Runner(Protocol):
-    """`cluster/node/tasks/task_runner.py`."""
-
-    def start(self, type_: str, id_: str, user: str, work: Callable[[Any], Awaitable[None]]) -> str: ...
-
-
 class GuestTasks:
-    """Begins tasks about guests, and remembers on which they work until they end."""
-
-    def __init__(self, runner: Runner) -> None:
+    def __init__(self, runner: TaskRunner) -> None:
         self._runner = runner
         self._on: dict[str, int] = {}
-        self._coming: list[int] = []
+        self._expected: list[int] = []
 
     def start(
         self, type_: str, id_: str, user: str, work: Callable[[Any], Awaitable[None]], guest_id: int | None = None
     ) -> str:
-        """`guest_id`: where the task is named after another guest than the one it changes, a clone's say."""
+        """`guest_id` is the guest that the task changes if that is not `id_`, as with a clone."""
 
         async def watched(task: Any) -> None:
             try:
@@ -86,16 +78,18 @@ class GuestTasks:
 
     @contextlib.contextmanager
     def expect(self, guest_id: int) -> Iterator[None]:
-        """While a guest's file is made, whose task begins only then; or while it is locked by no task of its own."""
-        self._coming.append(guest_id)
+        """Hold a guest whose task has not started yet, or which is locked on behalf of another guest's task."""
+        self._expected.append(guest_id)
         try:
             yield
         finally:
-            asyncio.get_running_loop().call_soon(self._coming.remove, guest_id)  # its task begins in this very turn
+            asyncio.get_running_loop().call_soon(
+                self._expected.remove, guest_id
+            )  # after the caller has started its task
 
     def is_held(self, guest_id: int) -> bool:
-        return guest_id in self._coming or bool(self.holders(guest_id))
+        return guest_id in self._expected or bool(self.holders(guest_id))
 
     def holders(self, guest_id: int) -> list[str]:
-        """The tasks that work on this guest now."""
+        """The UPIDs of the tasks that work on this guest."""
         return [upid for upid, held in self._on.items() if held == guest_id]

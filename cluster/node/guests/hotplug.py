@@ -27,26 +27,26 @@ class Hotplug:
     def __init__(self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks, vlans: VlanBridges) -> None:
         self._files, self._hypervisor, self._disks, self._vlans = files, hypervisor, disks, vlans
 
-    async def apply(self, guest_id: int, before: GuestConfig, plan: Plan, say: Callable[[str], None]) -> list[str]:
+    async def apply(self, guest_id: int, before: GuestConfig, plan: Plan, report: Callable[[str], None]) -> list[str]:
         """Return the keys that could not be applied."""
         after = self._files.here(guest_id).config
         old, new = await self._described(guest_id, before), await self._described(guest_id, after)
         for warning in (*new.warnings, *new.notices):
             if warning.partition(":")[0] in plan.live:
-                say(f"WARN: {warning}")
+                report(f"WARN: {warning}")
         refused = []
         for key, (was, becomes) in plan.live.items():
             undo: list[Callable[[], Awaitable[None]]] = []
             try:
-                await self._vlans.prepare(after, lambda warning: say(f"WARN: {warning}"), key)
+                await self._vlans.prepare(after, lambda warning: report(f"WARN: {warning}"), key)
                 if was is not None and becomes is not None and (is_drive(key) or nics.updates_in_place(was, becomes)):
                     await self._update(guest_id, key, old, new)
                 else:
                     await self._replug(guest_id, key, old, new, undo)
             except QuireError as error:
-                say(f"WARN: {key} is pending until the next start: {error.message}")
+                report(f"WARN: {key} is pending until the next start: {error.message}")
                 refused.append(key)
-                await undo_all(undo, say)
+                await undo_all(undo, report)
         return refused
 
     async def _update(self, guest_id: int, key: str, old: Machine, new: Machine) -> None:

@@ -1,4 +1,4 @@
-"""Images that a new machine wants and this node lacks: fetched once, from the web or another node, and kept."""
+"""Fetch the images that a new guest needs and this node lacks, from the web or from another node."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ import asyncio
 import contextlib
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import Any, Protocol
 from weakref import WeakValueDictionary
 
 from cluster.errors import Conflict, NotFound
 from cluster.guests.drives import DriveWish, Wish, is_address
 from cluster.message import Message
+from cluster.node.guests.disks import Volumes
 from cluster.node.guests.holders import Task
 from cluster.node.storage.downloads import Downloads, WebImage
 from cluster.node.storage.peer_images import PeerImages, is_of_library
@@ -19,16 +19,8 @@ from cluster.storage import names
 from cluster.storage.definition import LOCAL, Storage
 
 
-class Volumes(Protocol):
-    """`cluster/node/storage/volumes.py`."""
-
-    async def look(self, storage: str, name: str, /, **given: Any) -> Any: ...
-
-    async def work(self, storage: str, name: str, /, **given: Any) -> Any: ...
-
-
 class Images:
-    """`storages` are those that this node has."""
+    """`storages` returns this node's active storages."""
 
     def __init__(
         self, downloads: Downloads, volumes: Volumes, storages: Callable[[], Iterable[Storage]], peers: PeerImages
@@ -38,7 +30,7 @@ class Images:
         self._fetching: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()  # by address
 
     def storage(self, wish: DriveWish) -> str:
-        """Where images are kept. Raises Conflict."""
+        """The storage for a downloaded image. Raises Conflict."""
         found = [each.name for each in self._storages() if _content(wish) in each.content]
         if not found:
             raise Conflict(
@@ -50,7 +42,7 @@ class Images:
         return LOCAL if LOCAL in found else found[0]
 
     async def bring(self, task: Task, wish: DriveWish) -> DriveWish:
-        """The wish for a volume that is here. Raises what `Downloads.bring` does, and Conflict."""
+        """Returns `wish` with a local source volume. Raises Conflict, and like `Downloads.bring`."""
         if is_of_library(wish.source):
             await self.from_peers(task, wish.source)
         if not is_address(wish.source):
@@ -104,5 +96,5 @@ class Images:
 
 
 def _content(wish: DriveWish) -> str:
-    """A disc is used as it is; anything else is copied."""
+    """An ISO image is attached as it is; anything else is imported."""
     return "iso" if wish.wish is Wish.THERE else "import"

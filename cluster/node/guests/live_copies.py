@@ -1,7 +1,7 @@
-"""Copies of a running machine's disks, all of one moment.
+"""Consistent copies of a running VM's disks.
 
-Disks in the format qcow2 get a snapshot that is copied and deleted again. Others are mirrored: QEMU keeps a copy the
-same until it lets go of one side. That is second best: libvirtd may lose track of a mirror when it is killed.
+qcow2 disks get a temporary snapshot, which is copied. Other disks are mirrored by QEMU. Mirroring is the fallback,
+because libvirtd may lose track of a mirror when it is killed.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Task
 
-MOMENT = "clone.{}"  # no snapshot of a user has a dot
+SNAPSHOT = "clone.{}"  # users' snapshot names have no dot
 
 
 class LiveCopies:
@@ -27,7 +27,7 @@ class LiveCopies:
         self._files, self._hypervisor, self._disks = files, hypervisor, disks
 
     async def in_use(self, guest_id: int) -> dict[str, str]:
-        """By config key what libvirt calls the disks that QEMU has open: nobody else can copy these."""
+        """The libvirt device of each disk that QEMU has open, by config key. Only QEMU can copy these."""
         if not await has_disks_open(self._hypervisor, guest_id):
             return {}
         machine = describe(self._files.here(guest_id).config, guest_id, Node(Source))
@@ -35,21 +35,21 @@ class LiveCopies:
 
     async def end_all(self, guest_id: int, *, switch: bool) -> None:
         for device in (await self.in_use(guest_id)).values():
-            with contextlib.suppress(TaskFailed, NotFound):  # this one was not being copied
+            with contextlib.suppress(TaskFailed, NotFound):  # this disk was not being copied
                 await self._hypervisor.end_mirror(guest_id, device, switch=switch)
 
     async def hold_moment(self, task: Task, clone_id: int, source_id: int) -> str:
-        """→ the snapshot that the source's disks have until `release_source`; empty where they cannot have one."""
+        """Snapshot the source's disks until `release_source`. Returns the name, or "" if snapshots are unsupported."""
         config = self._files.here(source_id).config
         if not snapshots.has_feature(config, "snapshot"):
             return ""
         await self._note(task, clone_id, unfinished.SOURCE, source_id)
         keys = [key for key, _ in snapshots.data_disks(config, config.main)]
-        await snapshot_disks(self._hypervisor, source_id, keys, MOMENT.format(clone_id))
-        return MOMENT.format(clone_id)
+        await snapshot_disks(self._hypervisor, source_id, keys, SNAPSHOT.format(clone_id))
+        return SNAPSHOT.format(clone_id)
 
     async def mirror(self, task: Task, clone_id: int, source_id: int, copies: Mapping[str, str]) -> None:
-        """`copies`: an empty volume by libvirt's name of a disk. The source may be paused until `release_source`."""
+        """`copies` has an empty volume for each libvirt device. The source may be paused until `release_source`."""
         await self._note(task, clone_id, unfinished.SOURCE, source_id)
         for number, (device, volume) in enumerate(copies.items()):
             task.step(f"copying to {volume}", number / len(copies))
@@ -62,10 +62,10 @@ class LiveCopies:
             await self._hypervisor.end_mirror(source_id, device, switch=False)
 
     async def release_source(self, clone_id: int) -> None:
-        """However far a clone came: the machine it is made of runs on, and its disks have nothing of it left."""
+        """Resume the source VM and remove the clone's snapshot or mirrors, however far the clone got."""
         note = unfinished.noted(self._files.here(clone_id).config) or {}
         source_id = int(note.get(unfinished.SOURCE, 0))
-        if not source_id or self._files.ids().get(source_id, ("",))[0] != self._files.node:
+        if not source_id or not self._files.is_here(source_id):
             return
         config, run = self._files.here(source_id).config, (await self._hypervisor.running()).get(source_id)
         if unfinished.PAUSE in note and run is Run.PAUSED:
@@ -75,12 +75,14 @@ class LiveCopies:
             return
         nodes = await nodes_of(self._hypervisor, source_id) if run is not None else {}
         for key, volume in snapshots.data_disks(config, config.main):
-            with contextlib.suppress(TaskFailed if key in nodes else Unavailable):  # this one does not have it
+            with contextlib.suppress(
+                TaskFailed if key in nodes else Unavailable
+            ):  # this disk does not have the snapshot
                 if key in nodes:
-                    await delete_snapshot(self._hypervisor, source_id, nodes[key], MOMENT.format(clone_id))
+                    await delete_snapshot(self._hypervisor, source_id, nodes[key], SNAPSHOT.format(clone_id))
                 else:
-                    await self._disks.act(volume, "snapshot", act="delete", snapshot=MOMENT.format(clone_id))
+                    await self._disks.act(volume, "snapshot", act="delete", snapshot=SNAPSHOT.format(clone_id))
 
     async def _note(self, task: Task, clone_id: int, key: str, source_id: int) -> None:
-        said = {key: str(source_id)}
-        await self._files.change(clone_id, lambda config: config.special[unfinished.SECTION].update(said), task.user)
+        entry = {key: str(source_id)}
+        await self._files.change(clone_id, lambda config: config.special[unfinished.SECTION].update(entry), task.user)

@@ -1,4 +1,4 @@
-"""A password as a new system takes it: the hash of crypt(3), made by the C library that checks it later."""
+"""Hash a password for a new guest with crypt(3)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _HASH = re.compile(r"\$(?:1|2a|2b|2y|5|6|7|y|gy)(?:\$[^:]+){2}")
 
 
 def hashed(password: str) -> str:
-    """One that is a hash already stays. Raises Unavailable."""
+    """A value that is already a hash is returned as it is. Raises Unavailable."""
     if _HASH.fullmatch(password):
         return password
     salt = "".join(secrets.choice(_LETTERS) for _ in range(SALT_CHARACTERS))

@@ -1,7 +1,6 @@
-"""The life of this node's machines: each turn of it is a task, and what the file says is what is started.
+"""Power actions on this node's VMs. Each runs as a task, and a VM is started from its current config.
 
-Nothing here is remembered: which machines run is asked of the hypervisor, what they are of the tree. A lock in the file
-names what is being done to a guest; one that no task holds any more is settled by `recovery.py`.
+No state is kept here: the hypervisor knows which VMs run. `recovery.py` handles a lock that no task holds.
 """
 
 from __future__ import annotations
@@ -9,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -37,7 +36,7 @@ from cluster.node.guests.room import ANY_ROOM, Room
 from cluster.node.guests.tagged_nics import restore_paused
 
 SHUTDOWN_S, START_S = 60, 30
-GONE_S = 15.0  # from pulling the plug until the machine is gone
+GONE_S = 15.0  # from a hard stop until the guest is gone
 FOLDER_MODE = 0o711
 
 log = logging.getLogger(__name__)
@@ -51,7 +50,7 @@ async def unguarded(guest_id: int) -> None:
 
 
 class PowerControl:
-    """`folder` is where each running machine has its sockets, below its id."""
+    """`folder` has a directory with the sockets of each running VM."""
 
     def __init__(
         self,
@@ -70,9 +69,7 @@ class PowerControl:
         self._starting: set[int] = set()
         self.firmware = FirmwareState(files, hypervisor, disks, self._starting.__contains__)
         self._ended: dict[int, list[asyncio.Future[None]]] = {}
-        hypervisor.subscribe(self._hear)
-
-    # --- what is asked ----------------------------------------------------------------------------------------------
+        hypervisor.subscribe(self._on_event)
 
     def start(self, guest_id: int, user: str) -> str:
         self._files.here(guest_id)
@@ -123,13 +120,10 @@ class PowerControl:
             return self._begin("qmresume", guest_id, user, lambda task: self.bring_up(task, guest_id))
         return self._simple("qmresume", guest_id, user, self._hypervisor.resume)
 
-    # --- what is done -----------------------------------------------------------------------------------------------
-
     async def bring_up(
         self, task: Task, guest_id: int, *, memory: str = "", paused: bool = False, despite: str = ""
     ) -> None:
-        """`memory`: a volume to go on from; `despite`: a lock that is the caller's own. Raises TaskFailed, in words
-        programs look for, when it runs already."""
+        """Start a VM, from the saved RAM in the volume `memory` if given. `despite` is the caller's own lock."""
         if guest_id in self._starting:
             raise TaskFailed(Message("VM {guest_id} already running", guest_id=guest_id))
         self._starting.add(guest_id)
@@ -139,7 +133,6 @@ class PowerControl:
             self._starting.remove(guest_id)
 
     def make_folder(self, guest_id: int) -> Path:
-        """For a machine's sockets."""
         folder = self._folder / str(guest_id)
         folder.mkdir(mode=FOLDER_MODE, parents=True, exist_ok=True)
         return folder
@@ -173,7 +166,7 @@ class PowerControl:
         if abilities.problem:
             raise TaskFailed(abilities.problem)
         await self.guard(guest_id)
-        config = self._files.here(guest_id).config  # a copy of its disks may have taken their place
+        config = self._files.here(guest_id).config  # a replica may have replaced its disks
         await self.vlans.prepare(config, task.warn)
         task.step("preparing the disks", 0.2)
         await write_disc(self._disks, config.main, guest_id)
@@ -202,14 +195,14 @@ class PowerControl:
         await self._hypervisor.start(guest_id, domain_xml(machine, folder), paused=machine.freeze or paused)
 
     async def pull_plug(self, guest_id: int) -> None:
-        """Returns when the machine is gone; done as well when it did not run."""
+        """Stop a VM immediately and wait until it is gone. A stopped VM is no error."""
         with self._waiting(guest_id) as ended:
             await self._hypervisor.stop(guest_id)
             if guest_id in await self._hypervisor.running():
                 await self._until_gone(guest_id, ended, GONE_S)
 
     async def is_up(self, guest_id: int) -> bool:
-        """Or on its way there, which the hypervisor does not know of yet."""
+        """Whether the VM is running or being started."""
         return guest_id in self._starting or guest_id in await self._hypervisor.running()
 
     async def ask_to_end(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
@@ -234,8 +227,6 @@ class PowerControl:
             if guest_id in await self._hypervisor.running():
                 raise TaskFailed("VM quit/powerdown failed - got timeout") from None
 
-    # --- how ------------------------------------------------------------------------------------------------------
-
     def _begin(
         self, type_: str, guest_id: int, user: str, work: Callable[[Task], Awaitable[None]], skip_lock: bool = False
     ) -> str:
@@ -254,14 +245,14 @@ class PowerControl:
 
         return self._begin(type_, guest_id, user, work)
 
-    def _hear(self, happening: Happening) -> None:
+    def _on_event(self, happening: Happening) -> None:
         if happening.run is Run.STOPPED:
             for future in self._ended.pop(happening.guest_id, []):
                 if not future.done():
                     future.set_result(None)
 
     @contextlib.contextmanager
-    def _waiting(self, guest_id: int) -> Any:
+    def _waiting(self, guest_id: int) -> Iterator[asyncio.Future[None]]:
         future = asyncio.get_running_loop().create_future()
         self._ended.setdefault(guest_id, []).append(future)
         try:
@@ -273,7 +264,7 @@ class PowerControl:
 
 
 def opened_volumes(config: GuestConfig) -> list[str]:
-    """Every volume the machine needs, optical discs and UEFI's settings included."""
+    """All volumes that the VM opens, including CD/DVD images and the EFI disk."""
     found = (parse_properties(value, "file").get("file", "none") for key, value in config.main.items() if is_drive(key))
     return [volume if volume != "cdrom" else "/dev/cdrom" for volume in dict.fromkeys(found) if volume != "none"]
 
@@ -284,21 +275,21 @@ def down_s(config: GuestConfig) -> int:
 
 
 def release(config: GuestConfig) -> str:
-    """Takes a lock away that nobody holds any more. Raises NotFound when there is none."""
+    """Remove a lock that no task holds. Raises NotFound if there is none."""
     lock = config.main.get("lock")
     if lock is None:
         raise NotFound("The guest is not locked.")
     if lock == SUSPENDED:
         raise Conflict(Message("The VM is hibernated. Start it, or stop it to discard its saved RAM."))
-    unfinished.end(config)  # or what was cut off would be taken up again, on a machine that is in use by then
+    unfinished.end(config)  # otherwise recovery would resume the operation on a guest that is in use
     return lock
 
 
-async def undo_all(undo: list[Callable[[], Awaitable[Any]]], say: Callable[[str], None]) -> None:
-    """The last first. One that fails is told and costs no other."""
+async def undo_all(undo: list[Callable[[], Awaitable[Any]]], report: Callable[[str], None]) -> None:
+    """In reverse order. A failing step is logged and does not stop the others."""
     for each in reversed(undo):
         try:
             await each()
         except QuireError as error:
             log.warning("Rollback failed: %s", error.message)
-            say(f"WARN: rollback failed: {error.message}")
+            report(f"WARN: rollback failed: {error.message}")

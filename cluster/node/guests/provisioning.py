@@ -1,7 +1,7 @@
-"""Guests come and go: created, cloned, made a template, deleted for a week, and brought back.
+"""Create, clone and delete VMs, and convert them to templates.
 
-A guest's file is there before its task is told of, with a lock that says what is being done. Whatever a step has made
-is taken back when a later one fails. What a daemon was killed in is settled by `recovery.py`.
+The locked config is written before the task starts. If a step fails, the earlier ones are rolled back; after a crash,
+`recovery.py` does that.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import DriveWish, Wish, is_base, owner_of, read_wish
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.identifiers import Identifiers
-from cluster.guests.keys import Kind, is_drive, series_of
+from cluster.guests.keys import Kind, is_drive, series_name
 from cluster.guests.machine import MEMORY_MIB
 from cluster.guests.migration import rename_volumes
 from cluster.guests.properties import parse_properties
@@ -36,12 +36,13 @@ from cluster.node.guests.power import PowerControl, undo_all
 from cluster.node.guests.room import ANY_ROOM, Room
 from cluster.storage import names
 
-TRIES = 50  # of a free id that others keep taking
+NOT_CLONED = ("lock", "parent", "template", "smbios1", "vmgenid", "description", "meta", "protection")
+TRIES = 50  # while other nodes take the free IDs
 
 
 @dataclass(frozen=True, slots=True)
 class OtherNode:
-    """`shared` are the storages on which it sees the same images as this one."""
+    """A clone's target node, and the storages that it shares with this one."""
 
     name: str
     shared: frozenset[str]
@@ -58,20 +59,27 @@ class OtherNode:
 
 class Provisioning:
     def __init__(
-        self, files: GuestFiles, tasks: Tasks, machines: PowerControl, disks: Disks, ids: Identifiers,
-        deleted: DeletedGuests, live_copies: LiveCopies, now_s: Callable[[], float] = time.time,
-        random: Callable[[int], bytes] = os.urandom, room: Room = ANY_ROOM, images: Images | None = None,
-    ) -> None:  # fmt: skip
+        self,
+        files: GuestFiles,
+        tasks: Tasks,
+        machines: PowerControl,
+        disks: Disks,
+        ids: Identifiers,
+        deleted: DeletedGuests,
+        live_copies: LiveCopies,
+        now_s: Callable[[], float] = time.time,
+        random: Callable[[int], bytes] = os.urandom,
+        room: Room = ANY_ROOM,
+        images: Images | None = None,
+    ) -> None:
         self._files, self._tasks, self._machines, self._disks, self._ids = files, tasks, machines, disks, ids
         self._deleted, self._now_s, self._random = deleted, now_s, random
         self._room, self._images, self._live_copies = room, images, live_copies
 
-    # --- created ----------------------------------------------------------------------------------------------------
-
     async def create(
         self, given: Mapping[str, str], user: str, guest_id: int | None = None, start: bool = False
     ) -> tuple[str, int]:
-        """→ the task, and the guest's id. Raises InvalidInput by key, Conflict when the id is taken."""
+        """Returns the UPID and the guest ID. Raises InvalidInput, and Conflict if the ID is in use."""
         values = kept(creation.checked(Kind.MACHINE, given, cpu_models=self._files.cpu_models()))
         self._disks.ownership.check_attachable(guest_id, values)
         wishes = [read_wish(key, value) for key, value in values.items() if is_drive(key)]
@@ -109,7 +117,7 @@ class Provisioning:
                     await self._files.create(free, config, user, model_id)
                 return free
             except Conflict:
-                continue  # another node was quicker: the next one
+                continue  # another node took this ID
         raise Conflict("No guest ID could be reserved, because of concurrent requests. Try again.")
 
     async def _fill(
@@ -122,9 +130,10 @@ class Provisioning:
         node: str = "",
         snapshot: str = "",
     ) -> None:
-        """Which images are made is noted before the first one is there: `take_back` finds them if this is cut off.
-        `source_id` is a machine whose disks are copied, and which may be running, or whose `snapshot` is; `node` has
-        the guest in the end."""
+        """Create the disks. Their names are recorded first, so that `take_back` finds them after an interruption.
+
+        `source_id` is the VM being cloned, which may be running. `node` receives the new guest.
+        """
         try:
             planned = await self._disks.planned(guest_id, wishes)
             await self._files.change(
@@ -163,37 +172,37 @@ class Provisioning:
             await self._files.change(guest_id, finish, task.user)
 
     async def take_back(self, task: Task, guest_id: int) -> None:
-        """Of a guest that was not finished. Its file goes last: `recovery.py` tries again as long as it is there."""
+        """Delete an incomplete guest. The config goes last: recovery retries as long as it exists."""
         await self._live_copies.release_source(guest_id)
         await self._disks.free(guest_id, unfinished.images(self._files.here(guest_id).config), task.log)
         await self._files.remove(guest_id, task.user)
 
-    # --- cloned -----------------------------------------------------------------------------------------------------
-
     async def clone(
-        self, source_id: int, user: str, guest_id: int | None = None, name: str = "", description: str = "",
-        full: bool | None = None, storage: str = "", format: str = "", snapshot: str = "",
+        self,
+        source_id: int,
+        user: str,
+        guest_id: int | None = None,
+        name: str = "",
+        description: str = "",
+        full: bool | None = None,
+        storage: str = "",
+        format: str = "",
+        snapshot: str = "",
         target: OtherNode | None = None,
-    ) -> tuple[str, int]:  # fmt: skip
-        """A template is linked to unless `full`; anything else is copied. Raises what `create` does."""
+    ) -> tuple[str, int]:
+        """A template gets a linked clone unless `full` is set. Returns and raises like `create`."""
         source = self._files.here(source_id)
         snapshots.check_unlocked(source.config)
         is_template = source.config.main.get("template") == "1"
         if full is False and not is_template:
-            raise InvalidInput("Linked clone feature is not supported for a guest that is not a template.",
-                               fields={"full": "only templates support linked clones"})  # fmt: skip
+            fields = {"full": "only templates support linked clones"}
+            raise InvalidInput("Linked clone feature is not supported for guests other than templates.", fields=fields)
         links = is_template and not full
-        values = {
-            key: value
-            for key, value in (
-                snapshots.settings_of(source.config, snapshot) if snapshot else source.config.main
-            ).items()
-            if key not in ("lock", "parent", "template", "smbios1", "vmgenid", "description", "meta", "protection")
-            and (series_of(key) or ("",))[0] != "unused"
-        }
+        values = snapshots.settings_of(source.config, snapshot) if snapshot else source.config.main
+        values = {key: value for key, value in values.items() if key not in NOT_CLONED and series_name(key) != "unused"}
         given = {"name": name or f"Copy-of-VM-{source.config.main.get('name', source_id)}"}
         values |= creation.checked(Kind.MACHINE, given | ({"description": description} if description else {}))
-        for key in [key for key in values if (series_of(key) or ("",))[0] == "net"]:
+        for key in [key for key in values if series_name(key) == "net"]:
             values[key] = _without_mac(values[key])
         whole = self._completed(values)
         plain = {key: value for key, value in whole.items() if not is_drive(key)}
@@ -211,8 +220,6 @@ class Provisioning:
 
         queued = work if is_template else self._disks.in_turn(source_id, work)
         return self._tasks.start("qmclone", str(source_id), user, queued, guest_id=guest_id), guest_id
-
-    # --- a template -------------------------------------------------------------------------------------------------
 
     def make_template(self, guest_id: int, user: str) -> str:
         def check(config: GuestConfig) -> None:
@@ -243,7 +250,7 @@ class Provisioning:
         return self._tasks.start("qmtemplate", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
     async def finish_template(self, task: Task, guest_id: int) -> None:
-        """Also one that was cut off between two disks."""
+        """Also recovers a conversion that was interrupted between two disks."""
         config = self._files.here(guest_id).config
         for volume in dict.fromkeys(volume for _, volume in snapshots.kept_volumes(config, config.main)):
             if is_base(volume):
@@ -261,10 +268,7 @@ class Provisioning:
 
         await self._files.change(guest_id, finish, task.user)
 
-    # --- gone -------------------------------------------------------------------------------------------------------
-
     def destroy(self, guest_id: int, user: str, for_good: bool = False) -> str:
-        """It can be brought back for a week, unless it is deleted `for_good`."""
         found = self._files.here(guest_id)
         snapshots.check_unlocked(found.config)
         check_removable(found.config, f"VM {guest_id}")

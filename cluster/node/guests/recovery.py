@@ -1,16 +1,14 @@
-"""Work on guests that was cut off, by a killed daemon or a lost quorum: taken back or brought to its end, and told.
+"""Recover guest operations that a killed daemon or a lost quorum interrupted.
 
-Each piece of work notes in the guest's file what it has begun (`cluster/guests/unfinished.py`). Where such a note has
-no task any more, a guest that was being made is gone with its images, a snapshot that was being taken or deleted is
-deleted, a way back to one is gone again, and a disk that was being moved is where the file says.
+An operation records its progress in the config (`cluster/guests/unfinished.py`). If its task is gone, an incomplete
+guest or snapshot is deleted, a rollback is repeated, and a moved disk stays where the config says.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable
-from typing import Protocol
+from collections.abc import Awaitable, Callable
 
 from cluster.errors import QuireError
 from cluster.guests import unfinished
@@ -21,6 +19,7 @@ from cluster.node.guests.hibernation import SUSPENDING, Hibernation
 from cluster.node.guests.holders import Account, Task
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.snapshots import GuestSnapshots
+from cluster.node.tasks.task_runner import TaskRunner
 from cluster.node.tasks.upid import parse_upid
 
 LOOK_EVERY_S, LOOK_SOON_S = 5.0, 0.2
@@ -34,26 +33,22 @@ CUT_OFF = "The daemon stopped while this task was running."
 log = logging.getLogger(__name__)
 
 
-class Runner(Protocol):
-    """`cluster/node/tasks/task_runner.py`."""
-
-    @property
-    def interrupted(self) -> tuple[str, ...]: ...
-
-    def spare(self, types: Iterable[str]) -> None: ...
-
-    def conclude(self, upid: str, lines: Iterable[str], status: str) -> None: ...
-
-
 class Recovery:
-    """`is_held` says whether a task works on a guest; `is_ready`, whether the store can be written."""
+    """`is_held`: whether a task works on a guest. `is_ready`: whether the store is writable."""
 
     def __init__(
-        self, files: GuestFiles, runner: Runner, provisioning: Provisioning, snapshots: GuestSnapshots,
-        moves: DiskMoves, hibernation: Hibernation, is_held: Callable[[int], bool], is_ready: Callable[[], bool],
+        self,
+        files: GuestFiles,
+        runner: TaskRunner,
+        provisioning: Provisioning,
+        snapshots: GuestSnapshots,
+        moves: DiskMoves,
+        hibernation: Hibernation,
+        is_held: Callable[[int], bool],
+        is_ready: Callable[[], bool],
         settle_migration: Callable[[Task, int], Awaitable[str]],
         settle_container: Callable[[Task, int], Awaitable[None]],
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._files, self._runner, self._snapshots, self._moves = files, runner, snapshots, moves
         self._provisioning, self._hibernation = provisioning, hibernation
         self._is_held, self._is_ready = is_held, is_ready
@@ -67,7 +62,6 @@ class Recovery:
         self._registered[key] = settle
 
     async def watch(self) -> None:
-        """For ever."""
         while True:
             if self._is_ready():
                 await self.look()
@@ -79,7 +73,7 @@ class Recovery:
             if self._is_held(guest_id):
                 continue
             try:
-                found = self._files.here(guest_id)  # it may have gone while another was settled
+                found = self._files.here(guest_id)  # it may have left while another guest was recovered
                 if unfinished.noted(found.config) is not None:
                     await self._settle(found)
             except QuireError as error:
@@ -95,62 +89,53 @@ class Recovery:
         lock, snapshot = found.config.main.get("lock", ""), note.get(unfinished.SNAPSHOT, "")
         account = Account(note.get(unfinished.TASK, ""))
         if settle := next((each for key, each in self._registered.items() if key in note), None):
-            told = await settle(account, guest_id)
+            outcome = await settle(account, guest_id)
         elif lock in ("create", "clone"):
             await self._provisioning.take_back(account, guest_id)
-            told = f"{found.kind.title} {guest_id} was incomplete and has been deleted."
+            outcome = f"{found.kind.title} {guest_id} was incomplete and has been deleted."
         elif found.kind is Kind.CONTAINER and lock != "migrate" and not unfinished.copies(found.config):
             await self._settle_container(account, guest_id)
-            told = f"The volumes and snapshots of CT {guest_id} match its config."
+            outcome = f"The volumes and snapshots of CT {guest_id} match its config."
         elif lock in ("snapshot", "snapshot-delete"):
             await self._snapshots.forget(account, guest_id, snapshot, force=True)
-            told = f"The snapshot {snapshot} of VM {guest_id} is deleted."
+            outcome = f"The snapshot {snapshot} of VM {guest_id} is deleted."
         elif lock == "template":
             await self._provisioning.finish_template(account, guest_id)
-            told = f"VM {guest_id} is a template."
+            outcome = f"VM {guest_id} is a template."
         elif lock == SUSPENDING:
             await self._hibernation.finish(account, guest_id)
-            told = f"VM {guest_id} is hibernated."
+            outcome = f"VM {guest_id} is hibernated."
         elif lock == "migrate":
-            told = await self._settle_migration(account, guest_id)
+            outcome = await self._settle_migration(account, guest_id)
         elif snapshot:
             await self._snapshots.go_back(account, guest_id, snapshot)
-            told = f"VM {guest_id} was rolled back to snapshot {snapshot}."
+            outcome = f"VM {guest_id} was rolled back to snapshot {snapshot}."
         else:
             await self._moves.settle(account, guest_id)
-            told = f"The disks of {found.kind.title} {guest_id} match its config."
-        log.warning("Recovered an interrupted guest operation. %s", told)
+            outcome = f"The disks of {found.kind.title} {guest_id} match its config."
+        log.warning("Recovered an interrupted guest operation. %s", outcome)
         upid = account.upid or self._task_of("qmcreate" if found.kind is Kind.MACHINE else "vzcreate", guest_id)
-        status = "OK" if self._has_left(guest_id) else f"{CUT_OFF} {told}"
+        status = "OK" if self._has_left(guest_id) else f"{CUT_OFF} {outcome}"
         self._runner.conclude(upid, [CUT_OFF, *account.lines], status)
 
     def _has_left(self, guest_id: int) -> bool:
         return self._files.ids().get(guest_id, (self._files.node,))[0] != self._files.node
 
     def _task_of(self, type_: str, guest_id: int) -> str:
-        alike = (each for each in self._runner.interrupted if (parse_upid(each).type, parse_upid(each).id) == (
-            type_, str(guest_id)))  # fmt: skip
-        return next(alike, "")
+        tasks = {upid: parse_upid(upid) for upid in self._runner.interrupted}
+        return next((upid for upid, task in tasks.items() if (task.type, task.id) == (type_, str(guest_id))), "")
 
     def _conclude_the_rest(self) -> None:
-        """Those that had nothing unfinished had not begun, or were done but for saying so."""
+        """An interrupted task without a record had either not started or already finished its work."""
         for upid in self._runner.interrupted:
             task = parse_upid(upid)
             if task.type not in TYPES:
                 continue
             is_there = task.id.isdecimal() and self._files.kind(int(task.id)) is not None
             if (task.type[2:], is_there) in (("create", True), ("destroy", False)):
-                self._runner.conclude(
-                    upid,
-                    [
-                        CUT_OFF,
-                        "The guest was created, but may not have been started."
-                        if is_there
-                        else "The guest was deleted.",
-                    ],
-                    "OK",
-                )
+                line = "The guest was created, but may not have been started." if is_there else "The guest was deleted."
+                self._runner.conclude(upid, [CUT_OFF, line], "OK")
             elif task.type.endswith("migrate") and is_there and self._has_left(int(task.id)):
                 self._runner.conclude(upid, [CUT_OFF, "The guest had already migrated."], "OK")
             else:
-                self._runner.conclude(upid, [CUT_OFF], f"{CUT_OFF} No cleanup was needed. Check the guest's state.")
+                self._runner.conclude(upid, [CUT_OFF], f"{CUT_OFF} No cleanup was needed.")

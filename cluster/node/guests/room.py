@@ -1,4 +1,4 @@
-"""What a node has left for another machine; what has no room is refused before it starts, with the figures."""
+"""Check that a node has the memory and storage space for a guest before it is created or started."""
 
 from __future__ import annotations
 
@@ -15,14 +15,13 @@ MIB, GIB = 1 << 20, 1 << 30
 
 @dataclass(frozen=True, slots=True)
 class Room:
-    """In bytes; None where nobody knows, or nothing is really used. Disks grow as they are filled, so a storage has to
-    be as large as they may become, and not as empty."""
+    """Sizes are in bytes; None if unknown or simulated. Disks are thin, so they are checked against a storage's total
+    size and not its free space."""
 
     memory: Callable[[], int | None] = lambda: None
     storage: Callable[[str], int | None] = lambda name: None
 
     def check_memory(self, mib: int) -> None:
-        """Raises InvalidInput."""
         left = self.memory()
         if left is not None and mib * MIB > left:
             raise InvalidInput(
@@ -33,7 +32,6 @@ class Room:
             )
 
     def check_disks(self, wishes: Iterable[DriveWish]) -> None:
-        """Raises InvalidInput naming a disk."""
         wanted: Counter[str] = Counter()
         for wish in wishes:
             if wish.wish not in (Wish.NEW, Wish.COPY):

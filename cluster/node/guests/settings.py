@@ -1,4 +1,4 @@
-"""Changing a guest's settings: in its file, and in the running machine where that can take it."""
+"""Change a VM's settings, in its config and by hotplug."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from cluster.node.guests.power import undo_all
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """With `force` the images of deleted disks go as well, instead of staying as unused ones."""
+    """With `force`, the volumes of deleted disks are deleted instead of kept as unused disks."""
 
     given: Mapping[str, str]
     delete: tuple[str, ...] = ()
@@ -55,8 +55,8 @@ class Settings:
         self._hotplug = Hotplug(files, hypervisor, disks, vlans)
         self._changing: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
-    async def change(self, guest_id: int, wanted: Wanted, user: str, say: Callable[[str], None]) -> list[str]:
-        """→ the keys that wait for the next start. Raises InvalidInput by key, Conflict, Changed."""
+    async def change(self, guest_id: int, wanted: Wanted, user: str, report: Callable[[str], None]) -> list[str]:
+        """Returns the keys that are pending until the next start. Raises InvalidInput, Conflict, Changed."""
         found = self._files.here(guest_id)
         snapshots.check_unlocked(found.config)
         removal.check(self._disks.ownership, guest_id, found.config, wanted.given, wanted.delete)
@@ -64,16 +64,16 @@ class Settings:
         try:
             values = await self._prepared(guest_id, found.config, wanted.given, undo)
             for warning in schema.warnings(found.kind, values):
-                say(f"WARN: {warning}")
+                report(f"WARN: {warning}")
             # A disk is listed as unused while it is still being unplugged: no other change may delete it meanwhile.
             async with self._changing.setdefault(guest_id, asyncio.Lock()):
-                return await self._apply(guest_id, values, wanted, user, say)
+                return await self._apply(guest_id, values, wanted, user, report)
         except BaseException:
-            await undo_all(undo, say)  # keeps the new disks that the config names by now
+            await undo_all(undo, report)  # keeps the new disks that the config names by now
             raise
 
     async def _apply(
-        self, guest_id: int, values: Values, wanted: Wanted, user: str, say: Callable[[str], None]
+        self, guest_id: int, values: Values, wanted: Wanted, user: str, report: Callable[[str], None]
     ) -> list[str]:
         is_running = guest_id in await self._hypervisor.running()
 
@@ -86,7 +86,7 @@ class Settings:
             return plan, before
 
         plan, before = await self._files.change(guest_id, edit, user, wanted.digest)
-        refused = await self._hotplug.apply(guest_id, before, plan, say) if plan.live else []
+        refused = await self._hotplug.apply(guest_id, before, plan, report) if plan.live else []
         if refused:
 
             def postpone(config: GuestConfig) -> None:
@@ -100,11 +100,11 @@ class Settings:
             drop = partial(removal.drop_unused, self._disks.ownership, guest_id, detached)
             await self._files.change(guest_id, drop, user)
             gone += detached
-        await self._disks.free(guest_id, gone, say)
+        await self._disks.free(guest_id, gone, report)
         return sorted([*plan.pending, *refused])
 
     async def resize(self, guest_id: int, disk: str, size: str, user: str, digest: str = "") -> None:
-        """To `size`, or by it when it begins with `+`. Raises InvalidInput, also for a smaller one."""
+        """`size` is the new size, or an increment with `+`. Raises InvalidInput."""
         found = self._files.here(guest_id)
         snapshots.check_unlocked(found.config)
         volume = dict(snapshots.volumes(found.config, found.config.main)).get(disk)
@@ -113,7 +113,7 @@ class Settings:
                 Message("The disk does not exist."),
                 fields={"disk": Message("{disk} is not a disk of this guest", disk=disk)},
             )
-        wanted = grown(await self._disks.size(volume), size)  # the file may say less, and QEMU would cut the disk
+        wanted = grown(await self._disks.size(volume), size)  # the config may understate it, and QEMU would truncate
         if await has_disks_open(self._hypervisor, guest_id):
             nodes = await nodes_of(self._hypervisor, guest_id)
             await self._hypervisor.monitor(guest_id, "block_resize", {"node-name": nodes[disk], "size": wanted})
@@ -127,7 +127,7 @@ class Settings:
         await self._files.change(guest_id, note, user, digest)
 
     async def _prepared(self, guest_id: int, config: GuestConfig, given: Mapping[str, str], undo: list[Undo]) -> Values:
-        """The values as the file gets them, with new disks made."""
+        """Create the new disks, and return the values to store."""
         stored = config.main
         changed = changed_values(given, stored)
         values = kept(creation.checked(config.kind, changed, cpu_models=self._files.cpu_models()))

@@ -1,7 +1,7 @@
-"""One line for everybody who looks: QEMU gives a serial port to one client at a time.
+"""Shares one serial port among all viewers, because QEMU accepts only one client at a time.
 
-Each viewer hears what comes from then on, and all type into the same port. One that does not read holds the others up
-for a moment and is then dropped. When the last one leaves the port is free again.
+Each viewer receives the output from when it joins, and all can type. A viewer that stops reading is dropped after a
+short stall. The port is released when the last one leaves.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class SharedLine:
     async def _run(self) -> None:
         while data := await self._line.read():
             for viewer in tuple(self._viewers):
-                await viewer.hear(data)
+                await viewer.deliver(data)
         self._end()
 
     def _end(self) -> None:
@@ -52,27 +52,27 @@ class SharedLine:
 class _Viewer:
     def __init__(self, line: Line, leave: Callable[[_Viewer], None]) -> None:
         self._line, self._leave = line, leave
-        self._heard: asyncio.Queue[bytes] = asyncio.Queue(WAITING_MAX)
+        self._queue: asyncio.Queue[bytes] = asyncio.Queue(WAITING_MAX)
         self._closed = asyncio.Event()
 
-    async def hear(self, data: bytes) -> None:
+    async def deliver(self, data: bytes) -> None:
         try:
             async with time_limit(STALL_S):
-                await self._heard.put(data)
+                await self._queue.put(data)
         except TimeoutError:
             self.close()
 
     async def read(self) -> bytes:
-        """What waits is still read after the end."""
-        if self._heard.empty() and not self._closed.is_set():
-            arrived, ended = asyncio.ensure_future(self._heard.get()), asyncio.ensure_future(self._closed.wait())
+        """Queued data can still be read after closing."""
+        if self._queue.empty() and not self._closed.is_set():
+            arrived, ended = asyncio.ensure_future(self._queue.get()), asyncio.ensure_future(self._closed.wait())
             try:
                 await asyncio.wait((arrived, ended), return_when=asyncio.FIRST_COMPLETED)
                 return arrived.result() if arrived.done() else b""
             finally:
                 arrived.cancel()
                 ended.cancel()
-        return b"" if self._heard.empty() else self._heard.get_nowait()
+        return b"" if self._queue.empty() else self._queue.get_nowait()
 
     async def write(self, data: bytes) -> None:
         if self._closed.is_set():

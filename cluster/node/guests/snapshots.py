@@ -1,7 +1,7 @@
-"""Snapshots of a guest: of its disks at one moment, with its memory or without, and back to one.
+"""Create, delete and roll back to VM snapshots, with or without RAM.
 
-Disks of a running machine are kept by QEMU, those of a stopped one by the storage; memory is a volume of its own. The
-file says at each step how far it came (`cluster/guests/snapshots.py`), so that another node knows what to clear away.
+QEMU snapshots the disks of a running VM, and the storage those of a stopped one. The RAM is a separate volume. The
+config records each step (`cluster/guests/snapshots.py`), so that any node can clean up.
 """
 
 from __future__ import annotations
@@ -29,9 +29,14 @@ from cluster.node.guests.state_volumes import copy_state
 
 class GuestSnapshots:
     def __init__(
-        self, files: GuestFiles, tasks: Tasks, machines: PowerControl, hypervisor: Hypervisor, disks: Disks,
+        self,
+        files: GuestFiles,
+        tasks: Tasks,
+        machines: PowerControl,
+        hypervisor: Hypervisor,
+        disks: Disks,
         now_s: Callable[[], float] = time.time,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._files, self._tasks, self._machines, self._hypervisor = files, tasks, machines, hypervisor
         self._disks, self._now_s, self._checks = disks, now_s, SnapshotChecks(disks)
 
@@ -45,18 +50,16 @@ class GuestSnapshots:
             current["parent"] = parent
         return [*rows, current]
 
-    # --- taken ------------------------------------------------------------------------------------------------------
-
     def take(self, guest_id: int, name: str, user: str, description: str = "", memory: bool = False) -> str:
         found = self._files.here(guest_id)
-        snapshots.prepare(found.config.copy(), name, 0, description)  # what is wrong is said before a task begins
+        snapshots.prepare(found.config.copy(), name, 0, description)  # validate before the task starts
 
         async def work(task: Task) -> None:
-            found = self._files.here(guest_id)  # as it is now that its turn has come
+            found = self._files.here(guest_id)  # it may have changed while the task was queued
             await self._checks.before_create(guest_id, found.config, name)
             disks = snapshots.data_disks(found.config, found.config.main)
             states = snapshots.state_disks(found.config, found.config.main)
-            unique = f"{name}-{int(self._now_s())}"  # a deleted guest with this id may have one of this name
+            unique = f"{name}-{int(self._now_s())}"  # a deleted guest with this ID may have a snapshot of this name
             copies = {
                 key: memory_volume(volume.partition(":")[0], guest_id, f"{unique}-{key}")
                 for key, volume in states.items()
@@ -109,8 +112,6 @@ class GuestSnapshots:
         task.step("disks", 0.1)
         await snapshot_disks(self._hypervisor, guest_id, [key for key, _ in disks], name)
 
-    # --- deleted ----------------------------------------------------------------------------------------------------
-
     def delete(self, guest_id: int, name: str, user: str, force: bool = False) -> str:
         self._files.here(guest_id)
 
@@ -120,7 +121,7 @@ class GuestSnapshots:
         return self._tasks.start("qmdelsnapshot", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
     async def forget(self, task: Task, guest_id: int, name: str, force: bool) -> None:
-        """Also one that was never finished: `force` passes over disks that do not have it."""
+        """Delete a snapshot, even an incomplete one. `force` skips disks that do not have it."""
         config = self._files.here(guest_id).config
         snapshot = snapshots.find(config, name)
         # Another guest's disk is left alone: a snapshot of this name in it may be its owner's.
@@ -174,8 +175,6 @@ class GuestSnapshots:
                 raise
             task.log(f"WARN: {error.message}")
 
-    # --- gone back to -----------------------------------------------------------------------------------------------
-
     def roll_back(self, guest_id: int, name: str, user: str, start: bool = False) -> str:
         self._files.here(guest_id)
 
@@ -185,7 +184,7 @@ class GuestSnapshots:
         return self._tasks.start("qmrollback", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
     async def go_back(self, task: Task, guest_id: int, name: str, start: bool = False) -> None:
-        """Done again from its beginning it leads to the same: that is how one that was cut off is ended."""
+        """Idempotent, so recovery runs it again after an interruption."""
 
         def begin(config: GuestConfig) -> None:
             if unfinished.noted(config) is not None and config.main.get("lock") == "rollback":
@@ -210,7 +209,7 @@ class GuestSnapshots:
         if "vmstate" in config.snapshots[name]:
             try:
                 await self._machines.bring_up(task, guest_id, memory=config.snapshots[name]["vmstate"])
-            except (TaskFailed, InvalidInput, NotFound) as error:  # trying again would end whatever was started since
+            except (TaskFailed, InvalidInput, NotFound) as error:  # a retry could stop a VM that was started since
                 await self._machines.pull_plug(guest_id)
                 await self._files.change(guest_id, unfinished.end, task.user)
                 raise TaskFailed(

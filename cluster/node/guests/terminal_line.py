@@ -1,4 +1,4 @@
-"""A text console for Proxmox VE's terminal page and programs like it: what they say is taken apart, then typed."""
+"""A text console that speaks the protocol of Proxmox VE's terminal clients."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Several guests of a node started or ended as one task, in the order that their files ask for."""
+"""Start or shut down several guests of a node in one task, in startup order."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Power(Protocol):
 
 
 class GuestsTogether:
-    """`may` says whether a user has power over a guest: others are passed over, or refused where they are named."""
+    """`may` returns whether a user may start and stop a guest. Other guests are skipped."""
 
     def __init__(
         self, files: GuestFiles, tasks: Tasks, power: Mapping[Kind, Power], may: Callable[[str, int], bool]
@@ -33,7 +33,7 @@ class GuestsTogether:
         self._files, self._tasks, self._power, self._may = files, tasks, power, may
 
     def start(self, wanted: Sequence[int], user: str, force: bool = False) -> str:
-        """Without `force` only those that are to start with the node."""
+        """Without `force`, only guests with `onboot`."""
         chosen = [
             (guest_id, config)
             for guest_id, config in self._in_order(wanted, user)
@@ -64,7 +64,7 @@ class GuestsTogether:
         return self._tasks.start("stopall", "", user, work)
 
     async def _tried(self, task: Task, name: str, turn: Awaitable[None]) -> bool:
-        """One that cannot keeps no other from it."""
+        """A failure is logged and does not stop the other guests."""
         try:
             await turn
         except QuireError as error:
@@ -83,7 +83,7 @@ class GuestsTogether:
 
 
 def start_order(config: GuestConfig) -> int:
-    """Those that name none come last."""
+    """Guests without an order come last."""
     order = parse_properties(config.main.get("startup", ""), "order").get("order", "")
     return int(order) if order.isdecimal() else 1 << 31
 

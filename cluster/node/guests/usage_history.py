@@ -1,7 +1,4 @@
-"""What this node's machines used over time, for the charts of their pages: kept as nodes' figures are, by id.
-
-A machine that moves begins anew on its next node; one that is removed takes its figures with it.
-"""
+"""The usage history of this node's guests. It restarts after a migration, and is deleted with the guest."""
 
 from __future__ import annotations
 
@@ -14,7 +11,7 @@ from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.listing import cores_and_memory
 from cluster.node.metrics.archive import Archive
 
-# Processor time is kept in cores and told as a share of those that the machine has now.
+# CPU use is stored in cores, and reported as a share of the guest's current vCPUs.
 COLUMNS = ("cpu", "mem", "memhost", "netin", "netout", "diskread", "diskwrite")
 COUNTERS = {"netin": "net_in", "netout": "net_out", "diskread": "disk_read", "diskwrite": "disk_written"}
 
@@ -27,11 +24,10 @@ class UsageHistory:
         self._prune = files.cached(self._forget_deleted)
 
     def hear(self, states: Iterable[MachineState]) -> None:
-        """How those that run stand now."""
         now_s = self._now_s()
         for state in states:
             if state.guest_id in self._before and self._before[state.guest_id][1] is state:
-                continue  # told again beside news of another, and not measured again
+                continue  # repeated along with another guest's event
             if self._files.kind(state.guest_id) is None:
                 continue
             values = {"cpu": state.cpu_cores, "mem": float(state.memory), "memhost": float(state.memory_host)}
@@ -59,7 +55,6 @@ class UsageHistory:
         ]
 
     async def watch(self) -> None:
-        """For ever."""
         await self._archive.watch()
 
     async def close(self) -> None:

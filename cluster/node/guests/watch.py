@@ -1,4 +1,4 @@
-"""How this node's machines stand: heard from the hypervisor at once, measured with every beat, told to all nodes."""
+"""Publishes the state of this node's guests to all nodes: on each hypervisor event, and measured at each beat."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ from cluster.node.status.schedule import BEAT_S, until_beat_s
 
 
 class GuestWatch:
-    """Machines and containers, told as one. Each is measured by itself: a libvirt that hangs hides no container."""
+    """VMs and containers are measured separately, so that a hanging libvirt does not hide the containers."""
 
-    def __init__(self, hypervisor: Hypervisor, containers: ContainerHost, say: Callable[[Machines], None]) -> None:
-        self._say, self._said = say, [Machines(()), Machines(())]
+    def __init__(self, hypervisor: Hypervisor, containers: ContainerHost, publish: Callable[[Machines], None]) -> None:
+        self._publish, self._latest = publish, [Machines(()), Machines(())]
         self._waiting: tuple[tuple[int, str], ...] = ()
         self._addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
         self._watches = (
-            MachineWatch(hypervisor, partial(self._hear, 0)),
-            MachineWatch(containers, partial(self._hear, 1)),
+            MachineWatch(hypervisor, partial(self._on_event, 0)),
+            MachineWatch(containers, partial(self._on_event, 1)),
         )
 
     def tell(self) -> None:
-        vms = self._said[0]
-        self._say(Machines(self.states(), vms.problem, vms.emulated, self._waiting, vms.simulated, self._addresses))
+        vms = self._latest[0]
+        self._publish(Machines(self.states(), vms.problem, vms.emulated, self._waiting, vms.simulated, self._addresses))
 
     def set_addresses(self, addresses: Mapping[int, tuple[str, ...]]) -> None:
         """The guests' IP addresses. They are sent with the next measurement."""
@@ -39,9 +39,9 @@ class GuestWatch:
     def show_waiting(self, waiting: Mapping[int, str]) -> None:
         """What guests are waiting for after a boot. It is sent once, however many change in this turn of the loop."""
         self._waiting = tuple(sorted(waiting.items()))
-        asyncio.get_running_loop().call_soon(self._tell_waiting, self._waiting)
+        asyncio.get_running_loop().call_soon(self._publish_waiting, self._waiting)
 
-    def _tell_waiting(self, waiting: tuple[tuple[int, str], ...]) -> None:
+    def _publish_waiting(self, waiting: tuple[tuple[int, str], ...]) -> None:
         if waiting is self._waiting:
             self.tell()
 
@@ -49,40 +49,39 @@ class GuestWatch:
         return frozenset(each.guest_id for each in self.states())
 
     def memory_used(self, guest_id: int) -> int:
-        """Of the host's, in bytes; 0 before it is measured."""
+        """Host memory in bytes; 0 until it is measured."""
         return next((each.memory_host for each in self.states() if each.guest_id == guest_id), 0)
 
     async def watch(self) -> None:
-        """For ever."""
         async with asyncio.TaskGroup() as group:
             for each in self._watches:
                 group.create_task(each.watch())
 
     def states(self) -> tuple[MachineState, ...]:
-        return self._said[0].machines + self._said[1].machines
+        return self._latest[0].machines + self._latest[1].machines
 
-    def _hear(self, which: int, said: Machines) -> None:
-        before, self._said[which] = self._said[which], said
-        if not which or before.machines or said.machines:
+    def _on_event(self, which: int, states: Machines) -> None:
+        before, self._latest[which] = self._latest[which], states
+        if not which or before.machines or states.machines:
             self.tell()
 
 
 class MachineWatch:
-    def __init__(self, hypervisor: Hypervisor | ContainerHost, say: Callable[[Machines], None]) -> None:
-        self._hypervisor, self._say = hypervisor, say
+    def __init__(self, hypervisor: Hypervisor | ContainerHost, publish: Callable[[Machines], None]) -> None:
+        self._hypervisor, self._publish = hypervisor, publish
         self._states: dict[int, MachineState] = {}
-        self._before: dict[int, tuple[float, int]] = {}  # when and how much processor time
-        self._heard_since: set[int] = set()  # the last measuring began
-        self.abilities = Abilities(kvm=True)  # nothing to tell until it was looked
-        hypervisor.subscribe(self._hear)
+        self._before: dict[int, tuple[float, int]] = {}  # time and CPU time
+        self._changed: set[int] = set()  # guests with an event since the last measurement began
+        self.abilities = Abilities(kvm=True)  # no problem until the first check
+        hypervisor.subscribe(self._on_event)
 
     def tell(self) -> None:
         problem = self.abilities.problem
         emulated, simulated = not problem and not self.abilities.kvm, self.abilities.simulated
-        self._say(Machines(tuple(self._states.values()), problem, emulated=emulated, simulated=simulated))
+        self._publish(Machines(tuple(self._states.values()), problem, emulated=emulated, simulated=simulated))
 
-    def _hear(self, happening: Happening) -> None:
-        """Told before it is measured, which waits for every QEMU."""
+    def _on_event(self, happening: Happening) -> None:
+        """Published at once: a measurement waits for every QEMU process."""
         guest_id, run = happening.guest_id, happening.run
         if run is Run.STOPPED:
             self._states.pop(guest_id, None)
@@ -90,11 +89,11 @@ class MachineWatch:
         else:
             known = self._states.get(guest_id) or MachineState(guest_id, run.value, time.time())
             self._states[guest_id] = replace(known, run=run.value)
-        self._heard_since.add(guest_id)
+        self._changed.add(guest_id)
         self.tell()
 
     async def watch(self) -> None:
-        """For ever. Machines run on while libvirt is away: what was last known of them stands, beside the reason."""
+        """VMs keep running while libvirt is down, so their last known state is published along with the problem."""
         while True:
             before, self.abilities = self.abilities, await self._hypervisor.abilities()
             if self.abilities != before:
@@ -104,13 +103,13 @@ class MachineWatch:
             await asyncio.sleep(until_beat_s(BEAT_S, time.time()))
 
     async def _measure(self) -> None:
-        self._heard_since.clear()
+        self._changed.clear()
         try:
             usages, now_s = await self._hypervisor.usage(), time.time()
         except QuireError:
-            return  # the next look at what it can do says why
-        newer = {guest_id: state for guest_id, state in self._states.items() if guest_id in self._heard_since}
-        states = {each.guest_id: self._state(each, now_s) for each in usages if each.guest_id not in self._heard_since}
+            return  # the next `abilities` call reports the reason
+        newer = {guest_id: state for guest_id, state in self._states.items() if guest_id in self._changed}
+        states = {each.guest_id: self._state(each, now_s) for each in usages if each.guest_id not in self._changed}
         if states or self._states:
             self._states = dict(sorted((states | newer).items()))
             self.tell()
@@ -123,6 +122,15 @@ class MachineWatch:
         passed_s = now_s - before_s
         cores = (usage.cpu_ns - before_ns) / 1e9 / passed_s if passed_s > 0 else 0.0
         return MachineState(
-            usage.guest_id, usage.run.value, since_s, round(max(cores, 0.0), 4), usage.memory_guest, usage.memory_host,
-            usage.disk_read, usage.disk_written, usage.net_in, usage.net_out, usage.root_used,
-        )  # fmt: skip
+            usage.guest_id,
+            usage.run.value,
+            since_s,
+            round(max(cores, 0.0), 4),
+            usage.memory_guest,
+            usage.memory_host,
+            usage.disk_read,
+            usage.disk_written,
+            usage.net_in,
+            usage.net_out,
+            usage.root_used,
+        )

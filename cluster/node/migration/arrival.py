@@ -1,4 +1,4 @@
-"""A migration on its target: images are made and filled, and the machine waits, paused, until its file is here."""
+"""The target's side of a migration: receive the volumes, and keep the VM paused until its config arrives."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from cluster.node.migration.restart import run_again
 from cluster.node.peer_lines import OpenLine
 from cluster.storage import streams
 
-BEHIND_S = 10.0  # that this node's tree may be behind the source's
+BEHIND_S = 10.0  # how far this node's store may lag behind the source's
 
 log = logging.getLogger(__name__)
 
@@ -36,9 +36,16 @@ class Arrival:
     """`bring_disc` copies an ISO image from another node."""
 
     def __init__(
-        self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks, power: PowerControl, leftovers: Leftovers,
-        open_line: OpenLine, bring_disc: Callable[[Task, str], Awaitable[None]], containers: ContainerPower,
-    ) -> None:  # fmt: skip
+        self,
+        files: GuestFiles,
+        hypervisor: Hypervisor,
+        disks: Disks,
+        power: PowerControl,
+        leftovers: Leftovers,
+        open_line: OpenLine,
+        bring_disc: Callable[[Task, str], Awaitable[None]],
+        containers: ContainerPower,
+    ) -> None:
         self._files, self._hypervisor, self._disks, self._power = files, hypervisor, disks, power
         self._leftovers, self._open_line, self._bring_disc = leftovers, open_line, bring_disc
         self._containers, self._committed = containers, asyncio.Event()
@@ -47,24 +54,24 @@ class Arrival:
         self._committed.set()
         self._committed.clear()
 
-    async def expect(self, asked: Expect) -> list[str]:
-        await self._coming(asked)
-        while self._leftovers.coming(asked.guest_id, asked.task):
+    async def expect(self, request: Expect) -> list[str]:
+        await self._coming(request)
+        while self._leftovers.coming(request.guest_id, request.task):
             await self._committed.wait()
-        account = Account(asked.task)
-        if self._files.find(asked.guest_id).node == self._files.node:
-            await self.take_up(account, asked.guest_id)
+        account = Account(request.task)
+        if self._files.find(request.guest_id).node == self._files.node:
+            await self.take_up(account, request.guest_id)
         else:
-            await self._leftovers.clear(asked.guest_id)
+            await self._leftovers.clear(request.guest_id)
         return account.warnings()
 
-    async def prepare(self, asked: Prepare) -> dict[str, str]:
-        guest_id = asked.guest_id
+    async def prepare(self, request: Prepare) -> dict[str, str]:
+        guest_id = request.guest_id
         async with self._leftovers.turn(guest_id):
-            config = (await self._coming(asked)).config
-            for volume in asked.discs:
-                await self._bring_disc(Account(asked.task, asked.user), volume)
-            for volume, size in asked.empty.items():
+            config = (await self._coming(request)).config
+            for volume in request.discs:
+                await self._bring_disc(Account(request.task, request.user), volume)
+            for volume, size in request.empty.items():
                 await self._disks.empty(guest_id, volume, size)
             if not unfinished.said(config, unfinished.RUN):
                 return {}
@@ -75,29 +82,29 @@ class Arrival:
             rename_volumes(config, unfinished.copies(config))
             return {volume: (await self._disks.source(volume)).path for volume in opened_volumes(config)}
 
-    async def fetch(self, asked: Fetch) -> None:
-        async with self._leftovers.turn(asked.guest_id):
-            source = (await self._coming(asked)).node
-            if cloud_init.is_disc(asked.volume):
-                await self._disks.free(asked.guest_id, [asked.volume], lambda line: None)
-            if not asked.again:
-                await self._disks.empty(asked.guest_id, asked.volume, 0)
-            with contextlib.closing(await self._open_line(source, Pull(asked.ticket))) as line:
-                await streams.write((await self._disks.source(asked.volume)).path, line, over=asked.again)
-            if "/base-" in asked.volume:
-                await self._disks.act(asked.volume, "become_base")
+    async def fetch(self, request: Fetch) -> None:
+        async with self._leftovers.turn(request.guest_id):
+            source = (await self._coming(request)).node
+            if cloud_init.is_disc(request.volume):
+                await self._disks.free(request.guest_id, [request.volume], lambda line: None)
+            if not request.again:
+                await self._disks.empty(request.guest_id, request.volume, 0)
+            with contextlib.closing(await self._open_line(source, Pull(request.ticket))) as line:
+                await streams.write((await self._disks.source(request.volume)).path, line, over=request.again)
+            if "/base-" in request.volume:
+                await self._disks.act(request.volume, "become_base")
 
-    async def connect(self, asked: Connect) -> None:
-        source = (await self._coming(asked)).node
-        with contextlib.closing(await self._hypervisor.migrator.connect(asked.guest_id, asked.channel)) as near:
-            await join(await self._open_line(source, Pull(asked.ticket)), near)
+    async def connect(self, request: Connect) -> None:
+        source = (await self._coming(request)).node
+        with contextlib.closing(await self._hypervisor.migrator.connect(request.guest_id, request.channel)) as near:
+            await join(await self._open_line(source, Pull(request.ticket)), near)
 
-    async def holds(self, asked: Holds) -> bool:
-        await self._coming(asked)
-        return (await self._hypervisor.running()).get(asked.guest_id) is Run.PAUSED
+    async def holds(self, request: Holds) -> bool:
+        await self._coming(request)
+        return (await self._hypervisor.running()).get(request.guest_id) is Run.PAUSED
 
     async def take_up(self, task: Task, guest_id: int) -> None:
-        """Of a machine whose file has come: it runs as it did, and is unlocked. Twice is as good as once."""
+        """Resume and unlock a guest whose config has arrived. Idempotent."""
         async with self._leftovers.turn(guest_id):
             config = self._files.here(guest_id).config
             if not has_arrived(config):
@@ -107,17 +114,17 @@ class Arrival:
                 await run_again(self._containers, task, guest_id, run)
                 await self._files.change(guest_id, unfinished.end, task.user)
                 return
-            with contextlib.suppress(NotFound):  # it has ended, and is started below
+            with contextlib.suppress(NotFound):  # it has exited, and is started below
                 await move_to_vlans(self._hypervisor, guest_id, config)
-            is_there = await go_on(self._hypervisor, guest_id, run)
+            is_there = await restore_run_state(self._hypervisor, guest_id, run)
             await self._files.change(guest_id, unfinished.end, task.user)
         if run == Run.RUNNING.value and not is_there:
-            await start_anew(self._power, task, guest_id)
+            await cold_start(self._power, task, guest_id)
 
-    async def _coming(self, asked: OfMigration) -> Found:
+    async def _coming(self, request: OfMigration) -> Found:
         try:
             async with time_limit(BEHIND_S):
-                while (found := self._leftovers.coming(asked.guest_id, asked.task)) is None:
+                while (found := self._leftovers.coming(request.guest_id, request.task)) is None:
                     await self._committed.wait()
         except TimeoutError:
             raise Conflict(f"{self._files.node} has no record of this migration. Has it lost quorum?") from None
@@ -128,8 +135,8 @@ def has_arrived(config: GuestConfig) -> bool:
     return config.main.get("lock") == "migrate" and bool(unfinished.said(config, unfinished.SOURCE))
 
 
-async def go_on(hypervisor: Hypervisor, guest_id: int, run: str) -> bool:
-    """As it ran before the migration. → whether the machine is there."""
+async def restore_run_state(hypervisor: Hypervisor, guest_id: int, run: str) -> bool:
+    """Restore the VM's run state from before the migration. Returns whether the VM exists here."""
     now = (await hypervisor.running()).get(guest_id)
     if now is not None:
         await hypervisor.migrator.reclaim(guest_id)
@@ -138,7 +145,7 @@ async def go_on(hypervisor: Hypervisor, guest_id: int, run: str) -> bool:
     return now is not None
 
 
-async def start_anew(power: PowerControl, task: Task, guest_id: int) -> None:
+async def cold_start(power: PowerControl, task: Task, guest_id: int) -> None:
     task.warn(f"VM {guest_id} exited before it could be resumed. Starting it from its disks.")
     try:
         await power.bring_up(task, guest_id)

@@ -1,4 +1,4 @@
-"""The parts of migration put together, and which of them answers what another node asks."""
+"""Constructs the migration services, and routes other nodes' requests to them."""
 
 from __future__ import annotations
 
@@ -24,18 +24,19 @@ from cluster.node.migration.balance import Balance
 from cluster.node.migration.calls import Answer
 from cluster.node.migration.departure import Departure
 from cluster.node.migration.leftovers import Leftovers
-from cluster.node.migration.maintenance import Maintenance, Runner
+from cluster.node.migration.maintenance import Maintenance
 from cluster.node.migration.planning import Planning, Wish, Zeros
 from cluster.node.migration.restart import Restart
 from cluster.node.migration.survey import Surveyor
 from cluster.node.peer_lines import OpenLine
+from cluster.node.tasks.task_runner import TaskRunner
 
 CLEAR_EVERY_S = 5.0
 
 
 @dataclass(frozen=True, slots=True)
 class Peers:
-    """The other nodes: their names, a line to one, and an ISO image from whichever has it."""
+    """`bring_disc` copies an ISO image from any node that has it."""
 
     names: Callable[[], Sequence[str]]
     open_line: OpenLine
@@ -44,76 +45,83 @@ class Peers:
 
 class Migration:
     def __init__(
-        self, files: GuestFiles, store: Store, tasks: Tasks, runner: Runner, hypervisor: Hypervisor, disks: Disks,
-        power: PowerControl, containers: ContainerPower, surveyor: Surveyor, peers: Peers,
+        self,
+        files: GuestFiles,
+        store: Store,
+        tasks: Tasks,
+        runner: TaskRunner,
+        hypervisor: Hypervisor,
+        disks: Disks,
+        power: PowerControl,
+        containers: ContainerPower,
+        surveyor: Surveyor,
+        peers: Peers,
         may: Callable[[str, int], bool],
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._files, self._hypervisor, lines = files, hypervisor, peers.open_line
         self._vlans = power.vlans
         self.leftovers = Leftovers(files, store, hypervisor, disks)
         self.planning = Planning(files, store, hypervisor, surveyor, lines, peers.names, containers.host)
+        restart = Restart(files, containers)
         self.departure = Departure(
-            files,
-            store,
-            tasks,
-            hypervisor,
-            disks,
-            power,
-            self.planning,
-            self.leftovers,
-            lines,
-            Restart(files, containers),
+            files, store, tasks, hypervisor, disks, power, self.planning, self.leftovers, lines, restart
         )
         self.arrival = Arrival(files, hypervisor, disks, power, self.leftovers, lines, peers.bring_disc, containers)
         self.maintenance = Maintenance(files, store, tasks, runner, self.planning, self.departure, lines, may)
         self.balance = Balance(files.node, store, self.planning, self.maintenance)
-        self._answers: dict[type, Callable[[Any], Coroutine[Any, Any, Any]]] = {
-            messages.Survey: self._survey, messages.Expect: self.arrival.expect, messages.Prepare: self.arrival.prepare,
-            messages.Fetch: self.arrival.fetch, messages.Connect: self.arrival.connect,
+        self._handlers: dict[type, Callable[[Any], Coroutine[Any, Any, Any]]] = {
+            messages.Survey: self._survey,
+            messages.Expect: self.arrival.expect,
+            messages.Prepare: self.arrival.prepare,
+            messages.Fetch: self.arrival.fetch,
+            messages.Connect: self.arrival.connect,
             messages.Holds: self.arrival.holds,
-            messages.SendBack: lambda asked: self.maintenance.move(Wish(asked.guest_id, asked.node), asked.user),
-        }  # fmt: skip
+            messages.SendBack: lambda request: self.maintenance.move(
+                Wish(request.guest_id, request.node), request.user
+            ),
+        }
 
-    def line_for(self, asked: messages.Message) -> Line:
-        """For a node that has proved to be a member."""
-        if isinstance(asked, messages.Probe):
+    def line_for(self, request: messages.Message) -> Line:
+        """The caller has verified that the node is a member."""
+        if isinstance(request, messages.Probe):
             return Zeros()
-        if not isinstance(asked, messages.Pull):
-            return Answer(self._answers[type(asked)](asked))
-        if (line := self.departure.offers.pop(asked.ticket, None)) is None:
+        if not isinstance(request, messages.Pull):
+            return Answer(self._handlers[type(request)](request))
+        if (line := self.departure.offers.pop(request.ticket, None)) is None:
             raise NotFound("That migration has ended.")
         return line
 
     async def settle(self, task: Task, guest_id: int) -> str:
-        """Of a machine on this node whose migration nobody attends to; → where it is."""
+        """Recover an interrupted migration of a guest on this node. Returns a sentence on where the guest is."""
         if not has_arrived(self._files.here(guest_id).config):
             return await self.departure.settle(task, guest_id)
         await self.arrival.take_up(task, guest_id)
         return f"{self._files.find(guest_id).kind.title} {guest_id} is on {self._files.node}."
 
     async def watch(self, is_ready: Callable[[], bool]) -> None:
-        """For ever. A tree that cannot be written may be behind."""
+        """A read-only store may be out of date, so nothing is deleted then."""
         while True:
             await asyncio.sleep(CLEAR_EVERY_S)
             if is_ready():
                 await self.leftovers.clear_all()
 
-    async def _survey(self, asked: messages.Survey) -> Host:
-        left = self.leftovers.of(asked.guest_id)
-        if left is not None and not self.leftovers.coming(asked.guest_id, left.task):
-            await self.leftovers.clear(asked.guest_id)
-        host, noted = await self.planning.surveyor.as_target(asked), self.maintenance.noted()
-        if asked.guest_id and not host.lacks.get(Kind.MACHINE) and asked.guest_id in await self._hypervisor.running():
-            return replace(
-                host, problem=Message("{name} already runs a VM with this ID.", name=host.name)
-            )  # a failure would end it
-        if asked.guest_id in self._files.ids():
+    async def _survey(self, request: messages.Survey) -> Host:
+        left = self.leftovers.of(request.guest_id)
+        if left is not None and not self.leftovers.coming(request.guest_id, left.task):
+            await self.leftovers.clear(request.guest_id)
+        host, noted = await self.planning.surveyor.as_target(request), self.maintenance.noted()
+        if (
+            request.guest_id
+            and not host.lacks.get(Kind.MACHINE)
+            and request.guest_id in await self._hypervisor.running()
+        ):
+            # A failed migration would stop that VM.
+            return replace(host, problem=Message("{name} already runs a VM with this ID.", name=host.name))
+        if request.guest_id in self._files.ids():
             try:
-                await self._vlans.check(self._files.find(asked.guest_id).config)
+                await self._vlans.check(self._files.find(request.guest_id).config)
             except TaskFailed as error:
                 return replace(host, problem=joined([f"{host.name}:", error.message]))
-        return (
-            host
-            if noted is None or noted.ending
-            else replace(host, problem=Message("{name} is in maintenance mode.", name=host.name))
-        )
+        if noted is not None and not noted.ending:
+            return replace(host, problem=Message("{name} is in maintenance mode.", name=host.name))
+        return host

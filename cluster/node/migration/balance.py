@@ -1,4 +1,4 @@
-"""A node that is short of memory says which machine should go where, and moves it where that is switched on."""
+"""Load balancing: a node that is low on memory recommends a migration, and optionally performs it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from cluster.node.migration.maintenance import Maintenance
 from cluster.node.migration.planning import Planning, Wish
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 
-LOOK_EVERY_S, LOOKS = 60.0, 5  # a node has to be full that often in a row
+LOOK_EVERY_S, LOOKS = 60.0, 5  # consecutive checks that must find the node full
 
 log = logging.getLogger(__name__)
 
@@ -35,14 +35,13 @@ class Balance:
         return placement.share(await self._planning.surveyor.host())
 
     async def advice(self) -> placement.Advice | None:
-        """A node with room asks nobody."""
+        """A node with enough memory does not contact the others."""
         if await self.share() <= placement.FULL or self._maintenance.noted() is not None:
             return None
         now = await self._planning.situation(self._planning.surveyor.machines())
         return placement.advice(now.migrants, now.source, now.others)
 
     async def watch(self) -> None:
-        """For ever."""
         while True:
             await asyncio.sleep(LOOK_EVERY_S)
             try:

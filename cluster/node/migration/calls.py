@@ -1,6 +1,6 @@
-"""A call to another node that may take hours: a line with a blank every second, then the answer as one line of JSON.
+"""A call to another node that may take hours: the stream carries a space every second, then one line of JSON.
 
-Silence means that the node or the way to it is dead. Closing the line ends the work at the other end.
+Silence means that the node or the link is dead. Closing the stream cancels the work at the other end.
 """
 
 from __future__ import annotations
@@ -20,43 +20,43 @@ BEAT_S, SILENT_S = 1.0, 15.0
 ANSWER_BYTES_MAX = 1 << 20
 
 
-async def call(open_line: OpenLine, node: str, asked: Wanted) -> Any:
-    """Raises PeerError, and what the other node has raised."""
-    heard = b""
-    with contextlib.closing(await open_line(node, asked)) as line:
-        while not heard.endswith(b"\n"):
+async def call(open_line: OpenLine, node: str, request: Wanted) -> Any:
+    """Raises PeerError, or the other node's error."""
+    received = b""
+    with contextlib.closing(await open_line(node, request)) as line:
+        while not received.endswith(b"\n"):
             try:
                 async with time_limit(SILENT_S):
                     piece = await line.read()
             except TimeoutError:
                 raise PeerError(f"{node} has not responded for {SILENT_S:g} s.") from None
-            if not piece or len(heard) > ANSWER_BYTES_MAX:
+            if not piece or len(received) > ANSWER_BYTES_MAX:
                 raise PeerError(f"The connection to {node} was lost.")
-            heard = (heard + piece).lstrip()
-    told = codec.unpack_json(heard)
-    if "error" in told:
-        raise failures.from_wire(told["error"])
-    return told["answer"]
+            received = (received + piece).lstrip()
+    response = codec.unpack_json(received)
+    if "error" in response:
+        raise failures.from_wire(response["error"])
+    return response["answer"]
 
 
 class Answer:
-    """The line of who is called."""
+    """The stream on the called node."""
 
     def __init__(self, work: Coroutine[Any, Any, Any]) -> None:
         self.work = asyncio.create_task(work, name="answer another node")
-        self._is_told = False
+        self._is_sent = False
 
     async def read(self) -> bytes:
         if not (await asyncio.wait([self.work], timeout=BEAT_S))[0]:
             return b" "
-        if self._is_told or self.work.cancelled():
+        if self._is_sent or self.work.cancelled():
             return b""
-        self._is_told = True
+        self._is_sent = True
         try:
-            told = {"answer": self.work.result()}
+            response = {"answer": self.work.result()}
         except QuireError as error:
-            told = {"error": failures.to_wire(error)}
-        return codec.pack_json(told) + b"\n"
+            response = {"error": failures.to_wire(error)}
+        return codec.pack_json(response) + b"\n"
 
     async def write(self, data: bytes) -> None:
         raise ConnectionResetError

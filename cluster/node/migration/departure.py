@@ -1,7 +1,7 @@
-"""A migration on its source, which alone decides it: by renaming the guest's file, or by unlocking it.
+"""The source's side of a migration. The source alone decides the outcome, by renaming or unlocking the config.
 
-The file is renamed only when the machine can no longer run here. Until then the target keeps it paused, so whatever
-fails, the disks on this node are whole. Reasons: docs/decisions/0120.
+The config is renamed only when the VM can no longer run here. Until then the target keeps it paused, so this node's
+disks are intact after any failure. Reasons: docs/decisions/0120.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from cluster.node.guests.files import Found, GuestFiles, Store, written
 from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import PowerControl
 from cluster.node.migration import leftovers
-from cluster.node.migration.arrival import go_on, start_anew
+from cluster.node.migration.arrival import cold_start, restore_run_state
 from cluster.node.migration.calls import call
 from cluster.node.migration.messages import Expect, Holds
 from cluster.node.migration.planning import Planning, Wish
@@ -37,21 +37,30 @@ from cluster.node.peer_lines import OpenLine
 from cluster.replication import moves
 
 AT_ONCE = 8
-TARGET_ACTS_S = 60.0  # on what the store has decided
+TARGET_ACTS_S = 60.0  # for the target to resume the guest
 
 
 class Departure:
     def __init__(
-        self, files: GuestFiles, store: Store, tasks: Tasks, hypervisor: Hypervisor, disks: Disks, power: PowerControl,
-        planning: Planning, left: leftovers.Leftovers, open_line: OpenLine, restart: Restart,
-    ) -> None:  # fmt: skip
+        self,
+        files: GuestFiles,
+        store: Store,
+        tasks: Tasks,
+        hypervisor: Hypervisor,
+        disks: Disks,
+        power: PowerControl,
+        planning: Planning,
+        left: leftovers.Leftovers,
+        open_line: OpenLine,
+        restart: Restart,
+    ) -> None:
         self._files, self._store, self._tasks, self._hypervisor, self._disks = files, store, tasks, hypervisor, disks
         self._power, self._planning, self._leftovers, self._open_line = power, planning, left, open_line
         self._restart, self._places = restart, asyncio.Semaphore(AT_ONCE)
         self.offers: dict[str, Line] = {}
 
     async def begin(self, wish: Wish, user: str) -> str:
-        """→ the task. Raises Conflict with all that hinders."""
+        """Returns the UPID. Raises Conflict with all blockers."""
         type_ = "qmigrate" if (await self._planning.checked(wish))[0].kind is Kind.MACHINE else "vzmigrate"
 
         async def work(task: Task) -> None:
@@ -63,8 +72,8 @@ class Departure:
         return self._tasks.start(type_, str(wish.guest_id), user, self._disks.in_turn(wish.guest_id, work))
 
     async def settle(self, task: Task, guest_id: int, *, at_once: bool = False) -> str:
-        """Decides a migration that has failed or was cut off; → where the machine is, in a sentence. Raises while that
-        cannot be known or written."""
+        """Decide a failed or interrupted migration, and return a sentence on where the guest is. Raises as long as the
+        outcome cannot be determined or written."""
         found = self._files.find(guest_id)
         if found.node != self._files.node:
             return f"{found.kind.title} {guest_id} is on {found.node}."
@@ -72,9 +81,9 @@ class Departure:
             unfinished.said(found.config, key) for key in (unfinished.TARGET, unfinished.RUN, unfinished.TASK)
         )
         if found.kind is Kind.CONTAINER:
-            if target != found.node:  # else its file was moved by hand, and its volumes may be half copied
+            if target != found.node:  # otherwise its config was moved by hand, and its volumes may be half copied
                 await self._restart.settle(task, guest_id)
-        elif target == found.node:  # somebody has moved its file here by hand: the memory that came may be stale
+        elif target == found.node:  # its config was moved here by hand, so the received RAM may be stale
             await self._hypervisor.stop(guest_id)
         elif run and target and not await self._hypervisor.migrator.has_stayed(guest_id):
             if await call(self._open_line, target, Holds(guest_id, upid)):
@@ -82,13 +91,13 @@ class Departure:
                 return f"VM {guest_id} is on {target}."
             await self._files.change(guest_id, unfinished.end, task.user)
             if run == Run.RUNNING.value:
-                await start_anew(self._power, task, guest_id)
+                await cold_start(self._power, task, guest_id)
         elif run:
             await self._keep(task, guest_id, run)
-            # It could not open its disks again. Who looks later cannot tell that from a shutdown.
+            # The VM could not reopen its disks. A later recovery could not distinguish that from a shutdown.
             if at_once and run == Run.RUNNING.value and not await self._power.is_up(guest_id):
                 await self._files.change(guest_id, _ending(upid), task.user)
-                await start_anew(self._power, task, guest_id)
+                await cold_start(self._power, task, guest_id)
                 return f"VM {guest_id} stays on {found.node}."
         await self._files.change(guest_id, _ending(upid), task.user)
         return await self._whereabouts(guest_id)
@@ -104,7 +113,7 @@ class Departure:
         sending = Sending(task, found, plan, tunnel, self._hypervisor, self._disks, self._open_line)
         try:
             await self._decide(task, guest_id, sending, run, wish.shutdown_s)
-            resumed_s = await _heard_from(task, arrival)
+            resumed_s = await _wait_for_target(task, arrival)
         finally:
             arrival.cancel()
             await asyncio.gather(arrival, return_exceptions=True)
@@ -120,7 +129,7 @@ class Departure:
         task.log(f"migration finished successfully (duration {duration})")
 
     async def _decide(self, task: Task, guest_id: int, sending: Sending, run: Run | None, shutdown_s: int) -> None:
-        """Returns when the guest is the target's."""
+        """Returns when the target owns the guest."""
         try:
             async with contextlib.aclosing(sending.tunnel):
                 if sending.found.kind is Kind.CONTAINER:
@@ -132,19 +141,19 @@ class Departure:
                 await self._hand_over(task, guest_id)
         except (QuireError, asyncio.CancelledError) as error:
             try:
-                told = await self.settle(task, guest_id, at_once=True)
+                outcome = await self.settle(task, guest_id, at_once=True)
             except QuireError as trouble:
-                told = await self._whereabouts(guest_id)
+                outcome = await self._whereabouts(guest_id)
                 task.log(f"The guest stays locked until this is resolved: {trouble.message}")
-            task.log(told)
+            task.log(outcome)
             if self._files.find(guest_id).node != self._files.node:
                 return
             if isinstance(error, QuireError):
-                raise TaskFailed(f"migration aborted: {error.message.rstrip('.')}. {told}") from None
+                raise TaskFailed(f"migration aborted: {error.message.rstrip('.')}. {outcome}") from None
             raise
 
     async def _lock(self, task: Task, found: Found, plan: Plan, run: Run | None) -> None:
-        """Only the file that was planned for."""
+        """Fails if the config has changed since the plan was made."""
         copies = [each.to for each in plan.transfers]
         unfinished.begin(found.config, "migrate", (each.volume for each in plan.transfers), task.upid)
         note = {unfinished.TARGET: plan.target, unfinished.COPIES: ",".join(copies), unfinished.RUN: run and run.value}
@@ -174,15 +183,15 @@ class Departure:
         await self._power.firmware.forget(guest_id)
 
     async def _keep(self, task: Task, guest_id: int, run: str) -> None:
-        """It runs on before the store is asked, which may have no quorum. Its mark goes only when no target is left."""
-        await go_on(self._hypervisor, guest_id, run)
+        """Resumes first, which needs no quorum. The VM is unmarked only once the config names no target."""
+        await restore_run_state(self._hypervisor, guest_id, run)
         await self._files.change(guest_id, unfinished.forget_target, task.user)
         await self._hypervisor.migrator.unmark(guest_id)
 
     async def _whereabouts(self, guest_id: int) -> str:
         kind = self._files.find(guest_id).kind
         try:
-            runs = await (self._power.is_up if kind is Kind.MACHINE else self._restart.runs)(guest_id)
+            runs = await (self._power if kind is Kind.MACHINE else self._restart.power).is_up(guest_id)
         except QuireError:
             runs = False
         if not runs and "lock" in self._files.settings(guest_id):
@@ -191,12 +200,12 @@ class Departure:
 
 
 def _ending(upid: str) -> Callable[[GuestConfig], None]:
-    """Takes no later work's lock away."""
+    """Does not remove the lock of a later operation."""
     return lambda config: unfinished.end(config) if unfinished.said(config, unfinished.TASK) == upid else None
 
 
-async def _heard_from(task: Task, arrival: asyncio.Task[Any]) -> float:
-    """→ when the target had taken the machine up."""
+async def _wait_for_target(task: Task, arrival: asyncio.Task[Any]) -> float:
+    """Returns the time at which the target resumed the guest."""
     try:
         for warning in await within(arrival, TARGET_ACTS_S):
             task.warn(warning)

@@ -1,7 +1,7 @@
-"""What a migration leaves on the node that does not have the guest in the end: images, and a paused machine.
+"""Deletes what a migration leaves on the node that does not end up with the guest: volumes, and a paused VM.
 
-It is noted in the tree by the same change that begins or decides the migration, so a node that was away clears it when
-it is back. Nothing is cleared while the store may still give the guest to this node.
+The store change that begins or decides the migration records them, so a node that was offline cleans up when it
+returns. Nothing is deleted while the guest may still move to this node.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class Left(msgspec.Struct, frozen=True):
 
 
 def noting(node: str, guest_id: int, task: str, volumes: Iterable[str], *, first: bool) -> list[AnyOperation]:
-    """With `first` the store refuses while that node has earlier ones of this guest."""
+    """With `first`, the change fails if that node still has leftovers of this guest."""
     data = codec.to_json(Left(task, tuple(volumes))) + b"\n"
     return [Mkdir(_folder(node), parents=True), Write(f"{_folder(node)}/{guest_id}", data, create=first)]
 
@@ -51,7 +51,7 @@ class Leftovers:
         self._turns: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
     def turn(self, guest_id: int) -> asyncio.Lock:
-        """Held by whoever makes or clears them."""
+        """Held while the volumes are created or deleted."""
         return self._turns.setdefault(guest_id, asyncio.Lock())
 
     def of(self, guest_id: int) -> Left | None:
@@ -63,18 +63,15 @@ class Leftovers:
             raise InvalidInput(f"{path} is damaged: remove it.") from None
 
     def coming(self, guest_id: int, task: str) -> Found | None:
-        """The guest, while this migration may still bring it here."""
+        """The guest, as long as this migration may still bring it here."""
         found = self._found(guest_id)
         note = (unfinished.noted(found.config) if found and found.node != self._files.node else None) or {}
         return found if (note.get(unfinished.TARGET), note.get(unfinished.TASK)) == (self._files.node, task) else None
 
     def noted(self) -> list[int]:
-        """The guests that have some here, or are coming."""
-        return [
-            int(each.name)
-            for each in self._store.tree.listing(_folder(self._files.node)) or ()
-            if each.name.isdecimal()
-        ]
+        """The guests that have leftovers here, or are arriving."""
+        files = self._store.tree.listing(_folder(self._files.node)) or ()
+        return [int(each.name) for each in files if each.name.isdecimal()]
 
     async def clear_all(self) -> None:
         for guest_id in self.noted():
@@ -89,13 +86,13 @@ class Leftovers:
             left, found = self.of(guest_id), self._found(guest_id)
             if left is None or self.coming(guest_id, left.task):
                 return
-            is_here = found is not None and found.node == self._files.node  # made anew, or moved by hand
+            is_here = found is not None and found.node == self._files.node  # recreated, or moved by hand
             if not is_here and ":vzmigrate:" not in left.task and guest_id in await self._hypervisor.running():
                 await self._hypervisor.stop(guest_id)
             for volume in (each for each in left.volumes if owner_of(each) == guest_id):
                 try:
                     await self._disks.free(guest_id, [volume], log.info)
-                except Conflict as error:  # a removed machine is linked to it
+                except Conflict as error:  # a guest in the trash is linked to it
                     log.warning("%s is kept: %s", volume, error.message)
             await self._store.propose([forgetting(self._files.node, guest_id)], ROOT)
 

@@ -1,7 +1,7 @@
-"""A node is emptied by a plan, takes no machine meanwhile, and gets its machines back afterwards.
+"""Maintenance mode: migrate a node's guests away, accept no others, and migrate them back afterwards.
 
-Each machine moves by a task of its own, in the order in which they start. None is powered off for it, and a
-container is restarted only where that was asked for.
+Each guest migrates in its own task, in startup order. No VM is powered off, and containers are restarted only on
+request.
 """
 
 from __future__ import annotations
@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
-from typing import Protocol
 
 import msgspec
 
@@ -20,7 +19,6 @@ from cluster.guests import placement
 from cluster.guests.keys import Kind
 from cluster.guests.migration import Hindrance, Migrant, Plan
 from cluster.message import Message
-from cluster.model import TaskState
 from cluster.node.guests.files import GuestFiles, Store
 from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.listing import whole
@@ -30,6 +28,7 @@ from cluster.node.migration.departure import AT_ONCE, Departure
 from cluster.node.migration.messages import SendBack
 from cluster.node.migration.planning import Planning, Wish
 from cluster.node.peer_lines import OpenLine
+from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Mkdir, Remove, Write
 
 WORKERS = 2
@@ -40,28 +39,27 @@ NO_RESTART = Hindrance(Message("A running container requires a restart migration
 Move = Callable[[], Awaitable[None]]
 
 
-class Runner(Protocol):
-    """`cluster/node/tasks/task_runner.py`."""
-
-    async def wait(self, upid: str, timeout_s: float) -> TaskState: ...
-
-    def stop(self, upid: str) -> None: ...
-
-
 class Noted(msgspec.Struct, frozen=True):
-    """`nodes/<node>/maintenance`: the machines that come back, and whether they may by now."""
+    """`nodes/<node>/maintenance`: the guests to migrate back, and whether the node accepts guests again."""
 
     guests: tuple[int, ...] = ()
     ending: bool = False
 
 
 class Maintenance:
-    """`may` says whether a user may migrate a guest."""
+    """`may` returns whether a user may migrate a guest."""
 
     def __init__(
-        self, files: GuestFiles, store: Store, tasks: Tasks, runner: Runner, planning: Planning, departure: Departure,
-        open_line: OpenLine, may: Callable[[str, int], bool],
-    ) -> None:  # fmt: skip
+        self,
+        files: GuestFiles,
+        store: Store,
+        tasks: Tasks,
+        runner: TaskRunner,
+        planning: Planning,
+        departure: Departure,
+        open_line: OpenLine,
+        may: Callable[[str, int], bool],
+    ) -> None:
         self._files, self._store, self._tasks, self._runner, self._planning = files, store, tasks, runner, planning
         self._departure, self._open_line, self._may = departure, open_line, may
         self._path, self._turn = f"nodes/{files.node}/maintenance", asyncio.Lock()
@@ -71,7 +69,7 @@ class Maintenance:
         try:
             return None if data is None else msgspec.json.decode(data, type=Noted)
         except (msgspec.MsgspecError, ValueError):
-            return Noted()  # made by hand: it closes the node all the same
+            return Noted()  # a hand-written file also enables maintenance mode
 
     async def plan(self, *, stopped: bool, restart: bool = False) -> list[tuple[Migrant, Plan]]:
         now = await self._planning.situation(self._planning.surveyor.machines())
@@ -82,7 +80,7 @@ class Maintenance:
         return [(migrants[guest_id], plans[guest_id]) for guest_id in self._in_order(plans)]
 
     def begin(self, user: str, *, stopped: bool, workers: int | None, deadline_s: float, restart: bool = False) -> str:
-        """Also again, for those that are still here."""
+        """Can be repeated for the guests that are left."""
 
         async def work(task: Task) -> None:
             before = (self.noted() or Noted()).guests
@@ -98,7 +96,7 @@ class Maintenance:
         return self._alone("maintenance", user, work)
 
     def end(self, user: str, *, bring_back: bool, workers: int | None, deadline_s: float) -> str:
-        """The note stays until all are back, so that it can be tried again."""
+        """The record stays until all guests are back, so that this can be retried."""
         noted, here = self.noted(), self._files.node
         if noted is None:
             raise Conflict(Message("{node} is not in maintenance mode.", node=here))
@@ -114,14 +112,14 @@ class Maintenance:
         return self._alone("maintenanceend", user, work)
 
     def migrate_all(self, wanted: Sequence[int], target: str, user: str, workers: int | None) -> str:
-        """Without names, all that this user may migrate."""
+        """Without `wanted`, all guests that the user may migrate."""
         here = (each.guest_id for each in self._planning.surveyor.machines())
         chosen = self._in_order(each for each in here if (each in wanted or not wanted) and self._may(user, each))
         moves = {each: partial(self.move, Wish(each, target), user) for each in chosen}
         return self._tasks.start("migrateall", "", user, lambda task: self._move_all(task, moves, workers, MOVE_S))
 
     async def move(self, wish: Wish, user: str) -> None:
-        """One migration to its end; it is stopped with whoever waits for it."""
+        """Run one migration to its end. Canceling the caller stops it."""
         if not self._may(user, wish.guest_id):
             raise Forbidden(Message("Permission check failed (/vms/{guest_id}, VM.Migrate)", guest_id=wish.guest_id))
         upid = await self._departure.begin(wish, user)
@@ -135,7 +133,7 @@ class Maintenance:
             raise TaskFailed(ended.status or "")
 
     async def _move_all(self, task: Task, moves: Mapping[int, Move], workers: int | None, deadline_s: float) -> None:
-        """One that cannot keeps no other from it. Raises TaskFailed naming those."""
+        """A failure does not stop the other migrations. Raises TaskFailed with the guests that are left."""
         waiting, left = iter(moves.items()), set(moves)
 
         async def work() -> None:

@@ -1,4 +1,4 @@
-"""What one node asks of another about migrations. `task` is the migration's UPID, as noted in the guest's file."""
+"""Requests between nodes about a migration. `task` is the migration's UPID, as recorded in the guest's config."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from cluster.hypervisor.migrator import Channel
 
 
 class Survey(msgspec.Struct, frozen=True, tag="survey"):
-    """→ Host, with those of `library` that it has, and its images of `guest_id` on `storages`."""
+    """Returns the Host, with the `library` volumes that it has and its images of `guest_id` on `storages`."""
 
     library: tuple[str, ...] = ()
     guest_id: int = 0
@@ -16,11 +16,11 @@ class Survey(msgspec.Struct, frozen=True, tag="survey"):
 
 
 class Probe(msgspec.Struct, frozen=True, tag="probe"):
-    """A line full of zeros, to be timed."""
+    """A stream of zeros, to measure bandwidth."""
 
 
 class Pull(msgspec.Struct, frozen=True, tag="pull"):
-    """Of the source: the line that waits under this ticket."""
+    """Sent to the source, for the stream that waits under this ticket."""
 
     ticket: str
 
@@ -31,11 +31,11 @@ class OfMigration(msgspec.Struct, frozen=True):
 
 
 class Expect(OfMigration, frozen=True, tag="expect"):
-    """→ warnings, once the store has decided and the target has acted on it. Lasts as long as the migration."""
+    """Lasts as long as the migration. Returns warnings, once the target has acted on the outcome."""
 
 
 class Prepare(OfMigration, frozen=True, tag="prepare"):
-    """→ the paths of the volumes that the machine has open there. `empty` ones are made, of these sizes."""
+    """Creates the `empty` volumes with these sizes. Returns the target's paths of the volumes that the VM opens."""
 
     user: str
     empty: dict[str, int]
@@ -43,7 +43,7 @@ class Prepare(OfMigration, frozen=True, tag="prepare"):
 
 
 class Fetch(OfMigration, frozen=True, tag="fetch"):
-    """→ null, when this volume holds what was pulled. `again`: only what has changed since the last time."""
+    """Pulls a volume's content; with `again`, only what has changed since the last time."""
 
     ticket: str
     volume: str
@@ -51,18 +51,18 @@ class Fetch(OfMigration, frozen=True, tag="fetch"):
 
 
 class Connect(OfMigration, frozen=True, tag="connect"):
-    """→ null, when the hypervisor has closed what was pulled for it."""
+    """Connects a pulled stream to the hypervisor, and returns when that closes it."""
 
     ticket: str
     channel: Channel
 
 
 class Holds(OfMigration, frozen=True, tag="holds"):
-    """→ whether the machine waits there."""
+    """Returns whether the VM is waiting, paused, on the target."""
 
 
 class SendBack(msgspec.Struct, frozen=True, tag="send-back"):
-    """→ null, when the machine has migrated to `node`."""
+    """Returns when the guest has migrated to `node`."""
 
     guest_id: int
     node: str

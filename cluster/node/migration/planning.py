@@ -1,4 +1,4 @@
-"""Asks the other nodes and measures, so that a migration's plan and forecast can be made."""
+"""Gathers what a migration's plan and estimate need, from this node and the others."""
 
 from __future__ import annotations
 
@@ -35,8 +35,10 @@ FORECASTS_MAX = 256
 
 @dataclass(frozen=True, slots=True)
 class Wish:
-    """`storages` as `storage_map` gives them; `limit_kib_s` None: as the machine or the data center has it, 0: none.
-    `online` lets a running guest move: a container by a restart, for which it may take `shutdown_s` to end."""
+    """`storages` comes from `storage_map`. `limit_kib_s` is 0 for no limit, or None for the configured one.
+
+    `online` allows a running guest to migrate. A container is then restarted, and has `shutdown_s` to shut down.
+    """
 
     guest_id: int
     target: str
@@ -55,19 +57,25 @@ class Situation:
 
 
 class Planning:
-    """`others` names every other node of the cluster."""
+    """`others` returns the names of all other nodes."""
 
     def __init__(
-        self, files: GuestFiles, store: Store, hypervisor: Hypervisor, surveyor: Surveyor, open_line: OpenLine,
-        others: Callable[[], Sequence[str]], containers: ContainerHost,
-    ) -> None:  # fmt: skip
+        self,
+        files: GuestFiles,
+        store: Store,
+        hypervisor: Hypervisor,
+        surveyor: Surveyor,
+        open_line: OpenLine,
+        others: Callable[[], Sequence[str]],
+        containers: ContainerHost,
+    ) -> None:
         self._files, self._store, self._hypervisor, self.surveyor = files, store, hypervisor, surveyor
         self._open_line, self._others, self._containers = open_line, others, containers
-        self._rates: dict[str, tuple[float, float]] = {}  # by node: when, and bytes a second
+        self._rates: dict[str, tuple[float, float]] = {}  # by node: time of measurement, and bytes per second
         self._foreseen: dict[tuple[int, str], Forecast] = {}
 
     async def checked(self, wish: Wish) -> tuple[Found, Plan, Run | None]:
-        """Raises Conflict with all that hinders."""
+        """Raises Conflict with all blockers."""
         found = self._files.here(wish.guest_id)
         now = await self.situation([found], [wish.target], wish.storages)
         planned, run = plan(now.migrants[0], now.source, now.others[0], wish.storages), now.running.get(wish.guest_id)
@@ -82,22 +90,22 @@ class Planning:
     async def situation(
         self, machines: Sequence[Found], nodes: Iterable[str] | None = None, storages: Mapping[str, str] | None = None
     ) -> Situation:
-        """Of all other nodes, unless some are named. With `storages` they tell their images of the one machine."""
+        """Surveys `nodes`, by default all others. With `storages`, they also list their images of the first guest."""
         source, running = await self.surveyor.host(), await self._containers.running()
         if any(each.kind is Kind.MACHINE for each in machines):  # a node may have no libvirt
             running |= await self._hypervisor.running()
         migrants = await self.surveyor.migrants(machines, source, running)
         volumes = {volume for each in migrants for volume in each.images}
-        asked = Survey(tuple(sorted(each for each in volumes if not is_image(each) and not is_of_host(each))))
+        request = Survey(tuple(sorted(each for each in volumes if not is_image(each) and not is_of_host(each))))
         if storages is not None:
             there = {*map(storage_of, filter(is_image, volumes)), *storages.values()}
             there |= {LOCAL} if any(map(is_of_host, volumes)) else set()
-            asked = Survey(asked.library, machines[0].guest_id, tuple(sorted(there)))
-        others = await asyncio.gather(*(self._host(name, asked) for name in nodes or self._others()))
+            request = Survey(request.library, machines[0].guest_id, tuple(sorted(there)))
+        others = await asyncio.gather(*(self._host(name, request) for name in nodes or self._others()))
         return Situation(source, migrants, others, running)
 
     async def forecast(self, migrant: Migrant, planned: Plan) -> Forecast | None:
-        """Takes a second or two. None where it cannot be measured."""
+        """Takes a second or two. None if a measurement fails."""
         guest_id, migrator = migrant.guest_id, self._hypervisor.migrator
         if not migrant.running and not planned.disk_bytes:
             return Forecast(0, 0.0)
@@ -109,22 +117,21 @@ class Planning:
         rate = min(rate, self.limit(Wish(guest_id, planned.target)) or rate)
         if len(self._foreseen) >= FORECASTS_MAX:
             self._foreseen.clear()
-        told = forecast(planned.disk_bytes, migrant.memory_used, dirty_rate, rate, wanted_pause_s(migrant.config))
+        estimate = forecast(planned.disk_bytes, migrant.memory_used, dirty_rate, rate, wanted_pause_s(migrant.config))
         if migrant.restarts:
             in_use = (each for each in planned.transfers if each.volume in mounted(migrant.config.main).values())
-            told = restart_forecast(planned.disk_bytes, sum(each.image.used for each in in_use), rate)
-        self._foreseen[guest_id, planned.target] = told
-        return told
+            estimate = restart_forecast(planned.disk_bytes, sum(each.image.used for each in in_use), rate)
+        self._foreseen[guest_id, planned.target] = estimate
+        return estimate
 
     def foreseen(self, wish: Wish) -> str:
-        """For the task's log, once; empty where nobody had asked."""
-        told = self._foreseen.pop((wish.guest_id, wish.target), None)
-        return (
-            f"Estimate: {told.duration_s:.1f} s, {told.size >> 20} MiB, downtime {told.pause_s:.2f} s." if told else ""
-        )
+        """The earlier estimate, once, for the task log; "" if there was none."""
+        if (estimate := self._foreseen.pop((wish.guest_id, wish.target), None)) is None:
+            return ""
+        return f"Estimate: {estimate.duration_s:.1f} s, {estimate.size >> 20} MiB, downtime {estimate.pause_s:.2f} s."
 
     def limit(self, wish: Wish) -> int:
-        """Bytes a second; 0 for none."""
+        """Bytes per second; 0 for no limit."""
         if wish.limit_kib_s is not None:
             return wish.limit_kib_s << 10
         limits = parse_properties(self.option("bwlimit"))
@@ -135,17 +142,17 @@ class Planning:
     def option(self, name: str) -> str:
         return read_key_values(self._store.tree.read(OPTIONS) or b"").values.get(name, "").lower()
 
-    async def _host(self, name: str, asked: Survey) -> Host:
+    async def _host(self, name: str, request: Survey) -> Host:
         try:
             async with time_limit(SURVEY_S):
-                return msgspec.convert(await call(self._open_line, name, asked), Host)
+                return msgspec.convert(await call(self._open_line, name, request), Host)
         except (PeerError, TimeoutError):
             return Host(name, Message("{name} does not answer.", name=name))
         except QuireError as error:
             return Host(name, joined([f"{name}:", error.message]))
 
     async def _rate(self, node: str) -> float:
-        """From there to here, the only way that one line can be timed."""
+        """Measured from that node to this one, the only direction in which a stream can be timed."""
         if node not in self._rates or time.monotonic() - self._rates[node][0] > RATE_HOLDS_S:
             with contextlib.closing(await self._open_line(node, Probe())) as line, contextlib.suppress(TimeoutError):
                 began_s, size = time.monotonic(), 0
@@ -159,7 +166,7 @@ class Planning:
 
 
 class Zeros:
-    """The line that answers `Probe`."""
+    """The stream that answers `Probe`."""
 
     def __init__(self) -> None:
         self._left = PROBE_BYTES

@@ -1,6 +1,6 @@
-"""A container's migration on its source: copied while it runs, shut down, and what has changed copied again.
+"""The source's side of a container migration: copy while it runs, shut it down, and copy the changes.
 
-The target starts it only when its file has come. So until the rename is proposed it may start here again, unasked.
+The target starts it only when its config has arrived. So until the rename is proposed, it can safely restart here.
 """
 
 from __future__ import annotations
@@ -24,61 +24,58 @@ ROUNDS_MAX, FEW_BYTES = 3, 256 << 20  # a round that has sent less is the last b
 
 class Restart:
     def __init__(self, files: GuestFiles, power: ContainerPower) -> None:
-        self._files, self._power = files, power
+        self._files, self.power = files, power
         self._waited: dict[int, str] = {}  # by guest, the migration whose shutdown is over
 
     async def send(self, sending: Sending, run: Run | None, shutdown_s: int) -> None:
-        """Returns when the target has all of it, and its volumes are mounted here no more."""
+        """Returns when the target has all data and the volumes are unmounted here."""
         task, guest_id, tunnel = sending.task, sending.found.guest_id, sending.tunnel
-        if await self._power.is_up(guest_id) != (run is not None):
+        if await self.power.is_up(guest_id) != (run is not None):
             raise Changed("The container has just started or stopped. Try again.")
         mounted = images_of(sending.found.config.main)
         paths = await sending.disks.paths(mounted)
 
         async def copy(*, again: bool) -> int:
             before = tunnel.sent
-            await self._power.host.flush(guest_id, paths)
+            await self.power.host.flush(guest_id, paths)
             for number, each in enumerate(sending.plan.transfers):
                 if not again or each.volume in mounted.values():
                     await tunnel.run(sending.copy(each, f"{digests}/{number}", again=again))
             return tunnel.sent - before
 
         with tempfile.TemporaryDirectory(prefix="quire-migration-") as digests:
-            telling = tunnel.start(sending.tell_copied())
+            reporting = tunnel.start(sending.report_progress())
             for rounds in range(ROUNDS_MAX if run else 1):
                 if await copy(again=rounds > 0) < FEW_BYTES:
                     break
-            telling.cancel()
+            reporting.cancel()
             if run is None:
                 return
             await self._files.change(guest_id, lambda config: _note_shutdown(config, shutdown_s), task.user)
             task.step("restarting the container", 0.9)
             sending.paused_s = time.monotonic()
-            ending = asyncio.ensure_future(self._power.ask_to_end(task, guest_id, shutdown_s, force=False))
+            ending = asyncio.ensure_future(self.power.ask_to_end(task, guest_id, shutdown_s, force=False))
             try:
                 await asyncio.shield(ending)
                 await copy(again=True)
             except BaseException:
-                await asyncio.gather(ending, return_exceptions=True)  # a shutdown cannot be called off
+                await asyncio.gather(ending, return_exceptions=True)  # a shutdown cannot be canceled
                 self._waited[guest_id] = task.upid
-                await run_again(self._power, task, guest_id, run.value)
+                await run_again(self.power, task, guest_id, run.value)
                 raise
 
     async def settle(self, task: Task, guest_id: int) -> None:
-        """Of one that stays. Its target goes first: a rename whose outcome is unknown cannot follow that."""
+        """For a container that stays. The target is cleared first, so that a pending rename can no longer succeed."""
         await self._files.change(guest_id, unfinished.forget_target, task.user)
         config = self._files.here(guest_id).config
         until_s = unfinished.said(config, unfinished.PAUSE)
         if until_s and self._waited.pop(guest_id, "") != unfinished.said(config, unfinished.TASK):
-            await self._power.host.ended(guest_id, int(until_s) - time.time())
-        await run_again(self._power, task, guest_id, unfinished.said(config, unfinished.RUN))
-
-    async def runs(self, guest_id: int) -> bool:
-        return await self._power.is_up(guest_id)
+            await self.power.host.ended(guest_id, int(until_s) - time.time())
+        await run_again(self.power, task, guest_id, unfinished.said(config, unfinished.RUN))
 
 
 async def run_again(power: ContainerPower, task: Task, guest_id: int, run: str) -> None:
-    """If it ran before the migration."""
+    """Start the container if it was running before the migration."""
     if run and not await power.is_up(guest_id):
         try:
             await power.launch(task, guest_id)

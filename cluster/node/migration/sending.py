@@ -1,4 +1,4 @@
-"""What travels in a migration, in its order: images at rest, then the running machine with the disks it writes."""
+"""Transfers a VM: first the volumes that it does not write, then the running VM with its other disks."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ DISK_ROUNDS_MAX = 4
 
 @dataclass
 class Sending:
-    """`paused_s` is when the machine stopped running here, on the monotonic clock."""
+    """`paused_s` is when the guest stopped running here, on the monotonic clock."""
 
     task: Task
     found: Found
@@ -42,22 +42,22 @@ class Sending:
     paused_s: float = 0.0
 
     async def send(self, *, live: bool) -> None:
-        """Returns when the target has all of it, and the machine is gone here."""
+        """Returns when the target has all data and the VM is gone from this node."""
         for warning in self.plan.warnings:
             self.task.log(str(warning))
         mirrored = [each for each in self.plan.transfers if each.mirrored and self.hypervisor.opens_disks]
-        telling = self.tunnel.start(self.tell_copied())
+        reporting = self.tunnel.start(self.report_progress())
         for each in self.plan.transfers:
             self.task.log(f"{each.volume} becomes {each.to} on {self.plan.target}.")
             if is_of_host(each.volume):
                 self.task.log("This file is not on a storage. It is kept on this node and will be out of date.")
             if each not in mirrored:
                 await self.tunnel.run(self.copy(each))
-        telling.cancel()
+        reporting.cancel()
         self.task.step(f"preparing {self.plan.target}", 0.0)
         empty, discs = {each.to: each.image.size for each in mirrored}, tuple(self.plan.discs)
         preparing = self.tunnel.start(
-            self._ask(Prepare(self.found.guest_id, self.task.upid, self.task.user, empty, discs))
+            self._call(Prepare(self.found.guest_id, self.task.upid, self.task.user, empty, discs))
         )
         opened = opened_volumes(self.found.config) if live else []
         here = {volume: (await self.disks.source(volume)).path for volume in opened}
@@ -66,15 +66,15 @@ class Sending:
             paths = {path: there[names.get(volume, volume)] for volume, path in here.items()}
             await self._send_machine(paths, frozenset(each.image.path for each in mirrored))
 
-    async def _ask(self, asked: Call) -> Any:
-        return await call(self.open_line, self.plan.target, asked)
+    async def _call(self, request: Call) -> Any:
+        return await call(self.open_line, self.plan.target, request)
 
     async def copy(self, transfer: Transfer, digests: str = "", *, again: bool = False) -> None:
-        """`digests` as `streams.reading` takes them."""
+        """`digests` is as in `streams.reading`."""
         async with streams.reading(transfer.image.path, digests) as line:
-            await self._ask(Fetch(self.found.guest_id, self.task.upid, self.tunnel.offer(line), transfer.to, again))
+            await self._call(Fetch(self.found.guest_id, self.task.upid, self.tunnel.offer(line), transfer.to, again))
 
-    async def tell_copied(self) -> None:
+    async def report_progress(self) -> None:
         while True:
             self.task.step("copying the disks", self.tunnel.sent / (self.plan.disk_bytes or 1))
             await asyncio.sleep(LOOK_S)
@@ -85,11 +85,11 @@ class Sending:
         try:
             await asyncio.shield(marking)
         finally:
-            await marking  # a mark that came after a stopped task's end would stay
+            await marking  # a mark that is set after a canceled task has ended would stay
         await migrator.allow_pause(guest_id, wanted_pause_s(self.found.config))
         async with contextlib.AsyncExitStack() as afterwards:
             await afterwards.enter_async_context(migrator.listening(guest_id, self._carry))
-            afterwards.callback(self.hypervisor.subscribe(self._hear))
+            afterwards.callback(self.hypervisor.subscribe(self._on_event))
             afterwards.callback(self.tunnel.start(self._steer()).cancel)
             for note in await self.tunnel.run(migrator.send(guest_id, paths, mirrored)):
                 self.task.log(note)
@@ -98,14 +98,14 @@ class Sending:
 
     def _carry(self, channel: Channel, line: Line) -> None:
         ticket = self.tunnel.offer(line, counted=channel != "control")
-        self.tunnel.start(self._ask(Connect(self.found.guest_id, self.task.upid, ticket, channel)))
+        self.tunnel.start(self._call(Connect(self.found.guest_id, self.task.upid, ticket, channel)))
 
-    def _hear(self, happening: Happening) -> None:
+    def _on_event(self, happening: Happening) -> None:
         if (happening.guest_id, happening.run) == (self.found.guest_id, Run.PAUSED):
             self.paused_s = self.paused_s or time.monotonic()
 
     async def _steer(self) -> None:
-        """Tells how far it is, and allows a longer pause where the rounds do not get short enough."""
+        """Report progress, and allow more downtime if the migration does not converge."""
         guest_id, migrator, looks = self.found.guest_id, self.hypervisor.migrator, 0
         wanted_s = allowed_s = wanted_pause_s(self.found.config)
         progress, disks = Progress(), sum(each.image.size for each in self.plan.transfers if each.mirrored)
@@ -117,7 +117,7 @@ class Sending:
             if (looks := looks + 1) % LOOKS_PER_LINE == 0:
                 self.task.log(f"migration active, transferred {progress.done >> 20} MiB of {whole >> 20} MiB")
             await asyncio.sleep(LOOK_S)
-            with contextlib.suppress(Busy, NotFound, TaskFailed):  # it is ending, and `send` says how
+            with contextlib.suppress(Busy, NotFound, TaskFailed):  # it is finishing, and `send` reports the outcome
                 progress = await migrator.progress(guest_id) or progress
                 if allowed_s != (allowed_s := allowed_pause_s(wanted_s, progress.rounds)):
                     await migrator.allow_pause(guest_id, allowed_s)

@@ -1,4 +1,4 @@
-"""What this node and its machines are, as plans need it."""
+"""Describes this node and its guests for migration plans."""
 
 from __future__ import annotations
 
@@ -41,10 +41,18 @@ async def this_host(name: str, hypervisor: Hypervisor, containers: ContainerHost
         Kind.CONTAINER: no_lxc and joined([f"{name}:", no_lxc]),
     }
     host = Host(
-        name, "", abilities.kvm,
-        tuple(int(part) for part in abilities.version.split(".") if part), read_processor(_cpuinfo(), abilities.lacked),
-        memory.total, memory.available, storages=spaces, lacks=lacks, loads_tpm=True, tags_nics=True,
-    )  # fmt: skip
+        name,
+        "",
+        abilities.kvm,
+        tuple(int(part) for part in abilities.version.split(".") if part),
+        read_processor(_cpuinfo(), abilities.lacked),
+        memory.total,
+        memory.available,
+        storages=spaces,
+        lacks=lacks,
+        loads_tpm=True,
+        tags_nics=True,
+    )
     if not hypervisor.opens_disks:  # simulated guests use none of the real memory
         total = abilities.host_memory or memory.total
         used = sum(each.memory_host for each in await hypervisor.usage())
@@ -65,7 +73,7 @@ def _cpuinfo() -> str:
 
 
 class Surveyor:
-    """`memory_used` says what a running machine was last seen to take, 0 where it was not measured yet."""
+    """`memory_used` returns a running guest's last measured memory use, or 0."""
 
     def __init__(
         self,
@@ -76,14 +84,14 @@ class Surveyor:
     ) -> None:
         self._files, self._volumes, self.host, self._memory_used = files, volumes, host, memory_used
 
-    async def as_target(self, asked: Survey) -> Host:
+    async def as_target(self, request: Survey) -> Host:
         host = await self.host()
-        volumes = {volume: image.size for volume in asked.library if (image := await self._image(volume))}
-        for storage in asked.storages:
+        volumes = {volume: image.size for volume in request.library if (image := await self._image(volume))}
+        for storage in request.storages:
             if storage in host.storages and host.storages[storage].active:
-                there = await self._volumes.look(storage, "list", content="images", guest=asked.guest_id)
+                there = await self._volumes.look(storage, "list", content="images", guest=request.guest_id)
                 volumes |= {
-                    f"{storage}:{asked.guest_id}/{one['name'].rpartition('/')[2]}": one["size"] for one in there
+                    f"{storage}:{request.guest_id}/{one['name'].rpartition('/')[2]}": one["size"] for one in there
                 }
         return replace(host, volumes=volumes)
 
@@ -108,7 +116,7 @@ class Surveyor:
         return migrants
 
     def _users(self) -> dict[str, set[int]]:
-        """Of each image on this node; a linked clone's name begins with its base's."""
+        """The guests that use each image on this node. A linked clone's name begins with that of its base."""
         users: dict[str, set[int]] = {}
         for found in self.machines():
             for volume in filter(is_image, volumes_of(found.config)):

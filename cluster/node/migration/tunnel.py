@@ -1,6 +1,6 @@
-"""The lines of one migration on its source: offered under tickets, counted, held to a rate, and closed together.
+"""The source's streams of one migration: offered under tickets, counted, rate-limited and closed together.
 
-The target pulls each of them, for only what a site sends has back pressure.
+The target pulls each stream, because only data that a site sends has back pressure.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ BURST_S = 0.05
 
 
 class Tunnel:
-    """`offers` are all lines that wait on this node; `limit` is in bytes a second, 0 for none."""
+    """`offers` has all streams that wait on this node. `limit` is in bytes per second; 0 for none."""
 
     def __init__(self, offers: dict[str, Line], limit: int) -> None:
         self._offers, self._limit = offers, limit
@@ -32,13 +32,13 @@ class Tunnel:
         self.sent = 0
 
     def offer(self, line: Line, *, counted: bool = True) -> str:
-        """→ its ticket."""
+        """Returns the ticket."""
         ticket = secrets.token_hex(16)
         self._offers[ticket] = self._lines[ticket] = _Offered(line, self if counted else None)
         return ticket
 
     def start(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-        """It ends with the tunnel, and its failure is that of `run`."""
+        """The task is canceled when the tunnel closes, and `run` raises its failure."""
         self._tasks.append(task := asyncio.create_task(work))
         self.depend_on(task)
         return task
@@ -51,7 +51,7 @@ class Tunnel:
         task.add_done_callback(ended)
 
     async def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Raises the first failure of all that was started, and TaskFailed when nothing moves."""
+        """Raises the first failure of any started task, or TaskFailed if the transfer stalls."""
         task, sent = self.start(work), -1
         awaited: list[asyncio.Future[Any]] = [task, self._failure]
         while sent != self.sent:
@@ -72,7 +72,7 @@ class Tunnel:
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
     def count(self, size: int) -> float:
-        """→ seconds to wait before it is sent."""
+        """Returns the seconds to wait before sending."""
         self.sent += size
         if not self._limit:
             return 0.0

@@ -66,8 +66,8 @@ async def node(tmp_path: Path) -> Node:
 async def test_a_running_one_takes_limits_at_once_and_the_rest_at_its_next_start(node: Node) -> None:
     change = node.containers.settings.change
     assert await change(100, Wanted({"memory": "64", "net0": "name=eth0"}), ROOT) == ["net0"]
-    assert node.lxc.pretended.told(100)[-1][1]["memory"] == "64"
-    node.lxc.pretended.refuse["limit"] = "too little"
+    assert node.lxc.simulated.told(100)[-1][1]["memory"] == "64"
+    node.lxc.simulated.refuse["limit"] = "too little"
     assert await change(100, Wanted({"memory": "16"}), ROOT) == ["memory"]
     assert node.files.settings(100)["memory"] == "64"
     await node.outcome(await node.containers.power.end(100, ROOT, "reboot"))

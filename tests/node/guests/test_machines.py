@@ -1,4 +1,4 @@
-"""The turns of a machine's life, on pretended machines and a tree in memory."""
+"""The turns of a machine's life, on simulated machines and a tree in memory."""
 
 from __future__ import annotations
 

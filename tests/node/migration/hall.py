@@ -1,4 +1,4 @@
-"""Nodes in one process with one tree: real images and tasks, pretended machines, and lines that can be cut."""
+"""Nodes in one process with one tree: real images and tasks, simulated machines, and lines that can be cut."""
 
 from __future__ import annotations
 
@@ -101,7 +101,7 @@ class Node:
             line.close()
         if with_host:
             self.hypervisor._machines.clear()
-            self.lxc.pretended._machines.clear()
+            self.lxc.simulated._machines.clear()
 
     async def propose(self, operations: Any, user: str) -> None:
         await self.hall.store.propose(operations, user)
@@ -158,7 +158,7 @@ class Hall:
 
     def machines(self, guest_id: int = 100) -> dict[str, Run]:
         found = {
-            name: (node.hypervisor._machines | node.lxc.pretended._machines).get(guest_id)
+            name: (node.hypervisor._machines | node.lxc.simulated._machines).get(guest_id)
             for name, node in self.nodes.items()
         }
         return {name: machine.run for name, machine in found.items() if machine}

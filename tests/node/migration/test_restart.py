@@ -50,7 +50,7 @@ async def test_what_it_writes_and_clears_as_it_shuts_down_arrives(hall: Hall) ->
 
 async def test_one_that_does_not_shut_down_is_not_killed(hall: Hall) -> None:
     await hall.alpha.make_container()
-    hall.alpha.lxc.pretended._listens = False
+    hall.alpha.lxc.simulated._listens = False
     assert (await hall.alpha.migrate("beta")).endswith("did not shut down within 180 s. CT 100 still runs on alpha.")
     await hall.recover()
     assert is_settled(hall) == "alpha"
