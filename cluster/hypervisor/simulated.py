@@ -16,8 +16,8 @@ from cluster.errors import NotFound, TaskFailed
 from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.base import Abilities, Adopted, Foreign, Happening, Run, Usage
 from cluster.hypervisor.migrator import Migrator
-from cluster.hypervisor.pretended_console import SimulatedScreen, SimulatedSerial
 from cluster.hypervisor.simulated_backups import SimulatedBackups
+from cluster.hypervisor.simulated_console import SimulatedScreen, SimulatedSerial
 from cluster.hypervisor.simulated_load import Workload
 from cluster.hypervisor.simulated_migration import SimulatedMigrator
 

@@ -84,7 +84,7 @@ CONSUMERS = {
     "node/guests/hibernation.py": "vmstatestorage",
     "node/guests/listing.py": "tags template",
     "node/guests/power.py": "startup.down",
-    "node/guests/together.py": "onboot startup.order startup.up",
+    "node/guests/bulk_actions.py": "onboot startup.order startup.up",
     "node/migration/planning.py": "migrate_speed",
 }
 READ_BY = {name: module for module, names in CONSUMERS.items() for name in names.split()}

@@ -15,9 +15,9 @@ from cluster.guests.keys import Kind
 from cluster.guests.migration import devices_of, is_of_host, storage_of, volumes_of
 from cluster.message import Message
 from cluster.model import MachineState, NodeState
+from cluster.node.guests.bulk_actions import start_order
 from cluster.node.guests.files import path_of
 from cluster.node.guests.listing import cores_and_memory
-from cluster.node.guests.together import start_order
 from cluster.node.replication.replicas import present_disks, replica_times, shared
 from cluster.replica.tree import Tree
 

@@ -35,9 +35,9 @@ from cluster.node.backup.archives import Archives
 from cluster.node.backup.records import Records
 from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
 from cluster.node.guests.assembly import Guests
+from cluster.node.guests.capacity import Room
 from cluster.node.guests.holders import Task
 from cluster.node.guests.host import this_node
-from cluster.node.guests.room import Room
 from cluster.node.storage.watch import StorageWatch
 
 TEST_ID = 99

@@ -16,13 +16,13 @@ from cluster.node.containers.provisioning import ContainerProvisioning
 from cluster.node.containers.settings import ContainerSettings
 from cluster.node.containers.snapshots import ContainerSnapshots
 from cluster.node.containers.volumes import ContainerVolumes
+from cluster.node.guests.capacity import Room
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import Guard, unguarded
 from cluster.node.guests.provisioning import Provisioning
-from cluster.node.guests.room import Room
 
 
 def make_container_host(hypervisor: str) -> ContainerHost:

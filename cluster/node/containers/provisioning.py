@@ -18,13 +18,13 @@ from cluster.hypervisor.containers.base import Seed
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
+from cluster.node.guests.capacity import Room
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import undo_all
 from cluster.node.guests.provisioning import OtherNode, Provisioning
-from cluster.node.guests.room import Room
 
 DEFAULTS = {"unprivileged": "1", "memory": str(container.MEMORY_MIB), "swap": str(container.SWAP_MIB)}
 

@@ -25,6 +25,8 @@ from cluster.node.guests.adoption import Adoption
 from cluster.node.guests.agent import GuestAgent
 from cluster.node.guests.ballooning import Ballooning
 from cluster.node.guests.boot import BootStart
+from cluster.node.guests.bulk_actions import BulkActions, Power
+from cluster.node.guests.capacity import Room
 from cluster.node.guests.consoles import Consoles
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disk_moves import DiskMoves
@@ -38,10 +40,8 @@ from cluster.node.guests.power import Guard, PowerControl
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.readiness import Readiness
 from cluster.node.guests.recovery import Recovery
-from cluster.node.guests.room import Room
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
-from cluster.node.guests.together import GuestsTogether, Power
 from cluster.node.guests.usage_history import UsageHistory
 from cluster.node.guests.watch import GuestWatch
 from cluster.node.lifecycle import NodeService
@@ -145,7 +145,7 @@ class Guests(NodeService):
         self.agent = GuestAgent(files, hypervisor)
         self.disk_moves = DiskMoves(files, guest_tasks, hypervisor, disks, live_copies, self.power.firmware)
         power: dict[Kind, Power] = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
-        self.together = GuestsTogether(
+        self.together = BulkActions(
             files,
             guest_tasks,
             power,

@@ -25,9 +25,9 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.message import Message
 from cluster.model import TaskState
+from cluster.node.guests.bulk_actions import Power, start_delay_s, start_order
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.holders import GuestTasks, Task
-from cluster.node.guests.together import Power, start_delay_s, start_order
 from cluster.node.tasks.task_runner import TaskLines
 
 QUORUM_POLL_S, POLL_S = 0.05, 1.0

@@ -25,6 +25,7 @@ from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Happening, Hypervisor, Run
 from cluster.message import Message
 from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
+from cluster.node.guests.capacity import ANY_ROOM, Room
 from cluster.node.guests.cloud_init import write_disc
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
@@ -32,7 +33,6 @@ from cluster.node.guests.firmware import FirmwareState, ensure_uuid
 from cluster.node.guests.hibernation import SUSPENDED, Hibernation
 from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.host import this_node
-from cluster.node.guests.room import ANY_ROOM, Room
 from cluster.node.guests.tagged_nics import restore_paused
 
 SHUTDOWN_S, START_S = 60, 30

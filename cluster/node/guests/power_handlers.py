@@ -12,9 +12,9 @@ from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
 from cluster.node.guests.agent import GuestAgent
 from cluster.node.guests.boot import BootStart
+from cluster.node.guests.bulk_actions import BulkActions
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.power import PowerControl
-from cluster.node.guests.together import GuestsTogether
 
 
 @dataclass(frozen=True)
@@ -22,7 +22,7 @@ class PowerHandlers:
     files: GuestFiles
     vms: PowerControl
     containers: ContainerPower
-    bulk: GuestsTogether
+    bulk: BulkActions
     boot: BootStart
     agent: GuestAgent
 

@@ -24,6 +24,7 @@ from cluster.guests.machine import MEMORY_MIB
 from cluster.guests.migration import rename_volumes
 from cluster.guests.properties import parse_properties
 from cluster.message import Message
+from cluster.node.guests.capacity import ANY_ROOM, Room
 from cluster.node.guests.cloud_init import kept
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
@@ -33,7 +34,6 @@ from cluster.node.guests.images import Images
 from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.ownership import settings_of
 from cluster.node.guests.power import PowerControl, undo_all
-from cluster.node.guests.room import ANY_ROOM, Room
 from cluster.storage import names
 
 NOT_CLONED = ("lock", "parent", "template", "smbios1", "vmgenid", "description", "meta", "protection")

@@ -22,8 +22,8 @@ from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.availability.assembly import Availability
 from cluster.node.context import NodeContext
+from cluster.node.guests.bulk_actions import start_order, startup_seconds
 from cluster.node.guests.holders import Account, Task
-from cluster.node.guests.together import start_order, startup_seconds
 from cluster.node.power.systemd import STAYS
 
 TASK_TYPE = "stopall"

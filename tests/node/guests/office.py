@@ -18,6 +18,8 @@ from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node.containers.assembly import Containers
 from cluster.node.guests.agent import GuestAgent
+from cluster.node.guests.bulk_actions import BulkActions
+from cluster.node.guests.capacity import ANY_ROOM
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disk_moves import DiskMoves
 from cluster.node.guests.disks import Disks
@@ -26,10 +28,8 @@ from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.provisioning import Provisioning
-from cluster.node.guests.room import ANY_ROOM
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
-from cluster.node.guests.together import GuestsTogether
 from cluster.replica.operations import AnyOperation, Command
 from cluster.replica.tree import Tree
 from cluster.storage.definition import storages
@@ -136,7 +136,7 @@ class Office:
             ANY_ROOM, AsyncMock(),
         )  # fmt: skip
         power = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
-        self.together = GuestsTogether(self.files, self.tasks, power, lambda user, guest_id: user == "root@pam")
+        self.together = BulkActions(self.files, self.tasks, power, lambda user, guest_id: user == "root@pam")
 
     async def anew(self) -> Office:
         """Another one, as every test finds it."""

@@ -23,6 +23,7 @@ from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node import peer_lines
 from cluster.node.containers.assembly import Containers
+from cluster.node.guests.capacity import ANY_ROOM
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
@@ -32,7 +33,6 @@ from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.recovery import Recovery
-from cluster.node.guests.room import ANY_ROOM
 from cluster.node.migration.assembly import Migration, Peers
 from cluster.node.migration.planning import Wish
 from cluster.node.migration.survey import Surveyor

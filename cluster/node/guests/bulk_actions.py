@@ -24,7 +24,7 @@ class Power(Protocol):
     async def ask_to_end(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None: ...
 
 
-class GuestsTogether:
+class BulkActions:
     """`may` returns whether a user may start and stop a guest. Other guests are skipped."""
 
     def __init__(
