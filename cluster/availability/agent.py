@@ -84,9 +84,8 @@ class Agent:
                 return None
         self._failures.pop(work.uid, None)
         self._lock_waits.pop(work.uid, None)
-        self._results[work.uid] = Result(
-            work.sid, service.state, FAILED if ended.error else OK, ended.error[:ERROR_MAX]
-        )
+        error = ended.error if len(ended.error) <= ERROR_MAX else ended.error[:ERROR_MAX]  # slicing drops a template
+        self._results[work.uid] = Result(work.sid, service.state, FAILED if error else OK, error)
         return None
 
     def step(self, sight: Sight) -> list[Effect]:

@@ -8,6 +8,7 @@ from cluster.availability import master, status
 from cluster.availability.master import Move
 from cluster.availability.situation import Situation
 from cluster.errors import NotFound
+from cluster.message import Message, joined
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.replica.tree import FILE_SIZE_MAX, Tree
 
@@ -51,9 +52,10 @@ def replayed(tree: Tree, serial: int) -> tuple[Kept, list[Move]]:
     """→ the decision, and what the same inputs give now. Raises NotFound."""
     kept = status.read(tree.read(f"{FOLDER}/{serial}"), Kept)
     if kept is None or kept.situation is None:
-        raise NotFound(f"What decision {serial} depended on is not kept.")
+        raise NotFound(Message("The inputs of decision {serial} are not stored.", serial=serial))
     return kept, master.decide(kept.situation).moves
 
 
 def sentence(move: Move) -> str:
-    return " ".join(filter(None, (f"{move.sid} goes from {move.source} to {move.target}.", move.cause, move.reason)))
+    moved = Message("{sid} moves from {source} to {target}.", sid=move.sid, source=move.source, target=move.target)
+    return joined((moved, move.cause, move.reason))

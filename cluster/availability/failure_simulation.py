@@ -1,4 +1,4 @@
-"""What would become of the protected guests if some nodes died now: the master's own rounds, on a copy."""
+"""Predicts the failover of HA guests if some nodes failed now, by running the master's rounds on a copy."""
 
 from __future__ import annotations
 
@@ -13,8 +13,6 @@ from cluster.availability.status import UNHEARD
 from cluster.message import Message
 
 NO_MAJORITY = Message("The remaining nodes have no quorum, so failover is not possible.")
-NO_PROOF = "{node} has no watchdog or fence device, so failover requires manual confirmation."
-NOT_PLEDGED = "The HA lease of {node} does not cover the guest yet."
 DISARMED = Message("High availability is disarmed.")
 IN_ERROR = Message("The guest is in the error state. Fix the cause, then retry.")
 DISABLED = Message("HA is disabled for the guest.")
@@ -22,7 +20,7 @@ DISABLED = Message("HA is disabled for the guest.")
 
 @dataclass(frozen=True, slots=True)
 class Prediction:
-    """`target` is empty where it stays; `reason` says why, either way. `copy_s` (unix): of when its disks are."""
+    """`target` is empty if the guest would stay; `reason` explains either case. `copy_s` is its replica's time."""
 
     sid: str
     source: str
@@ -33,7 +31,7 @@ class Prediction:
 
 
 def predict(now: Situation, dead: Set[str], switchable: Set[str], *, has_majority: bool) -> list[Prediction]:
-    """Of the guests of these nodes, in the order in which they are placed."""
+    """For the guests of the `dead` nodes, in placement order."""
     hosts = {name: replace(host, online=host.online and name not in dead) for name, host in now.hosts.items()}
     then = replace(now, hosts=hosts, commands=(), uneven_s=0.0)
     revoked = master.decide(then).status
@@ -50,10 +48,15 @@ def predict(now: Situation, dead: Set[str], switchable: Set[str], *, has_majorit
                 Prediction(sid, guest.node, move.target, move.reason, starts, guest.copies.get(move.target, 0))
             )
             continue
-        is_pledged = sid in now.agents.get(guest.node, UNHEARD).guards
-        reasons = {"fence": NO_PROOF if is_pledged else NOT_PLEDGED, "error": IN_ERROR, "stopped": DISABLED}
-        reason = reasons.get(service.state, "").format(node=guest.node) or service.reason
+        reasons = {"fence": _unproven(now, sid, guest.node), "error": IN_ERROR, "stopped": DISABLED}
+        reason = reasons.get(service.state, service.reason)
         reason = guest.tie if guest.places == () and service.state == "fence" else reason
         reason = DISARMED if now.status.disarm else reason if has_majority else NO_MAJORITY
         found.append(Prediction(sid, guest.node, "", reason, starts))
     return found
+
+
+def _unproven(now: Situation, sid: str, node: str) -> str:
+    if sid in now.agents.get(node, UNHEARD).guards:
+        return Message("{node} has no watchdog or fence device, so failover requires manual confirmation.", node=node)
+    return Message("The HA lease of {node} does not cover the guest yet.", node=node)

@@ -10,15 +10,19 @@ from msgspec.structs import replace
 
 from cluster.availability.situation import Situation
 from cluster.availability.status import UNHEARD, Fence, Status
+from cluster.message import Message
 
 RELEASED, WATCHDOG, DEVICE, CONFIRMED, GONE = "released", "watchdog", "device", "confirmed", "gone"
-PROOFS = {
-    RELEASED: "{node} stopped its guests and released its HA lease.",
-    WATCHDOG: "The HA lease of {node} expired, and its watchdog fenced it.",
-    DEVICE: "A fence device powered off {node}.",
-    CONFIRMED: "An administrator confirmed that {node} is powered off.",
-    GONE: "{node} was removed from the cluster, and its HA lease expired.",
-}
+
+
+def explain(proof: str, node: str) -> str:
+    return {
+        RELEASED: Message("{node} stopped its guests and released its HA lease.", node=node),
+        WATCHDOG: Message("The HA lease of {node} expired, and its watchdog fenced it.", node=node),
+        DEVICE: Message("A fence device powered off {node}.", node=node),
+        CONFIRMED: Message("An administrator confirmed that {node} is powered off.", node=node),
+        GONE: Message("{node} was removed from the cluster, and its HA lease expired.", node=node),
+    }.get(proof, "")
 
 
 def is_online(now: Situation, node: str) -> bool:

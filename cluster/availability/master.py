@@ -279,7 +279,7 @@ class _Round:
             return self._fence(sid, service)
         choice = self.placing.choose(sid, "best", alone=True)
         if choice.node:
-            cause = fencing.PROOFS.get(fence.proof, "").format(node=service.node)
+            cause = fencing.explain(fence.proof, service.node)
             self.outcome.moves.append(Move(sid, "recover", service.node, choice.node, cause, choice.reason))
             self._owners[sid] = choice.node
             self._go_on(sid, self._note(sid, node=choice.node, source=service.node, failed_nodes=()))

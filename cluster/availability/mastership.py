@@ -143,10 +143,13 @@ class Mastership:
         if outcome.moves:
             operations += decisions.keeping(files.tree, outcome.status.serial, now, outcome.moves)
         said = [
-            *(f"{node} is silent: its lease is revoked." for node in outcome.status.fences.keys() - now.status.fences),
+            *(
+                f"{node} is not responding, so its HA lease is revoked."
+                for node in outcome.status.fences.keys() - now.status.fences
+            ),
             *map(decisions.sentence, outcome.moves),
-            *(f"{sid} is given up. {each.reason}" for sid, each in outcome.steps if each.state == "error"),
-            *(f"The command '{command[:80]}' is refused." for command in outcome.refused),
+            *(f"{sid} is in the error state. {each.reason}" for sid, each in outcome.steps if each.state == "error"),
+            *(f"The HA command '{command[:80]}' was refused." for command in outcome.refused),
         ]
         return Propose("master", tuple(operations), tuple(said))
 
@@ -171,4 +174,8 @@ class Mastership:
         of_resources, of_rules = rules.from_groups(groups, *old)
         operations = [*files.writing(resources.PATH, of_resources), *files.writing(rules.PATH, of_rules)]
         kept = Rename(rules.GROUPS_PATH, f"{rules.GROUPS_PATH}.old")
-        return Propose("master", (files.unchanged(rules.GROUPS_PATH), *operations, kept), ("Groups are rules now.",))
+        return Propose(
+            "master",
+            (files.unchanged(rules.GROUPS_PATH), *operations, kept),
+            ("The HA groups were converted to rules.",),
+        )

@@ -64,7 +64,7 @@ class Placing:
             return Choice(here)
         nodes = highest(allowed)
         if preference == "next" and not (nodes := [node for node in nodes if node not in service.failed_nodes]):
-            return Choice("", "It has failed on every node that it may use.")
+            return Choice("", Message("The guest failed to start on all eligible nodes."))
         if not (nodes := [node for node in nodes if node not in opponents]):
             return Choice("", Message("Anti-affinity rules exclude all eligible nodes."))
         return self._among(sid, nodes, companions, preference, alone)

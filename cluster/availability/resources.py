@@ -48,11 +48,19 @@ def parse(data: bytes) -> tuple[dict[str, Resource], list[str]]:
     found, notes = {}, [str(note) for note in read.notes]
     for section in read.sections:
         if (sid := sid_of(section)) is None:
-            notes.append(f"{section.kind}: {section.name[:40]} is not a guest and is ignored.")
+            notes.append(
+                Message("{section} is not a guest and is ignored.", section=f"{section.kind}: {section.name[:40]}")
+            )
             continue
         state = _state(section.properties.get("state", "started"))
         if state not in STATES:
-            notes.append(f"{sid} has a state that is none of {', '.join(STATES)}, and is left alone.")
+            notes.append(
+                Message(
+                    "{sid} has an unknown state and is ignored. Valid states: {states}.",
+                    sid=sid,
+                    states=", ".join(STATES),
+                )
+            )
         found[sid] = Resource(
             state if state in STATES else "ignored", _tries(section, "max_restart"), _tries(section, "max_relocate"),
             _unless_off(section, "failback"), _unless_off(section, "auto-rebalance"), _after(section.listed("after")),

@@ -40,7 +40,9 @@ def parse(data: bytes) -> tuple[tuple[Rule, ...], list[str]]:
     found, notes = [], [str(note) for note in read.notes]
     for section in read.sections:
         if lacking := _lacking(section):
-            notes.append(f"The rule {section.name[:64]} was passed over: {lacking[0]} is missing or cannot be read.")
+            notes.append(
+                Message("Rule {name} is ignored: {key} is missing or invalid.", name=section.name[:64], key=lacking[0])
+            )
         else:
             found.append(_rule(section))
     return tuple(found), notes

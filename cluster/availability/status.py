@@ -115,10 +115,10 @@ def lock_path(node: str) -> str:
 def read(data: bytes | None, kind: type[T]) -> T | None:
     """None as well for what cannot be read: it is written anew."""
     try:
-        return msgspec.json.decode(data, type=kind, strict=False) if data else None
+        return codec.unpack_json(data, kind, strict=False) if data else None
     except (msgspec.MsgspecError, ValueError, RecursionError):
         return None
 
 
 def render(value: msgspec.Struct) -> bytes:
-    return codec.to_json(value) + b"\n"
+    return codec.pack_json(value) + b"\n"

@@ -1,1 +1,1 @@
-"""Backups and their jobs, pure: calendar events, retention, what is saved and how it is named."""
+"""Backup logic: schedules, retention, jobs, and what a backup contains. Only `archives/` does I/O."""

@@ -1,4 +1,4 @@
-"""What of a guest is in its backup, and what a guest is that comes out of one. Pure."""
+"""What a backup contains of a guest, and the guest that a restore creates from it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ StorageFor = Callable[[str], str]  # of a disk that was on that one
 
 @dataclass(slots=True)
 class Restored:
-    """`config` lacks the disks that are made: `wishes`. `notes` say what is left out."""
+    """`config` lacks the disks to create, which are in `wishes`. `notes` list what was skipped."""
 
     config: GuestConfig
     wishes: list[DriveWish]
@@ -29,7 +29,7 @@ class Restored:
 
 
 def saved_disks(config: GuestConfig) -> dict[str, str]:
-    """By key, each volume or path whose content is in a backup."""
+    """The volumes or paths that are backed up, by key."""
     if config.kind is Kind.CONTAINER:
         return {
             key: volume
@@ -37,9 +37,7 @@ def saved_disks(config: GuestConfig) -> dict[str, str]:
             if not volume.startswith("/")
             and (key == "rootfs" or is_true(parse_properties(config.main[key], "volume").get("backup")))
         }
-    return {
-        key: given["file"] for key, given in _disks(config.main).items() if is_true(given.get("backup"), True)
-    }  # fmt: skip
+    return {key: given["file"] for key, given in _disks(config.main).items() if is_true(given.get("backup"), True)}
 
 
 def skipped_disks(config: GuestConfig) -> list[str]:
@@ -63,10 +61,10 @@ def restored(
     unique: bool,
     mac_prefix: str = creation.MAC_PREFIX,
 ) -> Restored:
-    """`sizes` are of a machine's disks in the backup; `before` is the guest that it replaces, whose disks stay where
-    the backup has none. Raises InvalidInput by key."""
+    """`sizes` are those of a VM's disks in the backup. `before` is the guest being replaced, which keeps the disks that
+    the backup lacks. Raises InvalidInput."""
     known = {key: value for key, value in _plain(saved.main).items() if schema.find(saved.kind, key)}
-    notes = [f"Quire does not know {key}, and leaves it out." for key in _plain(saved.main) if key not in known]
+    notes = [f"The unknown setting {key} is skipped." for key in _plain(saved.main) if key not in known]
     config = GuestConfig(saved.kind, known, raw={"": saved.raw.get("", [])})
     if saved.kind is Kind.CONTAINER:
         wishes = _of_container(config, given, storage_for, before, random, unique, mac_prefix)
@@ -83,12 +81,12 @@ def with_new_uuid(values: Values, random: creation.Random) -> None:
 
 
 def is_harmless(line: tuple[str, str]) -> bool:
-    """Of a container's `lxc.*` lines: one that an OCI image brings as well."""
+    """Whether an OCI image could also set this `lxc.*` line."""
     return line[0].startswith(_HOW_IT_STARTS)
 
 
 def isolated(plan: Restored) -> Restored:
-    """For a drill: it has nothing of the node, of the network, or of the guest that it was."""
+    """For a restore test: without host resources, network devices, or the original guest's identity."""
 
     def stays(key: str) -> bool:
         name = (series_of(key) or (key,))[0]
@@ -106,7 +104,7 @@ def isolated(plan: Restored) -> Restored:
 
 
 def disk_wish(key: str, value: str, size: int, storage_for: StorageFor) -> DriveWish:
-    """A machine's disk, empty and as it was."""
+    """An empty VM disk with the original's size and options."""
     given = parse_properties(value, "file")
     volume, said = given.pop("file", ""), given.pop("format", "")
     format = "qcow2" if "qcow2" in (said, volume.rpartition(".")[2]) and key not in STATE_DISKS else "raw"
@@ -115,11 +113,17 @@ def disk_wish(key: str, value: str, size: int, storage_for: StorageFor) -> Drive
 
 
 def _of_machine(
-    config: GuestConfig, sizes: Mapping[str, int], given: Values, storage_for: StorageFor, before: Values,
+    config: GuestConfig,
+    sizes: Mapping[str, int],
+    given: Values,
+    storage_for: StorageFor,
+    before: Values,
     notes: list[str],
-) -> list[DriveWish]:  # fmt: skip
+) -> list[DriveWish]:
     if drives := [key for key in given if is_drive(key)]:
-        raise InvalidInput("Disks are as the backup has them.", fields={drives[0]: "cannot be given with archive"})
+        raise InvalidInput(
+            "The disks of a VM are restored from the backup.", fields={drives[0]: "cannot be given with archive"}
+        )
     values, wishes = creation.checked(Kind.MACHINE, config.main | given, stored=config.main), []
     for key in [key for key in values if is_drive(key)]:
         volume = parse_properties(values[key], "file").get("file", "")
@@ -138,7 +142,7 @@ def _of_machine(
 
 
 def _renew(values: Values, random: creation.Random, unique: bool, mac_prefix: str) -> None:
-    """A system learns by `vmgenid` that it has gone back in time."""
+    """A new `vmgenid` signals to the guest OS that it was restored."""
     if values.get("vmgenid", "0") != "0":
         values["vmgenid"] = creation.new_uuid(random)
     for key in [key for key in values if (series_of(key) or ("",))[0] == "net"]:
@@ -159,7 +163,7 @@ def _of_container(
     unique: bool,
     mac_prefix: str,
 ) -> list[DriveWish]:
-    """A volume that the backup has nothing of is made empty."""
+    """A volume that is not in the backup is created empty."""
     saved, values, wishes = saved_disks(config), dict(config.main), []
     for key, volume in container.mounted(config.main).items():
         options = parse_properties(values[key], "volume")
@@ -168,7 +172,9 @@ def _of_container(
         del values[key], options["volume"]
         if key in saved or key not in before:
             if not (size := size_bytes(options.get("size", ""))):
-                raise InvalidInput(f"The backup does not say how large {key} is.", fields={key: "must be like local:8"})
+                raise InvalidInput(
+                    f"The backup does not record the size of {key}.", fields={key: "must be like local:8"}
+                )
             storage = storage_for(volume.partition(":")[0])
             wanted = {key: render_properties(options | {"volume": f"{storage}:1"}, "volume")}
             checked = container.checked(wanted, random, {}, stored=wanted)
@@ -185,7 +191,7 @@ def _of_container(
             wishes.append(wish)
             del config.main[key]
     if not any(each.key == "rootfs" for each in wishes):
-        raise InvalidInput("Its root file system is made anew.", fields={"rootfs": "must be like local:8"})
+        raise InvalidInput("The root file system must be a new volume.", fields={"rootfs": "must be like local:8"})
     return wishes
 
 

@@ -1,4 +1,4 @@
-"""Which guests and volumes a job saves, how each guest stands with its backups, and whose turn it is in the drill."""
+"""Which guests and volumes a job selects, each guest's backup status, and the order of restore tests."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from cluster.guests.properties import parse_properties
 
 DAY_S = 86_400
 PROOF_HOLDS_S = 14 * DAY_S
-PROVE_AGAIN_S = 6 * DAY_S  # the same backup: what lies on a disk decays
+PROVE_AGAIN_S = 6 * DAY_S  # an unchanged backup is tested again, because stored data can decay
 GUESSED_BYTES_S = 100 << 20
 
 Standing = Literal["proven", "saved", "excused", "unproven", "no-backup", "no-job", "failed", "drill-failed"]
@@ -44,7 +44,7 @@ class Guest:
 
 
 def selected(job: Job, guests: Iterable[Guest], excuses: Mapping[int, str]) -> list[Guest]:
-    """An excuse does not hold against a job that names the guest."""
+    """An exclusion does not apply to a job that names the guest."""
     named, left_out = job.ids("vmid"), job.ids("exclude") | excuses.keys()
     pool, tags = job.values.get("pool"), {tag.lower() for tag in job.listed("tag")}
     everything = job.is_on("all") or ("exclude" in job.values and not pool and not tags)
@@ -57,7 +57,7 @@ def selected(job: Job, guests: Iterable[Guest], excuses: Mapping[int, str]) -> l
 
 
 def jobs_by_guest(file: JobFile, guests: list[Guest]) -> dict[int, list[Job]]:
-    """Disabled ones as well."""
+    """Includes disabled jobs."""
     found: dict[int, list[Job]] = {guest.guest_id: [] for guest in guests}
     for job in file.jobs.values():
         for guest in selected(job, guests, file.excuses):
@@ -66,7 +66,7 @@ def jobs_by_guest(file: JobFile, guests: list[Guest]) -> dict[int, list[Job]]:
 
 
 def standing(guest: Guest, jobs: Iterable[Job], file: JobFile, now_s: float) -> Standing:
-    """`saved` is all that can be said of a template, which never starts, and where there is no drill."""
+    """`saved` is the best status of a template, which never starts, and of any guest if restore tests are off."""
     record, is_in_a_job = guest.record, any(job.enabled and job.event for job in jobs)
     if guest.guest_id in file.excuses and not is_in_a_job:
         return "excused"
@@ -84,7 +84,7 @@ def standing(guest: Guest, jobs: Iterable[Job], file: JobFile, now_s: float) -> 
 
 
 def to_drill(guests: Iterable[Guest], excuses: Mapping[int, str], now_s: float) -> list[Guest]:
-    """Who has waited longest comes first, so that a short night still reaches everybody in turn."""
+    """The longest untested guests come first, so that short windows still reach every guest eventually."""
 
     def needs_it(guest: Guest) -> bool:
         good, last = guest.record.good, guest.record.drill
@@ -96,7 +96,7 @@ def to_drill(guests: Iterable[Guest], excuses: Mapping[int, str], now_s: float) 
 
 
 def volumes(guest: Guest) -> list[dict[str, str | int]]:
-    """Each with whether it is saved, and why, in the words that programs know."""
+    """Whether each volume is backed up, and why. API clients match the reasons."""
     rows: list[dict[str, str | int]] = []
     for key, value in sorted(guest.values.items()):
         if (is_drive(key) or is_mount(key)) and "media=cdrom" not in value:
@@ -108,7 +108,7 @@ def volumes(guest: Guest) -> list[dict[str, str | int]]:
 
 
 def backup_lasts_s(guest: Guest) -> float:
-    """As long as the last one; the first is guessed from the size of its disks."""
+    """The duration of the last backup. The first one is estimated from the disk sizes."""
     if guest.record.good is not None:
         return guest.record.good.seconds
     keys = (str(row["id"]).partition(":")[2] for row in volumes(guest) if row["included"])

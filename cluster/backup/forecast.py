@@ -1,4 +1,4 @@
-"""What schedules will bring: the hours in which jobs keep nodes busy, and the backups that retention leaves of them."""
+"""Forecasts from schedules: the hours in which jobs keep nodes busy, and the backups that retention keeps."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Hour:
 
 
 def runs(event: CalendarEvent, after_s: int, until_s: int, zone: tzinfo | None) -> Iterator[int]:
-    """A node looks once a minute, so no job runs more often."""
+    """The scheduler checks once a minute, so no job runs more often."""
     while (moment_s := event.next_after(after_s, zone)) is not None and moment_s <= until_s:
         yield moment_s
         after_s = moment_s - moment_s % 60 + 59
@@ -71,8 +71,8 @@ def _by_hour(starts_s: list[int], lasts_s: int, hours: int) -> Counter[int]:
 
 
 def left_by(event: CalendarEvent, retention: Retention, now_s: int, zone: tzinfo | None) -> list[tuple[int, str]]:
-    """Had the job always run: each backup, oldest first, with the option that keeps it, or nothing where it would be
-    gone. It reaches back to the oldest that is kept, and ten years at most."""
+    """Simulates a job that has always run. Lists each backup with the option that keeps it, or "" if it is pruned, from
+    the oldest kept one on, and for at most ten years."""
     for days in HORIZONS_DAYS:
         past = _past(event, retention, now_s - days * DAY_S, now_s, zone)
         kept = kept_by([Dated(str(one), "", one) for one in past], retention, zone)

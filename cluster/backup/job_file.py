@@ -1,7 +1,7 @@
-"""`jobs.cfg`: backup jobs, the schedule of the drill, and the guests that are excused from both.
+"""`jobs.cfg`: backup jobs, the restore test schedule, and the guests excluded from both.
 
-Sections and keys that are not known here stay as they are written. Which guests a job means is `coverage.py`, when it
-is due `job_runs.py`; what vzdump's own parameters may be is said where they are used.
+Unknown sections and keys are preserved. `coverage.py` selects a job's guests, `job_runs.py` decides when it is due, and
+`options.py` validates vzdump's parameters.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ _PLAIN = "".join(chr(code) for code in range(0x20, 0x7F) if chr(code) not in "%:
 
 @dataclass(frozen=True, slots=True)
 class Job:
-    """A backup job, or the drill. `values` are as written, but for the comment, which is decoded."""
+    """A backup job or the restore test schedule. `values` are as in the file, except that the comment is decoded."""
 
     kind: str
     name: str
@@ -65,7 +65,7 @@ class Job:
 
     @property
     def parameters(self) -> dict[str, str]:
-        """What is for vzdump itself."""
+        """The parameters for vzdump."""
         return {key: value for key, value in self.values.items() if key not in OF_SCHEDULER}
 
     def is_on(self, key: str) -> bool:
@@ -83,7 +83,7 @@ class Job:
 
 @dataclass(frozen=True, slots=True)
 class JobFile:
-    """`excuses` are reasons by the guest's id; `notes` say what in the file has no effect."""
+    """`excuses` are the reasons for exclusions, by guest ID. `notes` describe the entries that have no effect."""
 
     jobs: Mapping[str, Job] = field(default_factory=dict)
     drill: Job = Job(DRILL, NIGHTLY, DRILL_DEFAULTS)
@@ -115,7 +115,7 @@ def read(data: bytes) -> JobFile:
 
 
 def written(data: bytes, kind: str, name: str, values: Mapping[str, str] | None) -> bytes:
-    """The file with this section as `values` say; None takes it away."""
+    """Replaces one section; None removes it."""
     if values is None:
         return sections.replaced(data, kind, name, None)
     properties = dict(values)
@@ -127,7 +127,7 @@ def written(data: bytes, kind: str, name: str, values: Mapping[str, str] | None)
 
 
 def changed(before: Mapping[str, str], given: Mapping[str, str], delete: Collection[str] = ()) -> dict[str, str]:
-    """An empty value takes its key away, and a new way to select guests replaces the former. Raises InvalidInput."""
+    """An empty value removes its key, and a new selection mode replaces the former. Raises InvalidInput."""
     given = {key: value.strip() for key, value in given.items()}
     for key, value in given.items():
         _check(key, value)
@@ -158,7 +158,7 @@ def check_id(name: str) -> None:
 
 
 def with_excuse(data: bytes, guest_id: int, reason: str | None) -> bytes:
-    """None: it is not excused. Raises InvalidInput."""
+    """None removes the exclusion. Raises InvalidInput."""
     if reason is None:
         return written(data, EXCUSE, str(guest_id), None)
     if not 0 < len(reason := reason.strip()) <= COMMENT_MAX:
@@ -169,7 +169,7 @@ def with_excuse(data: bytes, guest_id: int, reason: str | None) -> bytes:
 
 
 def without_guest(data: bytes, guest_id: int) -> bytes:
-    """No job names it any more, and one that was for it alone is gone."""
+    """Removes a guest from all jobs, and deletes the jobs that selected only this guest."""
     for job in read(data).jobs.values():
         values = dict(job.values)
         for key in ("vmid", "exclude"):
@@ -187,9 +187,9 @@ def without_guest(data: bytes, guest_id: int) -> bytes:
 def _check(key: str, value: str) -> None:
     if key == "comment":
         if len(value) > COMMENT_MAX:
-            raise wrong_field(key, f"must have at most {COMMENT_MAX} characters")
+            raise wrong_field(key, Message("must have at most {limit} characters", limit=COMMENT_MAX))
     elif not re.fullmatch(r"[a-z][a-z0-9_-]*", key):
-        raise wrong_field(key[:64], "is no parameter of a job")
+        raise wrong_field(key[:64], "is not a parameter of a backup job")
     elif not all(line.isprintable() for line in (value.split("\n") if key == _SEVERAL else [value])):
         raise wrong_field(key, "must be one line")
     elif key in ("vmid", "exclude") and not all(map(_is_id, Section("", "", {key: value}).listed(key))):

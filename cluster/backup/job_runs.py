@@ -1,4 +1,4 @@
-"""When a job is due on a node, from what that node remembers of it. Times are handed in."""
+"""Decides when a job is due on a node, from that node's record of its runs."""
 
 from __future__ import annotations
 
@@ -34,14 +34,14 @@ class Outcome:
 
 
 def at_start(turns: Mapping[str, Turn], jobs: Iterable[Job], now_s: int) -> dict[str, Turn]:
-    """What was missed while the node was off is made up for only where the job says so."""
+    """Runs missed while the node was off are repeated only with `repeat-missed`."""
     repeated = {job.key for job in jobs if job.is_on("repeat-missed")}
     return {key: turn if key in repeated else replace(turn, last_s=now_s) for key, turn in turns.items()}
 
 
 def followed(turns: Mapping[str, Turn], jobs: Iterable[Job], looked_s: int) -> dict[str, Turn]:
-    """A turn for each job there is now. One that is new or changed since the look at `looked_s` counts as run then: it
-    makes up for nothing, and misses no event that came since."""
+    """A turn for each current job. One that is new or changed counts as last run at `looked_s`, so it repeats no
+    earlier event and misses no later one."""
     found = {}
     for job in jobs:
         turn, fresh = turns.get(job.key), Turn(looked_s, job.schedule if job.enabled else "")

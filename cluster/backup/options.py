@@ -1,6 +1,6 @@
-"""What vzdump is told: by a call, by a job, and by `/etc/vzdump.conf`. Pure.
+"""vzdump's options, from a request, a job and `/etc/vzdump.conf`.
 
-Parameters travel as the texts that files have; `exclude-path` has a line for each path.
+Values are text, as in the files. `exclude-path` has one line for each path.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ VARIABLES = ("cluster", "guestname", "node", "vmid")
 
 _FLAG = ("(?i:0|1|on|off|yes|no|true|false)", "0 or 1")
 _COUNT = ("[0-9]{1,9}", "a whole number")
-_IDS = (r"[,; ]*([1-9][0-9]{2,8}([,; ]+|$))*", "ids of guests, with commas between them")
+_IDS = (r"[,; ]*([1-9][0-9]{2,8}([,; ]+|$))*", "a comma-separated list of guest IDs")
 _PATH = (r"/[^\0\n]{0,4000}", "an absolute path")
 _STORAGE = r"[A-Za-z][A-Za-z0-9_.-]*[A-Za-z0-9]"
 _KEEP = r"\s*keep-(all=[01]|(last|hourly|daily|weekly|monthly|yearly)=[0-9]{1,9})\s*"
@@ -31,8 +31,8 @@ _PERFORMANCE = r"(max-workers|pbs-entries-max)=[0-9]{1,9}"
 _PATTERN = r"[^\0\n]{1,4000}"
 # Each with what it must look like, and the words for that.
 PARAMETERS: dict[str, tuple[str, str]] = {
-    "vmid": _IDS, "exclude": _IDS, "pool": (r"[\w./-]{1,200}", "a pool's name"),
-    "node": ("[A-Za-z0-9-]{1,63}", "a node's name"), "storage": (_STORAGE, "a storage's name"),
+    "vmid": _IDS, "exclude": _IDS, "pool": (r"[\w./-]{1,200}", "a pool name"),
+    "node": ("[A-Za-z0-9-]{1,63}", "a node name"), "storage": (_STORAGE, "a storage name"),
     **dict.fromkeys(("all", "remove", "protected", "stdexcludes", "stop", "quiet"), _FLAG),
     **dict.fromkeys(("zstd", "pigz", "bwlimit", "lockwait", "stopwait", "maxfiles"), _COUNT),
     **dict.fromkeys(("dumpdir", "tmpdir", "script"), _PATH),
@@ -48,7 +48,7 @@ PARAMETERS: dict[str, tuple[str, str]] = {
     "notification-mode": ("auto|legacy-sendmail|notification-system", "auto, legacy-sendmail or notification-system"),
     "mailto": (r"[^\0\n\r]{0,2048}", "addresses"), "mailnotification": ("always|failure", "always or failure"),
     "pbs-change-detection-mode": ("legacy|data|metadata", "legacy, data or metadata"),
-    "job-id": (r"\S{1,50}", "a job's id"),
+    "job-id": (r"\S{1,50}", "a job ID"),
 }  # fmt: skip
 DEFAULTS = {
     "all": "0", "bwlimit": "0", "compress": "0", "ionice": "7", "lockwait": "180", "mailnotification": "always",
@@ -82,7 +82,7 @@ class BackupOptions:
 
 
 def checked(given: Given) -> dict[str, str]:
-    """With truths as 0 and 1, and ids with commas. Raises InvalidInput by key."""
+    """Normalizes flags to 0 and 1, and separates IDs with commas. Raises InvalidInput."""
     faults = {key: fault for key, value in given.items() if (fault := _fault(key, value))}
     values = {key: _normal(key, value) for key, value in given.items() if key not in faults}
     everything = values.get("all") == "1" or bool(values.get("exclude"))
@@ -98,7 +98,7 @@ def checked(given: Given) -> dict[str, str]:
 
 
 def read_conf(data: bytes) -> tuple[dict[str, str], list[str]]:
-    """`vzdump.conf`. → its values, and a sentence for each line that does not count."""
+    """Returns the values of `vzdump.conf`, and a note for each ignored line."""
     values: dict[str, str] = {}
     notes = []
     for number, line in enumerate(lines_of(data), 1):
@@ -110,7 +110,7 @@ def read_conf(data: bytes) -> tuple[dict[str, str], list[str]]:
             paths = ("".join(found) for found in re.findall(r"""\"([^"]*)"|'([^']*)'|(\S+)""", value))
             value = "\n".join(filter(None, (values.get(key), *paths)))
         if key in SELECTING or _fault(key, value):
-            notes.append(f"Line {number} of vzdump.conf cannot be read, and does nothing.")
+            notes.append(f"Line {number} of vzdump.conf is invalid and is ignored.")
         else:
             values[key] = _normal(key, value)
     return values, notes
@@ -123,14 +123,14 @@ def target_of(given: Given, conf: Given) -> dict[str, str]:
 
 
 def in_force(given: Given, conf: Given, storage: Given) -> dict[str, str]:
-    """The call counts before `vzdump.conf`; for what is kept, the storage's settings stand between them."""
+    """The request overrides `vzdump.conf`. For retention, the storage's settings rank between them."""
     values = {key: value for key, value in {**DEFAULTS, **conf, **given}.items() if key not in ("storage", "dumpdir")}
     keep = next((found for each in (given, storage, conf) if (found := _keep(each))), DEFAULTS["prune-backups"])
     return values | target_of(given, conf) | {"prune-backups": keep}
 
 
 def options_of(values: Given) -> BackupOptions:
-    """Of what `in_force` says."""
+    """From the result of `in_force`."""
     usual = USUALLY_LEFT_OUT if values["stdexcludes"] == "1" else ()
     return BackupOptions(
         storage=values.get("storage", ""),
@@ -159,20 +159,20 @@ def ids_of(text: str) -> list[int]:
 
 
 def notes_of(template: str, **variables: object) -> str:
-    """What a variable holds stays as it is."""
+    """Expands a notes template. The values of variables are not expanded again."""
     escapes = {"\\n": "\n", "\\\\": "\\"}
     return re.sub(r"\\[n\\]|\{\{([^\s{}]+)\}\}", lambda it: escapes.get(it[0]) or str(variables[it[1]]), template)
 
 
 def _fault(key: str, value: str) -> str:
     if key not in PARAMETERS:
-        return "is no parameter of a backup"
+        return "is not a backup parameter"
     if not re.fullmatch(PARAMETERS[key][0], value, re.ASCII):
         return f"must be {PARAMETERS[key][1]}"
     if key == "notes-template" and set(re.findall(r"\{\{([^\s{}]+)\}\}", value)) - set(VARIABLES):
-        return f"may have the variables {', '.join(VARIABLES)}"
+        return f"may only use the variables {', '.join(VARIABLES)}"
     if key == "prune-backups" and "keep-all=1" in value and re.search("(?<!all)=0*[1-9]", value):
-        return "cannot have keep-all=1 beside others"
+        return "cannot combine keep-all=1 with other options"
     return ""
 
 

@@ -1,14 +1,16 @@
-"""What every node knows of a guest's backups, from `backups/<id>.json` in the tree. Pure.
-
-Times are seconds since 1970. A file that cannot be read says that nothing is known.
-"""
+"""A guest's backup record, `backups/<id>.json` in the store. Times are Unix times. An unreadable file counts as
+empty."""
 
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import TypeVar
+
+import msgspec
+
+from cluster import codec, message_table
 
 FOLDER = "backups"
 ANSWERED, STILL, RUNNING, FAILED = "answered", "still", "running", "failed"
@@ -37,7 +39,7 @@ class Failure:
 
 @dataclass(frozen=True, slots=True)
 class Drill:
-    """`seconds` pass from the first byte restored until the guest is up. `node` keeps the picture."""
+    """A restore test. `seconds` run from the first restored byte until the guest is up. `node` has the screenshot."""
 
     time: int
     volid: str
@@ -50,7 +52,7 @@ class Drill:
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """A good backup takes `failure` away. `drill` is the last one, `proof` the last that did not fail."""
+    """A good backup clears `failure`. `drill` is the last restore test, `proof` the last one that passed."""
 
     good: Good | None = None
     failure: Failure | None = None
@@ -68,27 +70,26 @@ def path_of(guest_id: int) -> str:
 @lru_cache(maxsize=8192)  # lists read every guest's record after each change in the store
 def parse(data: bytes | None) -> Record:
     try:
-        stored = json.loads(data or b"{}")
+        stored = message_table.restore(json.loads(data or b"{}"))
     except (ValueError, RecursionError):
         return Record()
     if not isinstance(stored, dict):
         return Record()
-    return Record(
-        _part(Good, stored.get("good")), _part(Failure, stored.get("failure")), _part(Drill, stored.get("drill")),
-        _part(Drill, stored.get("proof")),
-    )  # fmt: skip
+    good, failure = _part(Good, stored.get("good")), _part(Failure, stored.get("failure"))
+    return Record(good, failure, _part(Drill, stored.get("drill")), _part(Drill, stored.get("proof")))
 
 
 def render(record: Record) -> bytes:
-    return f"{json.dumps(as_dict(record), indent=1)}\n".encode()
+    return f"{json.dumps(codec.pack(as_dict(record)), indent=1)}\n".encode()
 
 
-def as_dict(record: Record) -> dict[str, Any]:
+def as_dict(record: Record) -> dict[str, dict[str, str | int]]:
     return {name: part for name, part in asdict(record).items() if part is not None}
 
 
-def _part(kind: type[T], given: Any) -> T | None:
-    """A later release may have written more."""
-    if isinstance(given, dict) and all(type(given.get(each.name)).__name__ == each.type for each in fields(kind)):
-        return kind(**{each.name: given[each.name] for each in fields(kind)})
-    return None
+def _part(kind: type[T], stored: object) -> T | None:
+    """Ignores the fields that a later release may add."""
+    try:
+        return msgspec.convert(stored, kind)
+    except msgspec.ValidationError:
+        return None

@@ -50,10 +50,10 @@ def read_retention(text: str) -> Retention:
     try:
         written = read_property_string(text) if text.strip() else {}
     except ValueError:
-        raise _refusal("Retention is written like keep-last=3,keep-daily=7.") from None
+        raise _refusal("Retention must be like keep-last=3,keep-daily=7.") from None
     keeps_all = written.pop(KEEP_ALL, "0").lower()
     if keeps_all not in _TRUTHS:
-        raise _refusal("keep-all is 0 or 1.")
+        raise _refusal("keep-all must be 0 or 1.")
     for option, count in written.items():
         if option not in OPTIONS:
             raise _refusal(f"Retention has no option {option}.")
@@ -63,10 +63,6 @@ def read_retention(text: str) -> Retention:
     if retention and is_true(keeps_all):
         raise _refusal("keep-all cannot be combined with another option.")
     return retention
-
-
-def write_retention(retention: Retention) -> str:
-    return ",".join(f"{option}={count}" for option, count in sorted(retention.items())) or f"{KEEP_ALL}=1"
 
 
 def marks(backups: Iterable[Dated], retention: Retention, zone: tzinfo | None) -> dict[str, Mark]:

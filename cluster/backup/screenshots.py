@@ -1,4 +1,4 @@
-"""A screen as QEMU writes it, a binary PPM, made a PNG. Pure."""
+"""Converts QEMU's screenshots from binary PPM to PNG."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ _HEAD = re.compile(rb"P6\s+([0-9]{1,5})\s+([0-9]{1,5})\s+255\s")
 
 
 def png_of(ppm: bytes) -> bytes:
-    """Empty for what is no such picture."""
+    """Empty if the input is not such an image."""
     head = _HEAD.match(ppm)
     if head is None or not (width := int(head[1])) or len(ppm) != head.end() + 3 * width * int(head[2]):
         return b""

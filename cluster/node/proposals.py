@@ -9,7 +9,7 @@ from cluster.access.names import ROOT
 from cluster.errors import Changed, StoreRefusal
 from cluster.message import Message
 from cluster.node.guests.files import TRIES, Store
-from cluster.replica.operations import AnyOperation
+from cluster.replica.operations import AnyOperation, digest_of
 
 
 async def propose(
@@ -25,3 +25,9 @@ async def propose(
             if error.errno != errno.ESTALE:
                 raise
     raise Changed(Message("Others keep changing the configuration. Try again."))
+
+
+def check_digest(data: bytes | None, digest: str | None) -> None:
+    """`digest`, if given, is that of the file when the client read it. Raises Changed."""
+    if digest and digest != digest_of(data or b""):
+        raise Changed(Message("detected modified configuration - file changed by other user? Try again."))

@@ -1,5 +1,5 @@
-"""Copies of guests' disks on other nodes, as far as they can be decided without touching anything. Pure.
+"""Replication logic, without I/O.
 
-`jobs.py` is `replication.cfg`, `records.py` what the tree knows of copies and runs, `volumes.py` which disks are
-copied, `schedule.py` when, and `moves.py` what becomes of jobs and copies when their guest moves or is deleted.
+`jobs.py` parses `replication.cfg`, `records.py` the records of replicas and runs. `volumes.py` selects the disks,
+`schedule.py` the time, and `moves.py` updates jobs and replicas when their guest moves or is deleted.
 """

@@ -10,7 +10,7 @@ from typing import Any
 from urllib.parse import quote, unquote
 
 from cluster.backup.calendar import read_event
-from cluster.errors import InvalidInput, NotFound
+from cluster.errors import NotFound, wrong_field
 from cluster.formats import sections
 from cluster.formats.sections import Section
 from cluster.message import Message
@@ -22,7 +22,6 @@ COMMENT_LENGTH_MAX = 4096
 _ID = re.compile(r"([1-9][0-9]{0,8})-([0-9]{1,9})")
 _RATE = re.compile(r"[0-9]{1,12}(\.[0-9]{1,12})?")
 _PLAIN = "".join(char for char in map(chr, range(32, 127)) if char not in "%:")
-_REFUSED = "Parameter verification failed."
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +79,7 @@ def read_jobs(data: bytes) -> tuple[Job, ...]:
 def read_id(text: str) -> tuple[int, int]:
     """→ the guest and the job's number. Raises InvalidInput."""
     if (found := _ID.fullmatch(text)) is None:
-        raise InvalidInput(_REFUSED, fields={"id": "must be a guest's id and a number, like 100-0"})
+        raise wrong_field("id", "must be a guest ID and a number, like 100-0")
     return int(found[1]), int(found[2])
 
 
@@ -104,7 +103,7 @@ def changed(job: Job, values: Mapping[str, str], delete: Iterable[str] = ()) -> 
     properties = dict(job.properties)
     for key, value in {**dict.fromkeys(delete, ""), **values}.items():
         if key not in OPTIONS:
-            raise InvalidInput(_REFUSED, fields={key: "cannot be changed"})
+            raise wrong_field(key, "cannot be changed")
         properties.pop(key, None)
         if key == "disable":
             properties |= {key: ""} if value and sections.is_true(value) else {}
@@ -116,21 +115,21 @@ def changed(job: Job, values: Mapping[str, str], delete: Iterable[str] = ()) -> 
 def _checked(key: str, value: str) -> str:
     if key == "comment":
         if len(value) > COMMENT_LENGTH_MAX:
-            raise InvalidInput(_REFUSED, fields={key: f"may have {COMMENT_LENGTH_MAX} characters at most"})
+            raise wrong_field(key, Message("must have at most {limit} characters", limit=COMMENT_LENGTH_MAX))
         return quote(value, safe=_PLAIN, errors="replace")
     if key == "schedule":
         read_event(value)
     elif key == "rate":
         if not _RATE.fullmatch(value) or float(value) < 1:
-            raise InvalidInput(_REFUSED, fields={key: "must be at least 1 MB/s"})
+            raise wrong_field(key, Message("must be at least 1 MB/s"))
         return value.removesuffix(".0")
     elif key == "remove_job" and value not in ("local", "full"):
-        raise InvalidInput(_REFUSED, fields={key: Message("must be local or full")})
+        raise wrong_field(key, Message("must be local or full"))
     return " ".join(value.split())
 
 
-def told(job: Job) -> dict[str, Any]:
-    """As programs know it."""
+def api_settings(job: Job) -> dict[str, Any]:
+    """The job's settings as the API reports them."""
     row: dict[str, Any] = {key: job.properties[key] for key in ("target", *OPTIONS) if job.properties.get(key)}
     row |= {"id": job.name, "type": TYPE, "guest": job.guest_id, "jobnum": job.number}
     row.pop("disable", None)

@@ -1,7 +1,6 @@
-"""What the tree knows beside the jobs: each complete copy, each job's last run, and disks left on a node that died.
+"""The records in the store: each complete replica, each job's last run, and the disks left on a failed node.
 
-A copy counts from the change that writes its record, and for as long as that is there. A record that cannot be read is
-as good as none.
+A replica is valid exactly while its record exists. An unreadable record counts as missing.
 """
 
 from __future__ import annotations
@@ -77,10 +76,6 @@ def copy_on(tree: Tree, node: str, guest_id: int) -> Copy | None:
     return _read(tree, copy_path(node, guest_id), Copy)
 
 
-def copied_guests(tree: Tree, node: str) -> list[int]:
-    return _numbers(tree, f"nodes/{node}/copies")
-
-
 def stale_on(tree: Tree, node: str) -> dict[int, Stale]:
     guests = _numbers(tree, f"nodes/{node}/stale-disks")
     return {each: _read(tree, stale_path(node, each), Stale) or Stale(()) for each in guests}
@@ -91,7 +86,7 @@ def outcome_of(tree: Tree, job: Job) -> Outcome:
 
 
 def writing(path: str, record: Copy | Outcome | Stale) -> list[AnyOperation]:
-    return [Mkdir(path.rpartition("/")[0], parents=True), Write(path, codec.to_json(record) + b"\n")]
+    return [Mkdir(path.rpartition("/")[0], parents=True), Write(path, codec.pack_json(record) + b"\n")]
 
 
 def unchanged(tree: Tree, path: str) -> AnyOperation:
@@ -105,6 +100,6 @@ def _numbers(tree: Tree, folder: str) -> list[int]:
 
 def _read(tree: Tree, path: str, type_: type[T]) -> T | None:
     try:
-        return msgspec.json.decode(data, type=type_) if (data := tree.read(path)) else None
+        return codec.unpack_json(data, type_) if (data := tree.read(path)) else None
     except (msgspec.MsgspecError, ValueError):
         return None

@@ -41,10 +41,15 @@ def copied_disks(config: GuestConfig, guest_id: int, shared: Collection[str]) ->
     """Raises Conflict where there is nothing to copy, or something that cannot be."""
     title = f"{config.kind.title} {guest_id}"
     if adoption.is_adopted(config):
-        raise Conflict(f"{title} is adopted and cannot be replicated. Convert it first.")
+        raise Conflict(Message("{guest} is adopted and cannot be replicated. Convert it first.", guest=title))
     wanted = [disk for disk in local_disks(config, shared) if disk.is_wanted]
     if not wanted:
-        raise Conflict(f"{title} has no disk to replicate. Disks on shared storage or with replicate=0 are skipped.")
+        raise Conflict(
+            Message(
+                "{guest} has no disk to replicate. Disks on shared storage or with replicate=0 are skipped.",
+                guest=title,
+            )
+        )
     for disk in wanted:
         if disk.volume.endswith(".subvol") or owner_of(disk.volume) != guest_id:
             raise Conflict(
@@ -66,18 +71,18 @@ def recover(config: GuestConfig, shared: Collection[str]) -> list[str]:
         named = volumes_of(GuestConfig(main={"unused0": value}))
         return any(is_image(each) and storage_of(each) not in shared and each not in copied for each in named)
 
-    copied, told = {disk.volume for disk in local_disks(config, shared)}, []
+    copied, losses = {disk.volume for disk in local_disks(config, shared)}, []
     if config.snapshots:
-        told.append(f"Snapshots are not copied. These are gone: {', '.join(sorted(config.snapshots))}.")
+        losses.append(f"Snapshots are not replicated. These are lost: {', '.join(sorted(config.snapshots))}.")
     config.snapshots.clear()
     config.main.pop("parent", None)
     if config.main.get("lock") == "suspended":  # its memory would not fit disks of an earlier time
-        told.append("The machine hibernated, and starts anew.")
+        losses.append("The hibernation state is discarded, so the VM boots normally.")
         for key in ("lock", "vmstate", "runningmachine", "runningcpu"):
             config.main.pop(key, None)
     for values in (config.main, config.pending):
         for key in [key for key in values if is_drive(key) or is_mount(key) or key.startswith("unused")]:
             if is_lost(values[key]):
-                told.append(f"{key} is not copied, and is taken out of the guest: {values.pop(key)}")
+                losses.append(f"{key} is not replicated and was removed from the guest: {values.pop(key)}")
     rename_volumes(config, {volume: alone(volume) for volume in copied})
-    return told
+    return losses

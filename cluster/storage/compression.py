@@ -10,6 +10,7 @@ from collections.abc import Generator, Iterable
 from typing import IO
 
 from cluster.errors import InvalidInput, Unavailable
+from cluster.message import Message
 from cluster.storage.confinement import confined
 
 UNPACKED_BYTES_MAX = 4 << 40
@@ -30,7 +31,7 @@ COMPRESSIONS = tuple(_PROGRAMS)
 def program(name: str) -> str:
     """The full path of a program. Raises Unavailable."""
     if (path := shutil.which(name)) is None:
-        raise Unavailable(f"{name} is missing on this node: install the package {_PACKAGES.get(name, name)}.")
+        raise Unavailable(f"{name} is not installed on this node. Install the package {_PACKAGES.get(name, name)}.")
     return path
 
 
@@ -64,7 +65,7 @@ def write_sparse(name: str, chunks: Iterable[bytes], target: IO[bytes]) -> None:
         space = os.fstatvfs(target.fileno())
         reserve = min(RESERVE_BYTES, space.f_blocks * space.f_frsize // 20)
         if space.f_blocks and space.f_bavail * space.f_frsize < reserve + len(chunk):
-            raise Unavailable(f"The storage has too little free space for {name}.")
+            raise Unavailable(Message("The storage has too little free space for {name}.", name=name))
         for offset in range(0, len(chunk), HOLE_BYTES):
             block = chunk[offset : offset + HOLE_BYTES]
             if block == _HOLE:

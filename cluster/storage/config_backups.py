@@ -1,7 +1,6 @@
-"""Copies of the cluster's store in a folder of backups: written for root alone, and removed by retention.
+"""Writes a backup of the cluster configuration that only root can read, and prunes older ones.
 
-It is run as a process of its own, as everything that touches a storage: folder, node, time and retention are its
-arguments, the copy is its input, and it answers with one line of JSON.
+Runs as a worker process. Arguments: directory, node, time and retention. Input: the backup. Output: one line of JSON.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ _TIME = "%Y_%m_%d-%H_%M_%S"
 
 
 def put(folder: Path, node: str, now_s: int, data: bytes, retention: Retention) -> dict[str, Any]:
-    """→ {file, removed, private}. Raises OSError; older copies are as they were then."""
+    """Raises OSError, and then leaves the older backups untouched."""
     folder.mkdir(exist_ok=True)
     target = folder / f"quire-store-{node}-{time.strftime(_TIME, time.localtime(now_s))}.db.gz"
     partial = folder / f"quire-store-{node}.dat"
@@ -40,7 +39,7 @@ def put(folder: Path, node: str, now_s: int, data: bytes, retention: Retention) 
     named = re.compile(rf"quire-store-{re.escape(node)}-(\d{{4}}_\d\d_\d\d-\d\d_\d\d_\d\d)\.db\.gz")
     there = set(os.listdir(folder))
     own = [
-        Dated(name, node, _moment_s(found[1]), f"{name}.protected" in there)
+        Dated(name, node, _time_s(found[1]), f"{name}.protected" in there)
         for name in there
         if (found := named.fullmatch(name))
     ]
@@ -51,14 +50,14 @@ def put(folder: Path, node: str, now_s: int, data: bytes, retention: Retention) 
     return {"file": str(target), "removed": removed, "private": True}
 
 
-def _moment_s(written: str) -> int:
+def _time_s(written: str) -> int:
     year, month, day, hour, minute, second = map(int, re.split("[_-]", written))
     return int(time.mktime((year, month, day, hour, minute, second, 0, 0, -1)))
 
 
 if __name__ == "__main__":
     try:
-        told = put(Path(sys.argv[1]), sys.argv[2], int(sys.argv[3]), sys.stdin.buffer.read(), json.loads(sys.argv[4]))
+        result = put(Path(sys.argv[1]), sys.argv[2], int(sys.argv[3]), sys.stdin.buffer.read(), json.loads(sys.argv[4]))
     except OSError as error:
-        told = {"error": f"{error.filename or sys.argv[1]}: {error.strerror}."}
-    print(json.dumps(told))
+        result = {"error": f"{error.filename or sys.argv[1]}: {error.strerror}."}
+    print(json.dumps(result))

@@ -19,17 +19,18 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
-from cluster.errors import Conflict, InvalidInput, NotFound, Unavailable
+from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.formats.text import read_text
-from cluster.storage import detection, durable, images, library, names, small_qcow2, untrusted
+from cluster.message import Message
+from cluster.storage import detection, durable, images, library, names, os_errors, small_qcow2, untrusted
 from cluster.storage.definition import Storage
 from cluster.storage.file_systems import run
 from cluster.storage.headers import HEAD_BYTES, read_head
 from cluster.storage.names import Place
-from cluster.storage.volumes import Volume
+from cluster.storage.volumes import Volume, check_extension, not_a_backup
 
 IMAGE_MODE, BASE_MODE = 0o640, 0o440
-NO_SNAPSHOTS = "This disk cannot have snapshots: its format is not qcow2."
+NO_SNAPSHOTS = Message("This disk cannot have snapshots: its format is not qcow2.")
 NOTES_BYTES_MAX = 64 << 10
 SNIPPET_BYTES_MAX = 1 << 20
 DUMP_BYTES_MAX = 16 << 20
@@ -68,7 +69,7 @@ class DirectoryVolumes:
 
     def measure(self, path: str, format: str) -> tuple[int, int]:
         if not os.path.isfile(path):
-            raise NotFound(f"{path} is no file.")
+            raise NotFound(f"{path} is not a file.")
         untrusted.check_standalone(Path(path), format)
         found = _image("", Path(path), os.stat(path), format, None)
         return found.size, found.used
@@ -154,7 +155,7 @@ class DirectoryVolumes:
 
     def snapshot(self, name: str, act: str, snapshot: str) -> None:
         if names.place_of(name).format != "qcow2":
-            raise InvalidInput(NO_SNAPSHOTS, fields={"disk": "move it to the format qcow2"})
+            raise InvalidInput(NO_SNAPSHOTS, fields={"disk": "convert it to qcow2 by moving it"})
         images.snapshot(self._there(name), act, snapshot)
 
     def snapshot_names(self, name: str) -> Sequence[str]:
@@ -185,7 +186,7 @@ class DirectoryVolumes:
 
     def read(self, name: str) -> str:
         if names.place_of(name).content != "snippets":
-            raise InvalidInput("Only snippets are read.", fields={"volume": "must be like snippets/user.yaml"})
+            raise InvalidInput("Only snippets can be read.", fields={"volume": "must be like snippets/user.yaml"})
         with self._there(name).open("rb") as file:
             data = file.read(SNIPPET_BYTES_MAX + 1)
         if len(data) > SNIPPET_BYTES_MAX:
@@ -222,8 +223,7 @@ class DirectoryVolumes:
         """The name for a new image; the guest's directory exists afterwards."""
         folder = Path(names.folder_of(self._storage, "images"), str(guest))
         file = file or names.free_name(guest, format, (entry.name for entry in _entries(folder)))
-        if names.format_of_image(file) != format:
-            raise InvalidInput("The name and the format differ.", fields={"filename": f"must end in .{format}"})
+        check_extension(file, format)
         durable.make_directory(folder)
         return f"{guest}/{file}"
 
@@ -286,7 +286,7 @@ class DirectoryVolumes:
 
     def describe(self, name: str, notes: str | None, protected: bool | None) -> None:
         if names.place_of(name).content != "backup":
-            raise InvalidInput("Only backups have notes and are protected.", fields={"volume": "must be a backup"})
+            raise not_a_backup()
         path = self._path(name)
         if not path.exists():
             raise self._missing(name)
@@ -355,7 +355,7 @@ def _entries(folder: str | Path) -> list[Path]:
     except OSError as error:
         if error.errno in (errno.ENOENT, errno.ENOTDIR):
             return []
-        raise Unavailable(f"{folder}: {error.strerror}.") from None
+        raise os_errors.unavailable(error, folder) from None
 
 
 def _image(name: str, path: Path, status: os.stat_result, format: str, guest: int | None) -> Volume:

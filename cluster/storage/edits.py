@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.formats import sections
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.storage.definition import CONTENT, KINDS, LOCAL, LOCAL_PATH, MOUNTS, REPOSITORY
 
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9_.-]*[A-Za-z0-9]")
@@ -23,7 +24,7 @@ REQUIRED = {"dir": ("path",), "nfs": ("export", "path", "server")}
 _NODE = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"
 _HOST = re.compile(rf"{_NODE}(?:\.{_NODE})*")
 _PATH = re.compile(r"(?:/[A-Za-z0-9_.@-]+)+")
-_EXPORT = re.compile(r"/[^\s;()]*")
+_EXPORT = r"/[^\s;()]*"
 _KEEP = r"keep-(?:all=[01]|(?:last|hourly|daily|weekly|monthly|yearly)=[0-9]{1,9})"
 _RATE = r"[0-9]{1,12}(?:\.[0-9]{1,3})?"
 
@@ -68,11 +69,14 @@ class Setting:
 
 
 _TRUTH = _fits("[01]")
+_FLAG = Setting("0 or 1", _TRUTH)
+_PATH_SETTING = Setting(Message("an absolute path of letters, digits and . _ @ -"), _is_path, fixed=True)
+_REMOTE = _fits(r"sftp:(\w[\w.-]*@)?\w[\w.-]*:[\w./-]+|s3:(https?://)?\w[\w.:/-]+")
 _COMMON = {
-    "content": Setting("kinds of content with commas, or none", _are_content),
-    "nodes": Setting("nodes' names with commas", _fits(rf"{_NODE}(?:,{_NODE})*")),
-    "disable": Setting("0 or 1", _TRUTH),
-    "format": Setting("a format of images", _fits("raw|qcow2|vmdk|subvol")),
+    "content": Setting("a comma-separated list of content types, or none", _are_content),
+    "nodes": Setting("a comma-separated list of node names", _fits(rf"{_NODE}(?:,{_NODE})*")),
+    "disable": _FLAG,
+    "format": Setting("an image format", _fits("raw|qcow2|vmdk|subvol")),
     "preallocation": Setting("off, metadata, falloc or full", _fits("off|metadata|falloc|full")),
     "prune-backups": Setting("like keep-last=3,keep-daily=7", _fits(f"{_KEEP}(?:,{_KEEP})*")),
     "max-protected-backups": Setting("a whole number, or -1", _fits("-1|[0-9]{1,9}")),
@@ -81,47 +85,50 @@ _COMMON = {
         "limits in KiB/s, like migration=1000",
         _fits(rf"{_RATE}|(?:(?:clone|default|migration|move|restore)={_RATE},?)+"),
     ),
-    "content-dirs": Setting("folders below the storage's, like iso=isos", _are_folders),
-    "create-base-path": Setting("0 or 1", _TRUTH),
-    "create-subdirs": Setting("0 or 1", _TRUTH),
-    "mkdir": Setting("0 or 1", _TRUTH),
+    "content-dirs": Setting("a list of subdirectories, like iso=isos", _are_folders),
+    "create-base-path": _FLAG,
+    "create-subdirs": _FLAG,
+    "mkdir": _FLAG,
     "snapshot-as-volume-chain": Setting("0 or 1", _TRUTH, fixed=True),
 }
 SETTINGS: dict[str, dict[str, Setting]] = {
     "dir": {
         **_COMMON,
-        "path": Setting("an absolute path of letters, digits and . _ @ -", _is_path, fixed=True),
-        "shared": Setting("0 or 1", _TRUTH),
+        "path": _PATH_SETTING,
+        "shared": _FLAG,
         REPOSITORY: Setting(
-            "an absolute path, sftp:user@host:/path or s3:host/bucket",
-            lambda text: _is_path(text) or _fits(r"sftp:(\w[\w.-]*@)?\w[\w.-]*:[\w./-]+|s3:(https?://)?\w[\w.:/-]+")(text),
+            Message("an absolute path, sftp:user@host:/path or s3:host/bucket"),
+            lambda text: _is_path(text) or _REMOTE(text),
             fixed=True,
         ),
-        "username": Setting("the id of a key for S3", _fits(r"[\w+=.@-]{1,128}")),
+        "username": Setting(Message("an S3 access key ID"), _fits(r"[\w+=.@-]{1,128}")),
         "is_mountpoint": Setting(
             "yes, no or an absolute path", lambda text: text in ("yes", "no", "0", "1") or _is_path(text)
         ),
     },
     "nfs": {
         **_COMMON,
-        "path": Setting("an absolute path of letters, digits and . _ @ -", _is_path, fixed=True),
-        "server": Setting("an IP address or a host name", _is_server, fixed=True),
-        "export": Setting("the absolute path that the server exports", lambda text: bool(_EXPORT.fullmatch(text)),
+        "path": _PATH_SETTING,
+        "server": Setting(Message("an IP address or a host name"), _is_server, fixed=True),
+        "export": Setting(Message("the absolute path that the server exports"), _fits(_EXPORT),
                           fixed=True),
-        "options": Setting("options of mount, without blanks", _fits(r"[^\s#]+")),
+        "options": Setting(Message("mount options without spaces"), _fits(r"[^\s#]+")),
     },
-}  # fmt: skip
+}
 
 
 def added(data: bytes, kind: str, name: str, given: Mapping[str, str]) -> bytes:
     """Raises InvalidInput, Conflict."""
     if not NAME.fullmatch(name) or len(name) > NAME_LENGTH_MAX:
-        raise InvalidInput("That is no name for a storage.", fields={"storage": "must be a storage's name"})
+        raise InvalidInput(
+            Message("The storage name is invalid."),
+            fields={"storage": Message("must start with a letter and contain only letters, digits and . _ -")},
+        )
     if name == LOCAL or any(each.name == name for each in sections.parse(data).sections):
         raise Conflict(f"storage ID '{name}' already defined")
     if kind not in KINDS:
         known = ", ".join(KINDS)
-        raise InvalidInput(f"Quire uses storages of the types {known}.", fields={"type": f"must be one of {known}"})
+        raise InvalidInput(f"The supported storage types are {known}.", fields={"type": f"must be one of {known}"})
     settings = dict(given)
     if kind == "nfs":
         settings.setdefault("path", f"{MOUNTS}/{name}")
@@ -134,14 +141,16 @@ def changed(data: bytes, name: str, given: Mapping[str, str], delete: Iterable[s
     delete = tuple(delete)
     section = _found(data, name)
     if section.kind not in KINDS:
-        raise Conflict(f"storage '{name}' is of the type {section.kind}, which Quire keeps as it is written")
+        raise Conflict(
+            Message("Storage {name} cannot be edited: type {kind} is not supported.", name=name, kind=section.kind)
+        )
     known = SETTINGS[section.kind]
-    wrong = {key: "is no setting of such a storage" for key in delete if key not in known}
+    wrong = {key: "is not a setting of this storage type" for key in delete if key not in known}
     wrong |= {key: "cannot be changed" for key in (*given, *delete) if key in known and known[key].fixed
               and given.get(key) != section.properties.get(key)}  # fmt: skip
-    wrong |= {key: "is set and deleted at once" for key in given if key in delete}
+    wrong |= {key: "cannot be both set and deleted" for key in given if key in delete}
     if name == LOCAL and "nodes" in given:
-        wrong["nodes"] = "must be left out: local is on every node"
+        wrong["nodes"] = Message("cannot be set, because local exists on every node")
     _check(section.kind, given, (), wrong)
     kept = {key: value for key, value in section.properties.items() if key not in delete} | dict(given)
     return sections.replaced(data, section.kind, name, Section(section.kind, name, kept), REQUIRED)
@@ -150,7 +159,7 @@ def changed(data: bytes, name: str, given: Mapping[str, str], delete: Iterable[s
 def removed(data: bytes, name: str) -> bytes:
     """Raises NotFound, Conflict for `local`."""
     if name == LOCAL:
-        raise Conflict(f"storage '{LOCAL}' is always there; disable it instead")
+        raise Conflict(Message("The storage local cannot be removed. Disable it instead."))
     section = _found(data, name)
     return sections.replaced(data, section.kind, name, None)
 
@@ -167,15 +176,15 @@ def _found(data: bytes, name: str) -> Section:
 def _check(
     kind: str, given: Mapping[str, str], required: Iterable[str], wrong: Mapping[str, str] | None = None
 ) -> None:
-    problems = {key: "is required" for key in required if not given.get(key)}
+    problems: dict[str, str] = {key: Message("is required") for key in required if not given.get(key)}
     for key, value in given.items():
         setting = SETTINGS[kind].get(key)
         if setting is None:
-            problems[key] = "is no setting of such a storage"
+            problems[key] = "is not a setting of this storage type"
         elif key not in problems and (len(value) > VALUE_LENGTH_MAX or not setting.check(value)):
-            problems[key] = f"must be {setting.hint}"
+            problems[key] = Message("must be {hint}", hint=setting.hint)
     if given.get("format", "raw") not in KINDS[kind].formats:
         problems["format"] = f"must be one of {', '.join(KINDS[kind].formats)}"
     problems |= wrong or {}
     if problems:
-        raise InvalidInput("The storage's settings are not right.", fields=problems)
+        raise InvalidInput(Message("The storage settings are invalid."), fields=problems)

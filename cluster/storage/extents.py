@@ -79,7 +79,7 @@ def _next_data(image: int, offset: int) -> int:
 def _exactly(stream: BinaryIO, count: int) -> bytes:
     data = stream.read(min(count, PIECE_BYTES))
     if len(data) != count:
-        raise EOFError("The image did not arrive whole")
+        raise EOFError("The image was not received completely")
     return data
 
 

@@ -78,9 +78,9 @@ def run(*command: str, good: tuple[int, ...] = (0,), stdin: Any = subprocess.DEV
     try:
         ran = subprocess.run(command, stdin=stdin, capture_output=True, text=True, errors="replace", check=False)
     except FileNotFoundError:
-        raise TaskFailed(f"{command[0]} is missing on this node: install it.") from None
+        raise TaskFailed(f"{command[0]} is not installed on this node.") from None
     if ran.returncode not in good:
-        raise TaskFailed(" ".join((ran.stderr or ran.stdout).strip().splitlines()[:3]) or f"{command[0]} has failed.")
+        raise TaskFailed(" ".join((ran.stderr or ran.stdout).strip().splitlines()[:3]) or f"{command[0]} failed.")
     return ran.stdout
 
 

@@ -81,9 +81,9 @@ def qemu_img(*words: str, timeout_s: float = CREATE_S) -> str:
             timeout=timeout_s, check=False,
         )  # fmt: skip
     except FileNotFoundError:
-        raise Unavailable("qemu-img is missing on this node: install the package qemu-utils.") from None
+        raise Unavailable("qemu-img is not installed on this node. Install the package qemu-utils.") from None
     except subprocess.TimeoutExpired:
-        raise Unavailable(f"qemu-img {words[0]} was not done within {timeout_s:g} s.") from None
+        raise Unavailable(f"qemu-img {words[0]} timed out after {timeout_s:g} s.") from None
     if ran.returncode:
-        raise Unavailable(f"The image cannot be worked on: {ran.stderr.strip().removeprefix('qemu-img: ')}")
+        raise Unavailable(f"qemu-img failed: {ran.stderr.strip().removeprefix('qemu-img: ')}")
     return ran.stdout

@@ -13,7 +13,7 @@ from pathlib import Path
 from cluster.errors import Unavailable
 from cluster.formats.sections import Section
 from cluster.message import Message
-from cluster.storage import fstab
+from cluster.storage import fstab, os_errors
 from cluster.storage.definition import Storage
 from cluster.storage.names import folder_of
 from cluster.storage.subprocesses import Ran, Subprocesses
@@ -93,7 +93,7 @@ class Measured:
         ran = await self._run("stat", "-f", "-c", "%S %b %f %a", "--", f"{path}/.")
         self._demand_mounted()  # else it was the folder below that was looked at
         if ran.status:
-            raise Unavailable(f"{path}: {ran.trouble.rpartition(': ')[2] or 'it cannot be looked at'}.")
+            raise Unavailable(os_errors.describe(path, ran.trouble.rpartition(": ")[2] or "Cannot be accessed"))
         if not self._is_ready and self._may_make("create-subdirs"):
             await self._make(*(folder_of(self.storage, content) for content in self.storage.content))
         self._is_ready = True

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from cluster.errors import Conflict, InvalidInput
+from cluster.message import Message
 from cluster.storage.definition import Storage
 
 FOLDERS = {
@@ -22,7 +23,6 @@ FOLDERS = {
     "snippets": "snippets",
     "vztmpl": "template/cache",
 }
-IMAGE_FORMATS = ("raw", "qcow2", "vmdk", "subvol")
 BACKUP_TIME = "%Y_%m_%d-%H_%M_%S"  # in a backup's name, by the node's own clock
 DISKS_MAX = 1024  # of one guest on one storage
 FILE_NAME_BYTES_MAX = 255
@@ -42,9 +42,9 @@ _FILES = {
 }
 _BACKUP = re.compile(r"vzdump-(lxc|openvz|qemu)-([1-9][0-9]{0,8})-(\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d)\..+")
 _ENDINGS = {
-    "iso": ".iso or .img",
-    "vztmpl": ".tar, .tar.gz, .tar.xz, .tar.zst or .tar.bz2",
-    "import": ".qcow2, .raw, .img, .vmdk, .vdi, .vhd or .vhdx, optionally followed by .xz, .gz, .zst or .bz2",
+    "iso": Message(".iso or .img"),
+    "vztmpl": Message(".tar, .tar.gz, .tar.xz, .tar.zst or .tar.bz2"),
+    "import": Message(".qcow2, .raw, .img, .vmdk, .vdi, .vhd or .vhdx, optionally followed by .xz, .gz, .zst or .bz2"),
 }
 
 
@@ -74,7 +74,7 @@ def place_of(name: str) -> Place:
         if len(rest) in (1, 3) and all(map(_GUEST.fullmatch, parts[::2])) and all(map(_IMAGE.fullmatch, parts[1::2])):
             base = "/".join(parts[:2]) if len(rest) == 3 else ""
             return Place("images", "/".join(parts[-2:]), parts[-1].rpartition(".")[2], int(parts[-2]), base)
-    raise InvalidInput("That is no name of a volume.", fields={"volume": "must be like 100/vm-100-disk-0.qcow2"})
+    raise InvalidInput("The volume name is invalid.", fields={"volume": "must be like 100/vm-100-disk-0.qcow2"})
 
 
 def name_of_file(content: str, file: str) -> tuple[str, str] | None:
@@ -113,7 +113,7 @@ def free_name(guest: int, format: str, taken: Iterable[str]) -> str:
     used = {int(found[1]) for file in taken if (found := numbered.fullmatch(file))}
     number = next((each for each in range(DISKS_MAX) if each not in used), None)
     if number is None:
-        raise Conflict(f"There is no free name: guest {guest} has {DISKS_MAX} images on this storage.")
+        raise Conflict(f"Guest {guest} already has the maximum of {DISKS_MAX} images on this storage.")
     return f"{'subvol' if format == 'subvol' else 'vm'}-{guest}-disk-{number}.{format}"
 
 
@@ -122,8 +122,8 @@ def file_name(content: str, given: str) -> str:
     plain = safe_name(base_name(given))
     plain = without_compression(plain) if content == "iso" else plain
     if name_of_file(content, plain) is None or plain.startswith("."):
-        wanted = f"must end in {_ENDINGS.get(content, _ENDINGS['import'])}"
-        raise InvalidInput("That file does not belong there.", fields={"filename": wanted})
+        wanted = Message("must end in {extensions}", extensions=_ENDINGS.get(content, _ENDINGS["import"]))
+        raise InvalidInput(Message("The file extension does not match the content type."), fields={"filename": wanted})
     if len(plain.encode()) > FILE_NAME_BYTES_MAX:
         raise InvalidInput("The file name is too long.", fields={"filename": f"at most {FILE_NAME_BYTES_MAX} bytes"})
     return plain

@@ -15,12 +15,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from cluster.errors import Conflict, InvalidInput, NotFound, Unavailable
+from cluster.errors import Conflict, NotFound, Unavailable
 from cluster.message import Message
 from cluster.storage import names
 from cluster.storage.definition import REPOSITORY, Storage
 from cluster.storage.directory import DirectoryVolumes
-from cluster.storage.volumes import Volume
+from cluster.storage.volumes import Volume, not_a_backup
 
 TAG = "quire"
 TRIES, AGAIN_S = 120, 5.0  # while another node has the repository to itself
@@ -53,7 +53,11 @@ class Restic:
         if "unable to open config file" in reason and ("no such file" in reason or "does not exist" in reason):
             raise NotFound(f"{self._storage.name} has no repository yet.")
         raise Unavailable(
-            Message("restic failed on {name}: {value}", name=self._storage.name, value=reason.removeprefix("Fatal: "))
+            Message(
+                "restic failed on {storage}: {reason}",
+                storage=self._storage.name,
+                reason=reason.removeprefix("Fatal: "),
+            )
         )
 
     def snapshots(self) -> dict[str, dict[str, Any]]:
@@ -78,7 +82,7 @@ class Restic:
                 check=False,
             )  # fmt: skip
         except FileNotFoundError:
-            raise Unavailable("restic is missing on this node: install the package restic.") from None
+            raise Unavailable(Message("restic is not installed on this node. Install the package restic.")) from None
 
 
 class ResticVolumes(DirectoryVolumes):
@@ -109,7 +113,7 @@ class ResticVolumes(DirectoryVolumes):
 
     def describe(self, name: str, notes: str | None, protected: bool | None) -> None:
         if names.place_of(name).content != "backup":
-            raise InvalidInput("Only backups have notes and are protected.", fields={"volume": "must be a backup"})
+            raise not_a_backup()
         found = self._restic.snapshot(name)
         said = found.get("notes", "") if notes is None else base64.b64encode(notes.encode()).decode()
         guarded = ["protected"] if protected or (protected is None and "protected" in found) else []

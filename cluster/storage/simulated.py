@@ -9,10 +9,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from cluster.errors import Conflict, InvalidInput, NotFound
+from cluster.errors import Conflict, NotFound
 from cluster.storage import names
 from cluster.storage.definition import Storage
-from cluster.storage.volumes import Volume
+from cluster.storage.volumes import Volume, check_extension, not_a_backup
 
 MADE_S = 1_700_000_000
 
@@ -35,12 +35,11 @@ class SimulatedVolumes:
         return self.kept[name], f"{names.folder_of(self.storage, place.content)}/{place.file}"
 
     def measure(self, path: str, format: str) -> tuple[int, int]:
-        raise NotFound(f"{path} is no file.")
+        raise NotFound(f"{path} is not a file.")
 
     def allocate(self, guest: int, size: int, format: str, name: str = "") -> str:
         file = name or names.free_name(guest, format, (one.rpartition("/")[2] for one in self.kept))
-        if names.format_of_image(file) != format:
-            raise InvalidInput("The name and the format differ.", fields={"filename": f"must end in .{format}"})
+        check_extension(file, format)
         made = f"{guest}/{file}"
         if made in self.kept:
             raise Conflict(f"volume '{self.storage.name}:{made}' already exists")
@@ -140,7 +139,7 @@ class SimulatedVolumes:
     def describe(self, name: str, notes: str | None, protected: bool | None) -> None:
         known = self.look(name)[0]
         if known.content != "backup":
-            raise InvalidInput("Only backups have notes and are protected.", fields={"volume": "must be a backup"})
+            raise not_a_backup()
         self.kept[name] = dataclasses.replace(
             known,
             notes=known.notes if notes is None else notes,

@@ -86,7 +86,7 @@ class Subprocesses:
         except TimeoutError:
             raise Unavailable(SILENT) from None
         except OSError as error:
-            raise Unavailable(f"{command[0]} cannot be run: {error.strerror}.") from None
+            raise Unavailable(f"Cannot run {command[0]}: {error.strerror}.") from None
         finally:
             if process is not None and process.returncode is None and process not in self._idle:
                 self._leave(process)

@@ -10,6 +10,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, Protocol
 
+from cluster.errors import InvalidInput
+from cluster.storage.names import format_of_image
+
 
 @dataclass(frozen=True, slots=True)
 class Volume:
@@ -128,6 +131,15 @@ class Volumes(Protocol):
         file, and `replace` overwrites, unless the name had to be changed. `unpack` decompresses the file after its
         checksum is verified. `verbatim` keeps name and bytes, for a copy from another node.
         """
+
+
+def not_a_backup() -> InvalidInput:
+    return InvalidInput("Only backups can have notes or protection.", fields={"volume": "must be a backup"})
+
+
+def check_extension(file: str, format: str) -> None:
+    if format_of_image(file) != format:
+        raise InvalidInput("The file name does not match the format.", fields={"filename": f"must end in .{format}"})
 
 
 ACTS = (

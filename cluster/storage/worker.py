@@ -10,23 +10,24 @@ import json
 import sys
 
 from cluster.control.failures import to_wire
-from cluster.errors import QuireError, Unavailable
+from cluster.errors import QuireError
+from cluster.storage import os_errors
 from cluster.storage.definition import Storage
 from cluster.storage.restic import volumes_of
 from cluster.storage.volumes import act
 
 
 def answer(line: str) -> str:
-    asked = json.loads(line)
-    about = asked["storage"]
+    request = json.loads(line)
+    about = request["storage"]
     storage = Storage(**{**about, "content": tuple(about["content"]), "nodes": tuple(about["nodes"])})
     try:
-        told = {"answer": act(volumes_of(storage), asked["act"], asked["given"])}
+        response = {"answer": act(volumes_of(storage), request["act"], request["given"])}
     except QuireError as error:
-        told = {"error": to_wire(error)}
+        response = {"error": to_wire(error)}
     except OSError as error:
-        told = {"error": to_wire(Unavailable(f"{error.filename or storage.path}: {error.strerror}."))}
-    return json.dumps(told)
+        response = {"error": to_wire(os_errors.unavailable(error, storage.path))}
+    return json.dumps(response)
 
 
 if __name__ == "__main__":

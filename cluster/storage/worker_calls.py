@@ -16,18 +16,27 @@ from cluster.storage.definition import Storage
 from cluster.storage.subprocesses import Subprocesses
 
 ROOT = Path(__file__).resolve().parents[2]
-_COMMAND = (sys.executable, "-S", "-P", "-m", "cluster.storage.worker")
+
+
+def command(module: str) -> tuple[str, ...]:
+    """Without `site`, so that the worker starts quickly."""
+    return sys.executable, "-S", "-P", "-m", module
+
+
+def environment() -> dict[str, str]:
+    return {"PATH": os.environ.get("PATH", os.defpath), "PYTHONPATH": str(ROOT), "LC_ALL": "C.UTF-8"}
 
 
 async def ask(apart: Subprocesses, storage: Storage, name: str, given: Mapping[str, Any], timeout_s: float) -> Any:
     """Raises what the act does, and Unavailable where the storage does not answer in time."""
-    asked = json.dumps({"storage": asdict(storage), "act": name, "given": given}).encode()
-    environment = {"PATH": os.environ.get("PATH", os.defpath), "PYTHONPATH": str(ROOT), "LC_ALL": "C.UTF-8"}
-    ran = await apart.ask(*_COMMAND, timeout_s=timeout_s, line=asked, environment=environment)
+    request = json.dumps({"storage": asdict(storage), "act": name, "given": given}).encode()
+    ran = await apart.ask(
+        *command("cluster.storage.worker"), timeout_s=timeout_s, line=request, environment=environment()
+    )
     try:
-        told = json.loads(ran.output)
+        response = json.loads(ran.output)
     except ValueError:
-        raise Unavailable(f"Looking at the storage failed: {ran.trouble.rpartition(chr(10))[2]}") from None
-    if "error" in told:
-        raise from_wire(told["error"])
-    return told["answer"]
+        raise Unavailable(f"The storage worker failed: {ran.trouble.rpartition(chr(10))[2]}") from None
+    if "error" in response:
+        raise from_wire(response["error"])
+    return response["answer"]

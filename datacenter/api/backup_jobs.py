@@ -207,8 +207,8 @@ def _values(asked: JobParameters) -> dict[str, str]:
 
 
 async def jobs(call: Call, _asked: Parameters) -> list[dict[str, Any]]:
-    told = await gateway.call(ask.BackupJobs(call.user))
-    return [_row(job, "vzdump", told["digest"]) for job in told["jobs"]]
+    response = await gateway.call(ask.BackupJobs(call.user))
+    return [_row(job, "vzdump", response["digest"]) for job in response["jobs"]]
 
 
 async def job(call: Call, asked: OneJob) -> dict[str, Any]:
@@ -243,8 +243,8 @@ async def not_backed_up(call: Call, _asked: Parameters) -> list[GuestWithoutBack
 
 
 async def drill(call: Call, _asked: Parameters) -> dict[str, Any]:
-    told = await gateway.call(ask.BackupJobs(call.user))
-    row = _row(told["drill"], "drill", told["digest"])
+    response = await gateway.call(ask.BackupJobs(call.user))
+    row = _row(response["drill"], "drill", response["digest"])
     return {key: value for key, value in row.items() if key not in ("digest", "guest-count", "last-runs")}
 
 

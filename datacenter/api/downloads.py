@@ -61,7 +61,7 @@ async def look(call: Call, asked: LookParameters) -> FileRow:
 
 async def download(call: Call, asked: DownloadParameters) -> str:
     if (asked.checksum is None) != (asked.checksum_algorithm is None):
-        raise InvalidInput(HEADLINE, fields={"checksum": "comes with its checksum-algorithm"})
+        raise InvalidInput(HEADLINE, fields={"checksum": "must be given together with checksum-algorithm"})
     begun = await gateway.call(
         Download(
             call.user, asked.storage, asked.url, asked.content, asked.filename, asked.checksum or "",

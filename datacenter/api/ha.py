@@ -8,6 +8,7 @@ from msgspec import Meta
 
 from cluster.control import availability_requests as ask
 from cluster.errors import NotFound
+from cluster.message import joined
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters
@@ -66,12 +67,12 @@ def endpoint(
     )
 
 
-def _rows(told: ask.ConfigFile) -> list[dict[str, Any]]:
+def _rows(response: ask.ConfigFile) -> list[dict[str, Any]]:
     """Without what says nothing."""
     return [
         {key: value for key, value in row.items() if value not in ("", []) and (key, value) != ("disable", 0)}
-        | {"digest": told["digest"]}
-        for row in told["rows"]
+        | {"digest": response["digest"]}
+        for row in response["rows"]
     ]
 
 
@@ -123,7 +124,7 @@ async def retry(call: Call, asked: Any) -> None:
 
 async def _rule_rows(call: Call) -> list[dict[str, Any]]:
     rows = _rows(await gateway.call(ask.Rules(call.user)))
-    return [row | {"errors": {"resources": " ".join(row["errors"])}} if "errors" in row else row for row in rows]
+    return [row | {"errors": {"resources": joined(row["errors"])}} if "errors" in row else row for row in rows]
 
 
 async def rules(call: Call, asked: Any) -> list[dict[str, Any]]:

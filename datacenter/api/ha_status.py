@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 from cluster.control import availability_requests as ask
 from cluster.errors import wrong_field
+from cluster.message import Message
 from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api.call import Call
@@ -29,14 +30,14 @@ async def current(call: Call, _asked: Any) -> list[dict[str, str | int]]:
 
 
 async def manager_status(call: Call, _asked: Any) -> dict[str, Any]:
-    told = await gateway.call(ask.Standing(user=call.user))
-    status = {"node_status": {}, "service_status": {}, "timestamp": 0, **told["status"]}
-    return {"manager_status": status, "lrm_status": told["agents"], "quorum": told["quorum"]}
+    response = await gateway.call(ask.Standing(user=call.user))
+    status = {"node_status": {}, "service_status": {}, "timestamp": 0, **response["status"]}
+    return {"manager_status": status, "lrm_status": response["agents"], "quorum": response["quorum"]}
 
 
 async def overview(call: Call, _asked: Any) -> dict[str, object]:
-    told = await gateway.call(ask.Standing(True, call.user))
-    return {key: value for key, value in told.items() if key != "agents"}
+    response = await gateway.call(ask.Standing(True, call.user))
+    return {key: value for key, value in response.items() if key != "agents"}
 
 
 async def disarm(call: Call, asked: Any) -> None:
@@ -57,7 +58,7 @@ async def end_maintenance(call: Call, asked: Any) -> None:
 
 async def confirm_off(call: Call, asked: Any) -> None:
     if asked.confirm != asked.name:
-        raise wrong_field("confirm", "Must be the node's name.")
+        raise wrong_field("confirm", Message("Must be the node's name."))
     await gateway.call(ask.Command("node-is-off", asked.name, user=call.user))
 
 

@@ -157,8 +157,8 @@ async def add(call: Call, asked: Any) -> MadeStorage:
 
 async def change(call: Call, asked: Any) -> MadeStorage:
     delete = listed(asked.delete or "")
-    told = await gateway.call(StorageChange(call.user, asked.storage, _settings(asked), delete, asked.digest))
-    return MadeStorage(storage=asked.storage, type=told["type"])
+    response = await gateway.call(StorageChange(call.user, asked.storage, _settings(asked), delete, asked.digest))
+    return MadeStorage(storage=asked.storage, type=response["type"])
 
 
 async def remove(call: Call, asked: RemovedStorage) -> None:

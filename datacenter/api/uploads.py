@@ -75,7 +75,7 @@ async def _taken(request: Any, call: Call, in_path: dict[str, str], elsewhere: b
         raise WrongBody(400, str(error)) from None
     asked = read(UploadParameters, {**form.fields, **in_path, "filename": form.name})
     if (asked.checksum is None) != (asked.checksum_algorithm is None):
-        raise InvalidInput(HEADLINE, fields={"checksum": "comes with its checksum-algorithm"})
+        raise InvalidInput(HEADLINE, fields={"checksum": "must be given together with checksum-algorithm"})
     taken = await gateway.call(
         UploadTake(
             call.user, asked.storage, arrived["file"], asked.content, form.name, form.start, form.size,

@@ -127,7 +127,7 @@ def name_of(asked: OneVolume) -> str:
     if not colon or "/" in storage:  # a file name may contain a colon
         return asked.volume
     if storage != asked.storage:
-        raise InvalidInput(HEADLINE, fields={"volume": f"is of another storage than {asked.storage}"})
+        raise InvalidInput(HEADLINE, fields={"volume": f"does not belong to storage {asked.storage}"})
     return name
 
 

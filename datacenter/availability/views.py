@@ -8,6 +8,7 @@ from django.http import HttpResponse
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
+from cluster.message import joined
 from datacenter.api import internal_call
 from datacenter.api.ha import PATH
 from datacenter.api.permission import AUDIT
@@ -23,7 +24,7 @@ HOW = {"recover": _("Failover"), "migrate": _("Migration"), "relocate": _("Reloc
 async def _decisions(request: Any) -> list[dict[str, Any]]:
     return [
         move | {"serial": each["serial"], "time": each["time_s"], "how": HOW[move["how"]]}
-        | {"why": f"{move['cause']} {move['reason']}".strip()}
+        | {"why": joined((move["cause"], move["reason"]))}
         for each in await internal_call.ask(request, "GET", f"{PATH}/decisions")
         for move in each["moves"]
     ]  # fmt: skip

@@ -14,6 +14,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster import codec
 from cluster.errors import QuireError
+from cluster.message import Message, joined
 from datacenter.api import internal_call
 from datacenter.api.internal_call import NODES_AT_ONCE
 from datacenter.backups import guests
@@ -63,7 +64,7 @@ async def _search(request: Any, vmid: int | None) -> tuple[list[dict[str, Any]],
                 told = codec.to_builtins(await internal_call.ask(request, "GET", CONTENT, asked))
             rows.extend(each | {"nodes": nodes, "storage": storage} for each in told)
         except QuireError as error:
-            notes.append(f"{storage}@{nodes[0]}: {error.message}")
+            notes.append(joined((f"{storage}@{nodes[0]}", error.message), ": "))
 
     await asyncio.gather(*(ask(storage, nodes) for (storage, _node), nodes in places.items()))
     return sorted(rows, key=lambda row: (-row["ctime"], row["volid"], row["nodes"])), sorted(notes)
@@ -120,7 +121,7 @@ async def rows(request: Any) -> list[dict[str, Any]]:
 
 async def notes(request: Any, _own: Own) -> list[str]:
     found, silent = await _found(request)
-    more = _("Older backups are hidden. Open a guest's Backup section to see all of its backups.")
+    more = Message("Older backups are hidden. Open a guest's Backup section to see all of its backups.")
     return [*silent, *([more] if len(found) > ROWS_MAX and "vmid" not in request.resolver_match.kwargs else [])]
 
 

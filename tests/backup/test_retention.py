@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from cluster.backup.retention import Dated, kept_by, marks, read_retention, write_retention
+from cluster.backup.retention import Dated, kept_by, marks, read_retention
 from cluster.errors import InvalidInput
 
 
@@ -40,7 +40,7 @@ def test_protected_and_renamed_backups_stay_and_do_not_count_nor_do_those_of_ano
 
 @pytest.mark.parametrize("text", ["", "keep-all=1", "keep-last=0,keep-daily=0", "keep-all=0"])
 def test_without_a_count_everything_is_kept(text: str) -> None:
-    assert write_retention(read_retention(text)) == "keep-all=1"
+    assert read_retention(text) == {}
     assert set(marks(of("2026-01-02T00:00", "2026-01-01T00:00"), read_retention(text), UTC).values()) == {"keep"}
 
 

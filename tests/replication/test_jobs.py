@@ -38,7 +38,7 @@ NOON_S = 1_700_049_600
 
 
 def test_jobs_are_read_by_guest_and_what_is_no_job_is_passed_over() -> None:
-    assert [jobs.told(job) for job in jobs.read_jobs(FILE)] == [
+    assert [jobs.api_settings(job) for job in jobs.read_jobs(FILE)] == [
         {"id": "100-0", "type": "local", "guest": 100, "jobnum": 0, "target": "beta", "schedule": "*/5"},
         {"id": "101-1", "type": "local", "guest": 101, "jobnum": 1, "target": "gamma", "comment": "db: café",
          "disable": 1, "rate": 2.5},

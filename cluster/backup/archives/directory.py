@@ -1,6 +1,6 @@
-"""The backups in a storage's folder `dump`. Each public method is an act of `worker.py`; `name` is a volume's.
+"""The backups in a storage's `dump` directory. `worker.py` calls the public methods; `name` is a volume name.
 
-A backup is written under a hidden name and renamed once all of it is on disk. What a failure leaves, `tidy` removes.
+A backup is written under a hidden name and renamed once it is on disk. `tidy` removes partial ones.
 """
 
 from __future__ import annotations
@@ -35,8 +35,6 @@ class DirectoryArchives:
         self._volumes = volumes_of(storage)
         self._folder = Path(names.folder_of(storage, "backup"))
 
-    # --- as volumes -------------------------------------------------------------------------------------------------
-
     def list(self, guest: int | None = None) -> Rows:
         return [asdict(each) for each in self._volumes.list("backup", guest)]
 
@@ -50,12 +48,10 @@ class DirectoryArchives:
         place = names.place_of(name)
         (self._folder / f"{place.file.removesuffix(place.format)}log").write_text("".join(f"{one}\n" for one in lines))
 
-    # --- writing ----------------------------------------------------------------------------------------------------
-
     def prepare(self, guest: int) -> str:
-        """→ the folder."""
+        """Returns the directory."""
         if not os.path.isdir(self._storage.path):
-            raise NotFound(f"{self._storage.path} is no folder.")
+            raise NotFound(f"{self._storage.path} is not a directory.")
         if not self._folder.exists():
             durable.make_directory(self._folder)
             self._folder.chmod(0o755)
@@ -67,7 +63,7 @@ class DirectoryArchives:
             _remove(left)
 
     def write_machine(self, name: str, texts: dict[str, str], disks: Rows, compress: str, limit_kib_s: int) -> Any:
-        """→ {size, written, whole: the keys of disks of which all was read}."""
+        """Returns `size`, `written`, and in `whole` the keys of the disks that were read in full."""
         folder, made = self._partial(name), {}
         folder.mkdir(mode=0o700)
         for part, file in SETTINGS.items():
@@ -93,7 +89,6 @@ class DirectoryArchives:
     def write_container(
         self, name: str, texts: dict[str, str], tree: dict[str, Any], compress: str, threads: int, limit_kib_s: int
     ) -> Any:
-        """→ {size, written}."""
         packer = {"": ["cat"], "gzip": ["gzip"], "lzo": ["lzop"], "zstd": ["zstd", "-q", f"-T{threads}"]}[compress]
         file = self._partial(name)
         tars.write(file, texts, tree, packer, limit_kib_s)
@@ -101,10 +96,8 @@ class DirectoryArchives:
         self._publish(name)
         return {"size": size, "written": size}
 
-    # --- reading ----------------------------------------------------------------------------------------------------
-
     def settings(self, name: str) -> dict[str, Any]:
-        """→ {type, config, firewall, sizes: of a machine's disks by key, size: of the backup}."""
+        """Returns `type`, `config`, `firewall`, the `sizes` of a VM's disks by key, and the backup's `size`."""
         return settings_of(self._there(name)) | {"size": self._volumes.look(name)[0].size}
 
     def restore_disk(self, name: str, key: str, target: str, format: str, limit_kib_s: int) -> None:
@@ -117,11 +110,11 @@ class DirectoryArchives:
             )
 
     def put_away(self, name: str) -> None:
-        """It was read, and is not needed again soon."""
+        """Drops any local copy of the backup."""
 
     def lend(self, name: str, guest: int, targets: dict[str, str]) -> bool:
-        """Empty qcow2 images read from links to the backup's files, which stay when it is removed. → whether the
-        storage allows that."""
+        """For a live restore: backs empty qcow2 images with hard links to the backup's files, which survive its
+        removal. Returns False if the storage has no hard links."""
         path, lent = self._there(name), self._lent(guest)
         self.end_loan(guest)
         try:
@@ -145,7 +138,7 @@ class DirectoryArchives:
         _remove(self._lent(guest))
 
     def files(self, name: str, path: str, cache: str) -> Rows:
-        """`cache` is a folder of the node. A machine's begin with the disk and the file system."""
+        """`cache` is a directory on the node. Paths in a VM's backup begin with the disk and the file system."""
         archive = self._there(name)
         if not archive.is_dir():
             return tars.listing(archive, _index(archive, cache), path)
@@ -162,7 +155,7 @@ class DirectoryArchives:
             return disk_files.listing(systems[system] + inside)
 
     def extract(self, name: str, path: str, cache: str, target: str) -> bool:
-        """→ whether it is a folder, which has become a tar."""
+        """Returns whether the path is a directory, which is extracted as a tar."""
         archive = self._there(name)
         with open(target, "wb") as file:
             if not archive.is_dir():
@@ -172,10 +165,8 @@ class DirectoryArchives:
             key, system, inside = _steps(archive, path)
             with disk_files.opened(layers.layers_of(archive, key)) as systems:
                 if system not in systems:
-                    raise NotFound(f"{path} is neither a file nor a folder.")
+                    raise NotFound(f"{path} is neither a file nor a directory.")
                 return disk_files.extract(systems[system], inside, file)
-
-    # --- where ------------------------------------------------------------------------------------------------------
 
     def _partial(self, name: str) -> Path:
         return self._folder / f".{names.place_of(name).file}.partial"
@@ -208,7 +199,7 @@ def settings_of(path: Path) -> dict[str, Any]:
 def _steps(archive: Path, path: str) -> tuple[str, str, str]:
     found = re.fullmatch(r"/([^/]+)/?([^/]*)(.*)", path, re.DOTALL)
     if found is None or found[1] not in layers.keys_in(archive):
-        raise NotFound(f"The backup has no {path}.")
+        raise NotFound(f"The backup does not contain {path}.")
     return found[1], found[2], found[3]
 
 

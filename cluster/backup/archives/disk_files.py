@@ -23,6 +23,7 @@ from cluster.backup.archives.layers import described
 from cluster.backup.archives.programs import output, running
 from cluster.errors import NotFound, TaskFailed
 from cluster.hypervisor.containers.namespaces import own_mounts
+from cluster.message import Message
 from cluster.storage import untrusted
 from cluster.storage.file_systems import run
 
@@ -37,7 +38,7 @@ _ENTRY = re.compile(r"(?m)^(DIR|[0-9]+|-+) +(?:([0-9]{14}) )?([^/\n]+)/?$")
 def opened(layers: list[Path]) -> Iterator[dict[str, str]]:
     """→ GRUB's names of its file systems, by ours: a partition's number, `disk`, or a logical volume's name."""
     if not shutil.which("grub-fstest"):
-        raise TaskFailed("grub-fstest is missing on this node: install the package grub-common.")
+        raise TaskFailed(Message("grub-fstest is not installed on this node. Install the package grub-common."))
     own_mounts()
     PLACE.mkdir(exist_ok=True)
     run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", str(PLACE))
@@ -101,7 +102,7 @@ def entry_of(device: str, path: str) -> dict[str, Any]:
     folder, _, name = path.rpartition("/")
     found = next((each for each in listing(device + folder) if each["name"] == name), None) if name else {"type": "d"}
     if found is None:
-        raise NotFound(f"The backup has no {path}.")
+        raise NotFound(f"The backup does not contain {path}.")
     return found
 
 
@@ -117,7 +118,7 @@ def extract(device: str, path: str, target: IO[bytes]) -> bool:
 
 def _add(tar: tarfile.TarFile, folder: str, name: str, depth: int) -> None:
     if depth > DEPTH_MAX:
-        raise TaskFailed(f"{name} lies too deep. Choose a folder further down.")
+        raise TaskFailed(f"{name} is nested too deeply. Choose a subdirectory.")
     for entry in listing(folder):
         path, member = f"{folder}/{entry['name']}", tarfile.TarInfo(f"{name}/{entry['name']}")
         member.mtime, member.size = entry.get("mtime", 0), entry.get("size", 0)

@@ -1,7 +1,7 @@
-"""A disk in a machine's backup: `scsi0.0.qcow2` has all of it, and each higher number what had changed since.
+"""A disk in a VM's backup: `scsi0.0.qcow2` is a full image, and each higher number holds the changes since.
 
-A backup has hard links to the layers that it shares with the one before. So its folder is whole by itself, and no file
-is ever written again. Other hosts can write to a backup storage, so layers are read as untrusted images.
+Layers shared with the previous backup are hard links, so each backup is self-contained and no file is rewritten. Other
+hosts can write to a backup storage, so layers are read as untrusted images.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ def _head(image: Path) -> Head | None:
 
 
 def described(layers: list[Path]) -> dict[str, Any]:
-    """For QEMU, which then follows no name that a file holds."""
+    """QEMU options for the chain, so that it follows no backing file name stored in an image."""
     below = described(layers[:-1]) if layers[1:] else None
     return {"driver": "qcow2", "file": {"driver": "file", "filename": str(layers[-1])}, "backing": below}
 
@@ -95,13 +95,13 @@ def restore(layers: list[Path], target: str, format: str, limit_kib_s: int, prog
 
 
 def lay_under(layers: list[Path], target: str) -> None:
-    """An empty qcow2 image reads them from now on."""
+    """Makes the layers the backing chain of an empty qcow2 image."""
     output("qemu-img", "rebase", "-u", "-f", "qcow2", "-F", "qcow2", "-b", str(layers[-1]), "--", target)
     flush(Path(target))
 
 
 def take_in(target: str) -> None:
-    """Such an image stands by itself again."""
+    """Copies the backing chain into such an image, which is then standalone."""
     head = _head(Path(target))
     if head is not None and head.parent:
         top = Path(head.parent)
@@ -124,7 +124,7 @@ def _convert(command: list[str], progress: Progress) -> None:
 
 
 def _cache_for(folder: Path) -> str:
-    """Past the host's cache where that is possible: what waits there for a slow target slows everybody's writes."""
+    """Bypasses the page cache if possible: dirty pages for a slow target would slow down all writes."""
     probe = folder / f".direct-{os.getpid()}"
     try:
         os.close(os.open(probe, os.O_WRONLY | os.O_CREAT | os.O_DIRECT, 0o600))
@@ -144,14 +144,14 @@ def _exported(socket: str, name: str, **more: str) -> str:
 
 
 def _changed(disk: Mapping[str, Any]) -> tuple[int, list[tuple[int, int]]]:
-    """→ the disk's size, and where it was written. qemu-img tells what a bitmap marks as `data: false`."""
+    """The disk's size and its dirty extents. qemu-img reports those as `data: false`."""
     marks = {"x-dirty-bitmap": f"qemu:dirty-bitmap:{disk['bitmap']}"}
     found = json.loads(output("qemu-img", "map", "--output=json", _exported(disk["socket"], disk["changes"], **marks)))
     return sum(each["length"] for each in found), [(one["start"], one["length"]) for one in found if not one["data"]]
 
 
 def _linked(folder: Path, base: str, key: str, size: int) -> list[Path]:
-    """The layers of the backup `base`, now also in `folder`; none where it is time to write all anew."""
+    """Links the layers of the backup `base` into `folder`. Returns none if a full backup is due."""
     try:
         layers = layers_of(folder.with_name(base), key)
         first, *later = (each.stat().st_size for each in layers)
@@ -169,7 +169,7 @@ def _linked(folder: Path, base: str, key: str, size: int) -> list[Path]:
 def _save_changes(
     source: str, target: Path, size: int, extents: list[tuple[int, int]], limit_kib_s: int, progress: Progress
 ) -> None:
-    """What is read through an image that copies on reading stays in it."""
+    """Reads the extents through a copy-on-read image, which stores them."""
     output("qemu-img", "create", "-q", "-f", "qcow2", "-u", "-F", "nbd", "-b", source, "--", str(target), str(size))
     total, done, began_s = sum(length for _, length in extents), 0, time.monotonic()
     for batch in _batches(extents, min(BATCH_BYTES, limit_kib_s << 10 or BATCH_BYTES)):

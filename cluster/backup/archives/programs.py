@@ -1,4 +1,4 @@
-"""Other programs at work on a backup, and the room that they leave on a file system."""
+"""Runs external programs for backups, and checks the free space that they leave."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ PACKAGES = {"qemu-img": "qemu-utils", "qemu-io": "qemu-utils", "qemu-storage-dae
 
 @contextlib.contextmanager
 def running(command: Sequence[str], *, is_needed_whole: bool = True, **streams: Any) -> Iterator[Any]:
-    """→ its process, which has ended afterwards. Raises TaskFailed with its last words."""
+    """Yields the process, which has exited afterwards. Raises TaskFailed with the end of its error output."""
     with tempfile.TemporaryFile() as trouble:
         try:
             process = subprocess.Popen(command, **{"stdin": subprocess.DEVNULL, "stderr": trouble, **streams})
         except FileNotFoundError:
             package = PACKAGES.get(command[0], command[0])
-            raise TaskFailed(f"{command[0]} is missing on this node: install the package {package}.") from None
+            raise TaskFailed(f"{command[0]} is not installed on this node. Install the package {package}.") from None
         with process:
             try:
                 yield process
@@ -36,7 +36,7 @@ def running(command: Sequence[str], *, is_needed_whole: bool = True, **streams: 
         if process.returncode and is_needed_whole:
             trouble.seek(max(trouble.seek(0, os.SEEK_END) - 2000, 0))
             lines = trouble.read().decode(errors="replace").strip().splitlines()
-            raise TaskFailed(" ".join(lines[-3:]) or f"{command[0]} has failed.")
+            raise TaskFailed(" ".join(lines[-3:]) or f"{command[0]} failed.")
 
 
 def output(*command: str, given: bytes = b"", **more: Any) -> bytes:
@@ -45,7 +45,7 @@ def output(*command: str, given: bytes = b"", **more: Any) -> bytes:
 
 
 def has_room(folder: str) -> bool:
-    """Guests may have their disks on the same file system, so it is never filled to the last."""
+    """Keeps a reserve, because guests may have disks on the same file system."""
     found = os.statvfs(folder)
     reserve = min(RESERVE_BYTES, found.f_blocks * found.f_frsize * RESERVE_SHARE)
     return found.f_bavail * found.f_frsize >= reserve

@@ -1,4 +1,4 @@
-"""`directory.py` for a storage with a `restic-repository`: a backup passes through the storage's folder, in and out."""
+"""Backups on a storage with a `restic-repository`. They pass through the storage's directory in both directions."""
 
 from __future__ import annotations
 

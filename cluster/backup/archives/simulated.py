@@ -1,4 +1,4 @@
-"""The acts of `directory.py` on a storage that is only remembered. Each guest has one file, with its name in it."""
+"""The operations of `directory.py` on a simulated storage. Each backup contains one file, with the guest's name."""
 
 from __future__ import annotations
 

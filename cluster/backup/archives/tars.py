@@ -1,4 +1,4 @@
-"""A container's backup: a tar that begins with its settings, as Proxmox VE writes it. Written, listed, picked from."""
+"""Writes, lists and extracts container backups: tars that begin with the config, in Proxmox VE's format."""
 
 from __future__ import annotations
 
@@ -25,12 +25,16 @@ SETTINGS = {"config": "./etc/vzdump/pct.conf", "firewall": "./etc/vzdump/pct.fw"
 SETTINGS_BYTES_MAX = 1 << 20
 PIECE_BYTES, FLUSH_BYTES = 1 << 20, 64 << 20
 UNPACKERS = {b"\x28\xb5\x2f\xfd": "zstd", b"\x1f\x8b": "gzip", b"\x89LZO": "lzop", b"BZh": "bzip2"}
+DOES_NOT_FIT = Message("The backup does not fit: give the container a larger disk.")
 _TREES = (sys.executable, "-S", "-P", "-m", "cluster.backup.archives.trees")
 
 
 def on_tree(act: str, **given: Any) -> None:
-    """One of `trees.py` that prints nothing."""
-    output(*_TREES, act, given=json.dumps(given).encode())
+    """Runs an operation of `trees.py` that has no output."""
+    try:
+        output(*_TREES, act, given=json.dumps(given).encode())
+    except TaskFailed as error:  # standard error carries no template
+        raise TaskFailed(DOES_NOT_FIT if error.message == DOES_NOT_FIT else error.message) from None
 
 
 def write(target: Path, texts: Mapping[str, str], tree: Mapping[str, Any], packer: list[str], limit_kib_s: int) -> None:
@@ -85,7 +89,7 @@ def settings_in(stream: IO[bytes]) -> dict[str, str]:
             break
         found[part] = _content(tar, member).read().decode(errors="replace")
     if not found["config"]:
-        raise TaskFailed("This is no backup of a container: it does not begin with etc/vzdump/pct.conf.")
+        raise TaskFailed("This is not a container backup: it does not begin with etc/vzdump/pct.conf.")
     return found
 
 
@@ -102,7 +106,7 @@ def listing(archive: Path, index: Path, path: str) -> list[dict[str, Any]]:
 
 
 def extract(archive: Path, index: Path, path: str, target: IO[bytes]) -> bool:
-    """→ whether it is a folder, which becomes a tar."""
+    """Returns whether the path is a directory, which is extracted as a tar."""
     inside = f"{path.rstrip('/')}/"
     with _indexed(archive, index) as table:
         type_, link = ("d", b"") if path == "/" else _entry(table, path)
@@ -118,7 +122,7 @@ def extract(archive: Path, index: Path, path: str, target: IO[bytes]) -> bool:
                 with _as_damage():
                     shutil.copyfileobj(_content(tar, member), target, PIECE_BYTES)
                 return False
-    raise NotFound(f"{path} is neither a file nor a folder.")
+    raise NotFound(f"{path} is neither a file nor a directory.")
 
 
 def _extract_folder(stream: IO[bytes], inside: str, moved: Mapping[str, str], target: IO[bytes]) -> None:
@@ -139,7 +143,7 @@ def _extract_folder(stream: IO[bytes], inside: str, moved: Mapping[str, str], ta
 
 @contextlib.contextmanager
 def _indexed(archive: Path, index: Path) -> Iterator[sqlite3.Connection]:
-    """A tar is read from its beginning, so that is done once."""
+    """A tar can only be read sequentially, so it is indexed once."""
     if not index.exists():
         coming = index.with_suffix(f".{os.getpid()}")
         with contextlib.closing(sqlite3.connect(coming)) as table:
@@ -173,7 +177,7 @@ def _fill(table: sqlite3.Connection, stream: IO[bytes]) -> None:
 def _entry(table: sqlite3.Connection, path: str) -> tuple[str, bytes]:
     found = table.execute("SELECT type, link FROM files WHERE folder = ? AND name = ?", posixpath.split(_kept(path)))
     if (row := found.fetchone()) is None:
-        raise NotFound(f"The backup has no {path}.")
+        raise NotFound(f"The backup does not contain {path}.")
     return row[0], row[1]
 
 

@@ -1,6 +1,6 @@
-"""A container's files, in a process whose mounts are its own: `trees.py stage|pack|unpack`, with JSON as its input.
+"""Copies a container's files in a private mount namespace: `trees.py stage|pack|unpack`, with JSON as input.
 
-All of it is done as the container's own root, so owners are the numbers that they have inside. `pack` prints a tar.
+It runs as the container's root, so owners have their IDs from inside the container. `pack` prints a tar.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from cluster.backup.archives.programs import running
-from cluster.backup.archives.tars import SETTINGS, unpacker_of
+from cluster.backup.archives.tars import DOES_NOT_FIT, SETTINGS, unpacker_of
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.id_maps import id_map, on_host
@@ -23,7 +23,6 @@ from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
 from cluster.hypervisor.containers.worker import SCRATCH, mount_together
-from cluster.message import Message
 from cluster.storage import file_systems
 from cluster.storage.file_systems import run
 
@@ -32,7 +31,7 @@ VANISHED = 24  # rsync's, of files that went while it looked
 
 
 def stage(config: GuestConfig, paths: dict[str, str], buffer: str, left_out: list[str]) -> None:
-    """The files of a running one to a folder of the host; of what is there already, only what differs."""
+    """Copies a running container's files to a directory on the host. A second run copies only the changes."""
     ranges = id_map(config)
     os.chown(buffer, on_host(ranges, "u"), on_host(ranges, "g"))
     os.chmod(buffer, 0o700)  # its setuid programs are not for the host's users
@@ -44,7 +43,7 @@ def stage(config: GuestConfig, paths: dict[str, str], buffer: str, left_out: lis
 
 
 def pack(config: GuestConfig, paths: dict[str, str], buffer: str, left_out: list[str]) -> None:
-    """Of images that nobody has mounted, or of what `stage` has left in `buffer`."""
+    """Packs unmounted images, or the files that `stage` has left in `buffer`."""
     _mount({key: f"{buffer}/{key}" for key in paths} if buffer else paths, is_running=False)
     places = {key: re.sub(r"[\\&,]", r"\\\g<0>", _place(config, key)) for key in paths}
     command = [
@@ -58,7 +57,7 @@ def pack(config: GuestConfig, paths: dict[str, str], buffer: str, left_out: list
 
 
 def unpack(config: GuestConfig, paths: dict[str, str], archive: str, ignore_errors: bool) -> None:
-    """Into file systems that are new."""
+    """Extracts into new file systems."""
     ranges = mount_together(config, paths)
     os.chdir(SCRATCH)
     left_out = (f"--exclude={each}" for each in ("./dev/*", *SETTINGS.values()))
@@ -69,7 +68,7 @@ def unpack(config: GuestConfig, paths: dict[str, str], archive: str, ignore_erro
             source.stdout.read()  # its checksum stands at the end
     except TaskFailed as error:
         if "no space left" in error.message.lower():
-            raise TaskFailed(Message("The backup does not fit: give the container a larger disk.")) from None
+            raise TaskFailed(DOES_NOT_FIT) from None
         if not ignore_errors:
             raise
     os.chdir("/")
@@ -92,7 +91,7 @@ def _mount(paths: dict[str, str], *, is_running: bool) -> None:
         if is_running and os.path.isfile(path):  # the same file system once more, as it is mounted
             path = run("losetup", "--noheadings", "--output", "NAME", "--associated", path).strip()
             if not path:
-                raise TaskFailed("The container has ended.")
+                raise TaskFailed("The container has stopped.")
             options = ["rw"]
         file_systems.mount(path, SCRATCH / key, [*options, "nodev", "nosuid", "noatime"])
     os.chdir(SCRATCH)

@@ -1,7 +1,7 @@
-"""Acts on a storage's backups in a group of processes of its own, which ends when its input does.
+"""Runs backup operations in its own process group, which is killed when its input closes.
 
-Lines of JSON: `{storage, act, given, filled}` in; `{progress}` and at last `{answer}` or `{error}` out. `filled` has a
-sentence for each folder that the act writes to, which is the error when that runs out of room.
+JSON lines: `{storage, act, given, filled}` in; `{progress}`, then `{answer}` or `{error}` out. `filled` has, for each
+directory that is written to, the error to report when it runs out of space.
 """
 
 from __future__ import annotations
@@ -15,29 +15,31 @@ import sys
 import threading
 from typing import Any
 
+from cluster import message_table
 from cluster.backup.archives.directory import DirectoryArchives
 from cluster.backup.archives.programs import has_room
 from cluster.backup.archives.restic import ResticArchives
 from cluster.control.failures import to_wire
-from cluster.errors import QuireError, TaskFailed, Unavailable
+from cluster.errors import QuireError, TaskFailed
+from cluster.storage import os_errors
 from cluster.storage.definition import REPOSITORY, Storage
 
 ROOM_LOOK_S = 0.05
 
 
-def answer(asked: dict[str, Any]) -> dict[str, Any]:
-    about, done = asked["storage"], threading.Event()
+def answer(request: dict[str, Any]) -> dict[str, Any]:
+    about, done = request["storage"], threading.Event()
     storage = Storage(**{**about, "content": tuple(about["content"]), "nodes": tuple(about["nodes"])})
-    for folder, sentence in asked["filled"].items():  # one that hangs hides no other
+    for folder, sentence in request["filled"].items():  # one that hangs hides no other
         threading.Thread(target=_guard, args=(folder, sentence, done), daemon=True).start()
     try:
         kind = ResticArchives if REPOSITORY in storage.properties else DirectoryArchives
-        archives = kind(storage, lambda share: _say({"progress": share}))
-        return {"answer": getattr(archives, asked["act"])(**asked["given"])}
+        archives = kind(storage, lambda share: _send({"progress": share}))
+        return {"answer": getattr(archives, request["act"])(**request["given"])}
     except QuireError as error:
         return {"error": to_wire(error)}
     except OSError as error:
-        return {"error": to_wire(Unavailable(f"{error.filename or storage.path}: {error.strerror}."))}
+        return {"error": to_wire(os_errors.unavailable(error, storage.path))}
     finally:
         done.set()
 
@@ -46,27 +48,27 @@ def _guard(folder: str, sentence: str, done: threading.Event) -> None:
     while not done.is_set():
         with contextlib.suppress(OSError):  # it has vanished, which the act finds out
             if not has_room(folder):
-                _say({"error": to_wire(TaskFailed(sentence))})
+                _send({"error": to_wire(TaskFailed(sentence))})
                 os.killpg(0, signal.SIGKILL)
         done.wait(ROOM_LOOK_S)
 
 
-def _say(told: dict[str, Any]) -> None:
-    sys.stdout.write(f"{json.dumps(told)}\n")
+def _send(message: dict[str, Any]) -> None:
+    sys.stdout.write(f"{json.dumps(message)}\n")
     sys.stdout.flush()
 
 
-def _listen(asked: queue.Queue[str]) -> None:
+def _listen(request: queue.Queue[str]) -> None:
     for line in sys.stdin:
-        asked.put(line)
+        request.put(line)
     os.killpg(0, signal.SIGKILL)
 
 
 def main() -> None:
-    asked: queue.Queue[str] = queue.Queue(1)
-    threading.Thread(target=_listen, args=(asked,), daemon=True).start()
+    request: queue.Queue[str] = queue.Queue(1)
+    threading.Thread(target=_listen, args=(request,), daemon=True).start()
     while True:
-        _say(answer(json.loads(asked.get())))
+        _send(answer(message_table.restore(json.loads(request.get()))))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""What the agent has decided for a guest, done by the same tasks as when somebody asks for it."""
+"""Carries out the agent's decisions for a guest, with the same tasks that a user's request starts."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ TakeOver = Callable[[int, Callable[[str], None]], Awaitable[None]]
 
 
 class Actions:
-    """`take_over` puts this node's copy of a guest's disks in their place."""
+    """`take_over` activates this node's replica of a guest's disks."""
 
     def __init__(self, guests: Guests, tasks: TaskRunner, take_over: TakeOver) -> None:
         self._guests, self._runner, self._take_over = guests, tasks, take_over
@@ -50,7 +50,7 @@ class Actions:
 
     async def _as_task(self, verb: str, work: Work, act: Callable[[Task, Work], Awaitable[None]]) -> None:
         async def logged(task: Task) -> None:
-            task.log("High availability does this.")
+            task.log("Requested by HA.")
             if work.recovered:
                 await self._settle_in(task, work.sid)
             await act(task, work)
@@ -58,7 +58,7 @@ class Actions:
         type_ = ("qm" if kind_of(work.sid) is Kind.MACHINE else "vz") + verb
         ended = await self._runner.wait(self._guests.tasks.start(type_, str(guest_of(work.sid)), ROOT, logged), WORK_S)
         if ended.status != "OK" and not ended.status.startswith("WARNINGS"):
-            raise TaskFailed(ended.status or "It takes too long.")
+            raise TaskFailed(ended.status or "The task timed out.")
 
     async def _start(self, task: Task, work: Work) -> None:
         may_start = await self._guests.boot.wait_for_requirements(task, guest_of(work.sid))
@@ -74,7 +74,7 @@ class Actions:
             await self._power(work.sid).ask_to_end(task, guest_id, wait_s, force=True)
 
     async def _is_up(self, sid: str) -> bool:
-        """After a boot libvirtd may come later than the daemon."""
+        """After a boot, libvirtd may start later than the daemon."""
         with contextlib.suppress(TimeoutError):
             async with time_limit(HYPERVISOR_S if self._guests.hypervisor.opens_disks else 0):
                 while kind_of(sid) is Kind.MACHINE and (await self._guests.hypervisor.abilities()).problem:  # noqa: ASYNC110
@@ -82,12 +82,12 @@ class Actions:
         return await self._power(sid).is_up(guest_of(sid))
 
     async def _settle_in(self, task: Task, sid: str) -> None:
-        """Of a guest that has come from a dead node."""
+        """Prepares a guest that was recovered from a failed node."""
         guests, guest_id = self._guests, guest_of(sid)
         if kind_of(sid) is Kind.MACHINE and await self._is_up(sid):
             if (await guests.hypervisor.running()).get(guest_id) is not Run.PAUSED:
                 return
-            await guests.power.pull_plug(guest_id)  # it was on its way here
+            await guests.power.pull_plug(guest_id)  # an interrupted incoming migration
         await self._take_over(guest_id, task.log)
         for key, value in guests.files.here(guest_id).config.main.items():
             if is_drive(key) and is_iso(volume := parse_properties(value, "file").get("file", "")):
@@ -101,7 +101,7 @@ class Actions:
             await self._guests.disks.source(volume)
         except QuireError:
             await self._guests.files.change(guest_id, eject, task.user)
-            task.warn(f"The disc {volume} is not on this node, and is taken out of {key}.")
+            task.warn(f"The ISO image {volume} is not on this node and was ejected from {key}.")
 
     def _power(self, sid: str) -> PowerControl | ContainerPower:
         return self._guests.power if kind_of(sid) is Kind.MACHINE else self._guests.containers.power

@@ -1,4 +1,4 @@
-"""High availability on a node, put together. What is decided is `cluster/availability/`."""
+"""The HA service: wires up its parts. The decisions are made in `cluster/availability/`."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ CONDITIONS_S = 20.0
 
 
 class Availability(NodeService):
-    """`show` has the cluster's state shown anew."""
+    """`show` republishes the cluster state."""
 
     def __init__(
         self,

@@ -1,4 +1,4 @@
-"""What people change of high availability: resources, rules, fence devices, and commands to the master."""
+"""Edits the HA resources, rules and fence devices, and queues commands for the master."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS, Files
 from cluster.availability.placing import Blocking
 from cluster.availability.situation import Situation
-from cluster.errors import Busy, Changed, Conflict, NotFound, wrong_field
+from cluster.errors import Busy, Conflict, NotFound, wrong_field
 from cluster.message import Message
 from cluster.node.availability import fence_devices
 from cluster.node.guests.files import TRIES, GuestFiles, Store
-from cluster.node.proposals import propose
-from cluster.replica.operations import AnyOperation, digest_of
+from cluster.node.proposals import check_digest, propose
+from cluster.replica.operations import AnyOperation
 
 COMMANDS_MAX = 1000
 Values = Mapping[str, str | None]
@@ -24,9 +24,13 @@ class Changes:
     """`nodes` names the members."""
 
     def __init__(
-        self, files: Files, store: Store, guests: GuestFiles, nodes: Callable[[], list[str]],
+        self,
+        files: Files,
+        store: Store,
+        guests: GuestFiles,
+        nodes: Callable[[], list[str]],
         situation: Callable[[], Situation],
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._files, self._store, self._guests, self._nodes, self._situation = files, store, guests, nodes, situation
 
     def sid(self, text: str) -> str:
@@ -45,21 +49,19 @@ class Changes:
             raise NotFound(f"no such resource '{sid}'")
         return sid
 
-    # --- resources ----------------------------------------------------------------------------------------------------
-
     async def add_resource(self, text: str, values: Values, user: str) -> None:
         def edit() -> list[AnyOperation]:
             if (sid := self.sid(text)) in self._files.resources:
                 raise Conflict(f"resource ID '{sid}' already defined")
             if self._guests.settings(resources.guest_of(sid)).get("template") == "1":
-                raise Conflict("A template never runs, and cannot be kept running.")
+                raise Conflict(Message("A template cannot be managed by HA."))
             return self._with_resource(sid, {"state": "started", **values})
 
         await self._change(edit, user)
 
     async def change_resource(self, text: str, values: Values, user: str, digest: str = "", command: str = "") -> None:
         def edit() -> list[AnyOperation]:
-            self._check_digest(resources.PATH, digest)
+            check_digest(self._read(resources.PATH), digest)
             sid, queue = self.resource(text), list(self._files.commands)
             if values.get("state") in ("started", "enabled"):  # an earlier stop must not override this start
                 queue = [each for each in queue if each.split()[:2] != ["stop", sid]]
@@ -85,20 +87,18 @@ class Changes:
     def _with_resource(self, sid: str, values: Values | None) -> list[AnyOperation]:
         return self._files.writing(resources.PATH, resources.changed(self._read(resources.PATH), sid, values))
 
-    # --- rules --------------------------------------------------------------------------------------------------------
-
     async def change_rule(self, name: str, act: str, type_: str, values: Values, user: str, digest: str = "") -> None:
-        """One that would contradict others is refused."""
+        """Refuses a rule that contradicts others."""
 
         def edit() -> list[AnyOperation]:
-            self._check_digest(rules.PATH, digest)
+            check_digest(self._read(rules.PATH), digest)
             old = next((each for each in self._files.rules if each.name == name), None)
             if old is not None and act == "add":
                 raise Conflict(f"HA rule '{name}' already defined")
             if old is None and act != "add":
                 raise NotFound(f"no such ha rule '{name}'")
             if old is not None and type_ not in ("", old.type):
-                raise wrong_field("type", "A rule's type cannot be changed.")
+                raise wrong_field("type", "The type of a rule cannot be changed.")
             given = None if act == "remove" else self._named(values)
             data = rules.changed(self._read(rules.PATH), name, old.type if old else type_, given)
             if given is not None:
@@ -112,26 +112,29 @@ class Changes:
         try:
             return {**values, "resources": ",".join(map(self.resource, listed))} if listed else values
         except NotFound as error:
-            raise wrong_field("resources", f"Only protected guests can be named: {error.message}.") from None
+            raise wrong_field(
+                "resources", Message("A rule can only contain HA guests: {reason}.", reason=error.message)
+            ) from None
 
     def _check_rule(self, every: tuple[rules.Rule, ...], name: str) -> None:
         rule = next(each for each in every if each.name == name)
         if strangers := sorted(rule.nodes.keys() - set(self._nodes())):
-            raise wrong_field("nodes", f"There is no node {strangers[0]}.")
+            raise wrong_field("nodes", Message("There is no node {name}.", name=strangers[0]))
         before, after = (affinities(each, self._nodes()).dropped for each in (self._files.rules, every))
         if name in after:
             others = sorted(each for each in after if each != name and after[each] != before.get(each))
-            raise wrong_field("resources", f"{after[name][0]} See: {', '.join(others)}." if others else after[name][0])
-
-    # --- commands -----------------------------------------------------------------------------------------------------
+            reason = after[name][0]
+            if others:
+                reason = Message("{reason} Conflicting rules: {rules}.", reason=reason, rules=", ".join(others))
+            raise wrong_field("resources", reason)
 
     def blocking(self, sid: str, node: str) -> tuple[list[str], list[Blocking]]:
-        """Of a move: → who would go along, and what stands against it."""
+        """For a move: the resources that would move along, and those that block it."""
         placing = master.placing_of(self._situation())
         if sid not in placing.services:
-            raise Conflict(f"{sid} is ignored, or has no guest.")
+            raise Conflict(Message("HA ignores {sid}, or its guest does not exist.", sid=sid))
         if node not in placing.open:
-            raise Conflict(f"{node} takes no protected guest now: it is away, or in maintenance.")
+            raise Conflict(Message("{node} cannot take HA guests: it is offline or in maintenance mode.", node=node))
         return placing.bundle(sid)[1:], placing.blocking(sid, node)
 
     async def command(self, command: str, user: str) -> None:
@@ -139,7 +142,7 @@ class Changes:
 
     def _queueing(self, commands: list[str]) -> list[AnyOperation]:
         if len(commands) > COMMANDS_MAX:
-            raise Busy("Too many commands wait for the master of high availability. Try again.")
+            raise Busy("Too many commands are queued for the HA master. Try again.")
         return self._files.writing(COMMANDS, "".join(f"{each}\n" for each in commands).encode())
 
     async def change_fence_device(self, node: str, agent: str, options: Mapping[str, str], user: str) -> None:
@@ -148,14 +151,8 @@ class Changes:
             lambda: self._files.writing(path, fence_devices.changed(self._read(path), node, agent, options)), user
         )
 
-    # --- how ----------------------------------------------------------------------------------------------------------
-
     def _read(self, path: str) -> bytes:
         return self._files.tree.read(path) or b""
-
-    def _check_digest(self, path: str, digest: str) -> None:
-        if digest and digest != digest_of(self._read(path)):
-            raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
 
     async def _change(self, edit: Callable[[], list[AnyOperation]], user: str) -> None:
         await propose(self._store, edit, user, tries=4 * TRIES)

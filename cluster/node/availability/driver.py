@@ -1,4 +1,4 @@
-"""Steps this node's member of high availability, and performs what it asks for. Unused, it sleeps."""
+"""Steps this node's HA member and performs its effects. Sleeps while HA is not in use."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ from cluster.availability.resources import guest_of
 from cluster.deadline import time_limit, within
 from cluster.errors import Conflict, NotFound, QuireError
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.model import ClusterState
 from cluster.node.availability import fence_devices
 from cluster.node.availability.actions import Actions
@@ -72,7 +73,6 @@ class Driver:
         return not self._store.is_open or self._store.replica.blank or self.member.is_idle
 
     async def watch(self) -> None:
-        """For ever."""
         while True:
             while self.is_idle:
                 self._woken.clear()
@@ -96,7 +96,11 @@ class Driver:
                     await self._next_step()
         except TimeoutError:
             raise Conflict(
-                f"{sid} is protected, and {self._name} has no lease to run it. Is a majority of the nodes there?"
+                Message(
+                    "Cannot start HA guest {sid}: {node} has no HA lease. Check that the cluster has quorum.",
+                    sid=sid,
+                    node=self._name,
+                )
             ) from None
         finally:
             self._admitting -= Counter([sid])
@@ -118,14 +122,24 @@ class Driver:
         here = {sid for sid in files.resources if files.owner(sid) == self._name}
         concerned = {*here, *arriving, *self.member.agent.lease.pledge.guards}
         return Sight(
-            clock_s(), int(time.time()), membership.timing, self._store.replica.writable, online,
-            lambda: survey(files, state.nodes if state else (), online), membership.in_ring(),
-            self.switchable(), own.running,
-            frozenset(sid for sid in concerned if sid in self._admitting or own.is_busy(sid)), arriving, own.unseen,
-            frozenset(sid for sid in here if is_tied(files.tree, self._name, sid)),
-            own.answering, {sid: described(files.tree, self._name, sid).order for sid in here},
-            membership.is_indispensable(), membership.witnessed(),
-        )  # fmt: skip
+            clock_s=clock_s(),
+            wall_s=int(time.time()),
+            timing=membership.timing,
+            writable=self._store.replica.writable,
+            online=online,
+            survey=lambda: survey(files, state.nodes if state else (), online),
+            in_ring=membership.in_ring(),
+            switchable=self.switchable(),
+            running=own.running,
+            busy=frozenset(sid for sid in concerned if sid in self._admitting or own.is_busy(sid)),
+            arriving=arriving,
+            unseen=own.unseen,
+            tied=frozenset(sid for sid in here if is_tied(files.tree, self._name, sid)),
+            answering=own.answering,
+            orders={sid: described(files.tree, self._name, sid).order for sid in here},
+            indispensable=membership.is_indispensable(),
+            witnessed=membership.witnessed(),
+        )
 
     def devices(self) -> dict[str, Section]:
         return fence_devices.devices(self._files.tree.read(fence_devices.PATH) or b"")
@@ -189,7 +203,7 @@ class Driver:
             case SwitchOff():
                 device = self.devices().get(effect.node)
                 if device is None:
-                    raise NotFound(f"{effect.node} has no fence device any more.")
-                self._cluster_log.write(f"{effect.node} is being switched off.", tag="ha")
+                    raise NotFound(f"{effect.node} no longer has a fence device.")
+                self._cluster_log.write(f"Powering off {effect.node} with its fence device.", tag="ha")
                 await self.fence_agents.switch_off(device)
         return None

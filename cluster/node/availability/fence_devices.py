@@ -41,7 +41,9 @@ def changed(data: bytes, node: str, agent: str, options: Mapping[str, str]) -> b
         raise wrong_field("agent", Message("No such fence agent is installed here. Debian's package is fence-agents."))
     for name, value in options.items():
         if not _OPTION.fullmatch(name) or name in _OURS or not value.isprintable():
-            raise wrong_field("options", f"{name[:64]} cannot be given, or has a value that is not one line.")
+            raise wrong_field(
+                "options", Message("Option {name} is not allowed, or its value is not a single line.", name=name[:64])
+            )
     old = devices(data).get(node)
     kept = {name: value for name, value in old.properties.items() if is_secret(name)} if old else {}
     return sections.replaced(
@@ -73,7 +75,7 @@ class FenceAgents:
     async def _run(self, device: Section, action: str, *good: int) -> int:
         agent = device.properties["agent"]
         if (program := _program(agent)) is None:
-            raise NotFound(f"{agent} is not installed. Debian's package is fence-agents.")
+            raise NotFound(Message("{agent} is not installed. Install the package fence-agents.", agent=agent))
         options = {name: value or "1" for name, value in device.properties.items() if name not in _OURS}
         given = "".join(f"{name}={value}\n" for name, value in {**options, "action": action}.items())
         ran = await self._processes.run(program, timeout_s=TIMEOUT_S, given=given.encode())
@@ -84,4 +86,6 @@ class FenceAgents:
             said = said.replace(secret, "…")
         lines = [line for line in said.splitlines() if line.strip()]
         reason = next((line.partition("ERROR: ")[2] for line in lines if "ERROR: " in line), lines[-1] if lines else "")
-        raise TaskFailed(f"{agent} has failed: {reason[:200] or f'status {ran.status}'}")
+        raise TaskFailed(
+            Message("{agent} failed: {reason}", agent=agent, reason=reason[:200] or f"status {ran.status}")
+        )

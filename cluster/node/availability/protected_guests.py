@@ -1,5 +1,7 @@
-"""What becomes of a request about a guest when the guest is protected: its agent would undo a start or a stop that it
-knows nothing of. Each is a task that ends when the agent has done it."""
+"""Intercepts requests about HA guests: the agent would undo a start or stop that it did not make.
+
+Such a request becomes a task that ends when the agent has carried it out.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +12,7 @@ from typing import Any
 from cluster.availability.files import Files
 from cluster.availability.resources import guest_of
 from cluster.availability.status import MOVING, Service
-from cluster.control import guest_requests as ask
+from cluster.control import guest_requests as requests
 from cluster.control.conversation import Handler
 from cluster.control.membership_requests import RemoveNode, Rename
 from cluster.control.migration_requests import MigrateGuest
@@ -24,11 +26,15 @@ from cluster.node.guests.holders import Task
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
 
-KINDS = (
-    ask.StartGuest, ask.EndGuest, ask.SuspendGuest, ask.DestroyGuest, ask.MakeTemplate, MigrateGuest, RemoveNode,
-    Rename,
-)  # fmt: skip
-WAIT_S, LOOK_S = 3600.0, 0.1
+OF_GUESTS = (
+    requests.StartGuest,
+    requests.EndGuest,
+    requests.SuspendGuest,
+    requests.DestroyGuest,
+    requests.MakeTemplate,
+    MigrateGuest,
+)
+WAIT_S, POLL_S = 3600.0, 0.1
 
 
 class ProtectedGuests:
@@ -45,7 +51,7 @@ class ProtectedGuests:
         self._files, self._changes, self._online = files, changes, online
 
     def before(self, kind: type[Request], handler: Handler) -> Handler:
-        async def either(request: Any) -> Any:
+        async def intercept(request: Any) -> Any:
             if isinstance(request, RemoveNode | Rename):
                 self._check_node(request.node)
             elif (sid := self._files.sid(request.vmid)) in self._files.resources:
@@ -53,40 +59,40 @@ class ProtectedGuests:
                 return await self._of_resource(request, sid or "", lambda: handler(request))
             return await handler(request)
 
-        return either if kind in KINDS else handler
+        return intercept if kind in (*OF_GUESTS, RemoveNode, Rename) else handler
 
     def _check_node(self, name: str) -> None:
         if name in self._online() and (agent := self._files.agent(name)) and agent.is_active and agent.guards:
             raise Conflict(Message("{name} runs HA guests. Migrate them or disarm HA first.", name=name))
 
-    async def _of_resource(self, request: Request, sid: str, as_ever: Callable[[], Awaitable[Any]]) -> Any:
+    async def _of_resource(self, request: Request, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
         files, user = self._files, getattr(request, "user", "")
         is_armed = files.is_managed(sid) and not files.status.disarm
         match request:
-            case ask.DestroyGuest():
+            case requests.DestroyGuest():
                 if files.resources[sid].state == "started" and is_armed:
                     raise Conflict(Message("{sid} is managed by HA and is running. Shut it down first.", sid=sid))
-                answer = await as_ever()
+                response = await proceed()
                 await self._changes.remove_resource(sid, user)
-                return answer
-            case ask.MakeTemplate() | ask.SuspendGuest(to_disk=True) if files.is_managed(sid):
+                return response
+            case requests.MakeTemplate() | requests.SuspendGuest(to_disk=True) if files.is_managed(sid):
                 raise Conflict(
                     Message("{sid} is managed by HA and would be restarted. Disable HA for it first.", sid=sid)
                 )
-            case ask.EndGuest() if not self._store.replica.writable:
-                pass  # while the lease runs out, somebody may shut it down in good order
-            case ask.StartGuest() | ask.EndGuest(how="stop" | "shutdown") if files.is_managed(sid):
-                upid = await self._turn(request, sid, is_armed)
-                return {"upid": upid} if upid else await as_ever()
+            case requests.EndGuest() if not self._store.replica.writable:
+                pass  # a clean shutdown is allowed while the lease runs out
+            case requests.StartGuest() | requests.EndGuest(how="stop" | "shutdown") if files.is_managed(sid):
+                upid = await self._request_state(request, sid, is_armed)
+                return {"upid": upid} if upid else await proceed()
             case MigrateGuest() if is_armed and sid in files.status.service_status:
-                return await self._migrate(request, sid, as_ever)
-        return await as_ever()
+                return await self._migrate(request, sid, proceed)
+        return await proceed()
 
-    async def _turn(self, request: ask.StartGuest | ask.EndGuest, sid: str, is_armed: bool) -> str:
-        """What is wanted is written down also while disarmed, so that arming does not undo it. Empty where the
-        request is done as for any guest: a plug is pulled also while the agent waits for a shutdown."""
-        service, starts = self._files.status.service_status.get(sid), isinstance(request, ask.StartGuest)
-        timeout_s = 0 if isinstance(request, ask.EndGuest) and request.how == "stop" else request.timeout_s
+    async def _request_state(self, request: requests.StartGuest | requests.EndGuest, sid: str, is_armed: bool) -> str:
+        """Stores the requested state even while HA is disarmed, so that arming does not undo it. Returns "" if the
+        request is handled as for any guest: a hard stop must also work while the agent waits for a shutdown."""
+        service, starts = self._files.status.service_status.get(sid), isinstance(request, requests.StartGuest)
+        timeout_s = 0 if isinstance(request, requests.EndGuest) and request.how == "stop" else request.timeout_s
         command = f"stop {sid} {timeout_s}" if not starts and timeout_s is not None else ""
         if service is not None and service.state == "error":
             command = f"retry {sid}"
@@ -98,23 +104,23 @@ class ProtectedGuests:
         def is_done(now: Service) -> bool:
             return (now.state == "started" and bool(now.running)) if starts else now.state == "stopped"
 
-        return self._waiting("hastart" if starts else "hastop", sid, request.user, is_done)
+        return self._start_waiting("hastart" if starts else "hastop", sid, request.user, is_done)
 
-    async def _migrate(self, request: MigrateGuest, sid: str, as_ever: Callable[[], Awaitable[Any]]) -> Any:
+    async def _migrate(self, request: MigrateGuest, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
         along, blocking = self._changes.blocking(sid, request.target)
         if blocking:
             raise Conflict(
                 Message("An HA rule does not allow {sid} on {target}.", sid=sid, target=request.target)
                 if blocking[0].sid == sid
                 else Message(
-                    "{sid} has an anti-affinity rule with {sid2}, which is on {target}.",
+                    "{sid} has an anti-affinity rule with {other}, which is on {target}.",
                     sid=sid,
-                    sid2=blocking[0].sid,
+                    other=blocking[0].sid,
                     target=request.target,
                 )
             )
         if not along:
-            return await as_ever()
+            return await proceed()
         await self._changes.command(f"migrate {sid} {request.target}", request.user)
 
         def is_done(now: Service) -> bool:
@@ -122,12 +128,12 @@ class ProtectedGuests:
                 raise TaskFailed(now.reason or f"{sid} stays on {now.node}.")
             return now.node == request.target
 
-        return {"upid": self._waiting("hamigrate", sid, request.user, is_done)}
+        return {"upid": self._start_waiting("hamigrate", sid, request.user, is_done)}
 
-    def _waiting(self, type_: str, sid: str, user: str, is_done: Callable[[Service], bool]) -> str:
+    def _start_waiting(self, type_: str, sid: str, user: str, is_done: Callable[[Service], bool]) -> str:
         def has_ended(wanted: str) -> bool:
             if not self._files.is_managed(sid) or self._files.resources[sid].state != wanted:
-                raise TaskFailed(f"Somebody has asked for something else of {sid} meanwhile.")
+                raise TaskFailed(Message("The requested state of {sid} was changed in the meantime.", sid=sid))
             service = self._files.status.service_status.get(sid)
             if service is None or any(sid in each.split() for each in self._files.commands):
                 return False
@@ -136,12 +142,16 @@ class ProtectedGuests:
             return is_done(service)
 
         async def work(task: Task, wanted: str = self._files.resources[sid].state) -> None:
-            task.log(f"High availability is asked to do this with {sid}.")
+            task.log(f"Waiting for HA to carry out the request for {sid}.")
             try:
                 async with time_limit(WAIT_S):
                     while not has_ended(wanted):  # noqa: ASYNC110 - the tree has no event for it
-                        await asyncio.sleep(LOOK_S)
+                        await asyncio.sleep(POLL_S)
             except TimeoutError:
-                raise TaskFailed("It has not happened yet. The page High availability says why.") from None
+                raise TaskFailed(
+                    Message("Timed out waiting for HA. The High availability page shows the reason.")
+                ) from None
 
-        return self._tasks.start(type_, str(guest_of(sid)), user, work)  # it holds no guest: the agent's task does
+        return self._tasks.start(
+            type_, str(guest_of(sid)), user, work
+        )  # does not lock the guest: the agent's task does

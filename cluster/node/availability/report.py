@@ -1,4 +1,4 @@
-"""How high availability stands and what would happen, as requests answer it, pages show it and alerts tell it."""
+"""Reports the HA status and predicted failovers, for requests, pages and alerts."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ class Report:
         return self._driver.member.mastership.situation(self._driver.sight())
 
     def of_guest(self, guest_id: int) -> dict[str, str]:
-        """For its row in lists."""
+        """The field that HA adds to a guest's row in lists."""
         sid = self._files.sid(guest_id)
         return {"hastate": state_word(self._files, sid)} if sid is not None and sid in self._files.resources else {}
 
@@ -66,12 +66,18 @@ class Report:
         data = self._files.tree.read(resources.PATH) or b""
         rows: list[dict[str, str | int | list[str]]] = [
             {
-                "sid": sid, "type": sid[:2], "state": each.state, "max_restart": each.max_restart,
-                "max_relocate": each.max_relocate, "failback": int(each.failback),
-                "auto-rebalance": int(each.rebalance), "after": resources.after_text(each), "comment": each.comment,
+                "sid": sid,
+                "type": sid[:2],
+                "state": each.state,
+                "max_restart": each.max_restart,
+                "max_relocate": each.max_relocate,
+                "failback": int(each.failback),
+                "auto-rebalance": int(each.rebalance),
+                "after": resources.after_text(each),
+                "comment": each.comment,
             }
             for sid, each in self._files.resources.items()
-        ]  # fmt: skip
+        ]
         return {"rows": rows, "digest": digest_of(data), "notes": resources.parse(data)[1]}
 
     def rules(self, nodes: list[str]) -> ConfigFile:
@@ -99,12 +105,15 @@ class Report:
         now, timing = self.situation(), self._membership.timing
         each_alone = {fate.sid: fate for fate in await self._each_alone(now)} if foreseen else {}
         return {
-            "status": codec.to_builtins(now.status), "agents": codec.to_builtins(now.agents),
+            "status": codec.to_builtins(now.status),
+            "agents": codec.to_builtins(now.agents),
             "nodes": [self._node_row(now, name) for name in sorted({*now.hosts, *now.status.fences})],
             "services": [self._service_row(sid, each_alone.get(sid)) for sid in now.resources],
             "quorum": {"node": self._name, "quorate": int(self._driver.sight().writable)},
-            "known_s": round(timing.change_s, 1), "lease_s": timing.lease_s, "problem": self._driver.watchdog.problem,
-        }  # fmt: skip
+            "known_s": round(timing.change_s, 1),
+            "lease_s": timing.lease_s,
+            "problem": self._driver.watchdog.problem,
+        }
 
     def status_lines(self) -> list[dict[str, str | int]]:
         words = {sid: state_word(self._files, sid) for sid in self._files.resources}
@@ -115,7 +124,7 @@ class Report:
         return [each | {"name": self._name_of(each["sid"])} for each in failovers]
 
     def shown(self, wall_s: float) -> AvailabilityState | None:
-        """The end of the lease is told once a renewal is overdue."""
+        """Includes the end of the lease once a renewal is overdue."""
         if self._driver.is_idle:
             return None
         lease, disarm = self._driver.member.agent.lease, self._files.status.disarm
@@ -126,7 +135,7 @@ class Report:
         return AvailabilityState("armed", round(wall_s + left_s + resets_s), bool(resets_s), left_s <= 0)
 
     async def conditions(self) -> AsyncIterator[Condition]:
-        """Told by the master alone."""
+        """Only the master reports them."""
         if self._files.status.master_node != self._name:
             return
         now = self.situation()
@@ -163,20 +172,31 @@ class Report:
         left_s = self._driver.member.mastership.certain_in_s(name, clock_s())
         is_online = name in now.hosts and now.hosts[name].online
         return {
-            "node": name, "state": now.status.node_status.get(name, "online") if is_online or fence else "unknown",
-            "online": is_online, "holds_lease": agent.is_active, "mode": agent.mode, "watchdog_s": agent.watchdog_s,
+            "node": name,
+            "state": now.status.node_status.get(name, "online") if is_online or fence else "unknown",
+            "online": is_online,
+            "holds_lease": agent.is_active,
+            "mode": agent.mode,
+            "watchdog_s": agent.watchdog_s,
             "certain_s": round(certain_after_s(agent.lease_s, agent.watchdog_s), 1) if agent.watchdog_s else 0,
-            "has_fence_device": name in self._driver.switchable(), "maintenance": now.status.wants_maintenance(name),
-            "fence": codec.to_builtins(fence), "left_s": None if left_s is None else max(round(left_s), 0),
-        }  # fmt: skip
+            "has_fence_device": name in self._driver.switchable(),
+            "maintenance": now.status.wants_maintenance(name),
+            "fence": codec.to_builtins(fence),
+            "left_s": None if left_s is None else max(round(left_s), 0),
+        }
 
     def _service_row(self, sid: str, fate: Prediction | None) -> ServiceRow:
         service = self._files.status.service_status.get(sid) or Service("", self._files.owner(sid) or "")
         return {
-            "sid": sid, "name": self._name_of(sid), "node": service.node, "state": state_word(self._files, sid),
-            "crm_state": service.state, "target": service.target, "reason": service.reason,
+            "sid": sid,
+            "name": self._name_of(sid),
+            "node": service.node,
+            "state": state_word(self._files, sid),
+            "crm_state": service.state,
+            "target": service.target,
+            "reason": service.reason,
             "fate": codec.to_builtins(fate),
-        }  # fmt: skip
+        }
 
     def _name_of(self, sid: str) -> str:
         is_there = self._files.owner(sid) is not None

@@ -12,8 +12,8 @@ def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Ite
     """`words` are the resources' states. Status is written only when it changes, so a node that is there has the
     time of now: programs take an old one for dead."""
     here, status = now.master, now.status
-    said = "OK" if quorate else f"No quorum on node '{here}'!"
-    yield {"id": "quorum", "type": "quorum", "node": here, "status": said, "quorate": int(quorate)}
+    quorum = "OK" if quorate else f"No quorum on node '{here}'!"
+    yield {"id": "quorum", "type": "quorum", "node": here, "status": quorum, "quorate": int(quorate)}
     if not status.master_node:
         return
 

@@ -107,6 +107,6 @@ def _described(data: bytes, kind: Kind) -> Described:
     if adoption.is_adopted(config):
         tie = Message("The guest is adopted and uses local files.")
     elif own := [*devices_of(config), *filter(is_of_host, volumes)]:
-        tie = Message("The guest uses the local resource {own}.", own=own[0])
+        tie = Message("The guest uses the local resource {resource}.", resource=own[0])
     storages = frozenset(storage_of(each) for each in volumes if not is_of_host(each))
     return Described("lock" in config.main, start_order(config), *cores_and_memory(config.main), tie, storages)

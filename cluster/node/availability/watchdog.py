@@ -19,11 +19,13 @@ from cluster.availability.timing import WATCHDOG_S
 from cluster.corosync.service import SYSTEMD
 from cluster.deadline import time_limit
 from cluster.errors import QuireError, Unavailable
+from cluster.message import Message
 from cluster.storage.subprocesses import Subprocesses
 
 PROGRAM = (sys.executable, "-I", "-S", str(Path(watchdog.__file__).with_name("__main__.py")))
 ANSWER_S, START_S, LOOK_S = 2.0, 10.0, 0.05
 STANDARD = "/dev/watchdog"
+NOT_CONFIGURED = Message("No watchdog is configured. Set QUIRE_WATCHDOG.")  # the process reports it as plain text
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 # Not stopped with the host: its guests may take minutes to shut down, and it is told when they have.
 UNIT = ("systemd-run", "--quiet", "--collect", "--unit=quire-watchdog", "--property=DefaultDependencies=no")
@@ -61,8 +63,9 @@ class HostWatchdog:
                     await loop.sock_sendall(line, data)
                     answer = json.loads(await loop.sock_recv(line, 4096))
         except OSError as error:
-            raise Unavailable(f"The watchdog's process does not answer: {error.strerror or 'it is slow'}.") from None
-        self.problem = answer.get("problem", "")
+            raise Unavailable(f"The watchdog process is not responding: {error.strerror or 'timeout'}.") from None
+        problem = answer.get("problem", "")
+        self.problem = NOT_CONFIGURED if problem == NOT_CONFIGURED else problem
         return float(answer.get("watchdog_s", 0))
 
     def _connects(self, line: socket.socket) -> bool:

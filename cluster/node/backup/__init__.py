@@ -1,1 +1,1 @@
-"""The daemon's part in backups of guests; `assembly.py` puts it together."""
+"""Guest backups on a node: backup runs, restores, restore tests, file restore and pruning."""

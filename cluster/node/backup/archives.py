@@ -1,8 +1,7 @@
-"""The daemon's door to the backups on a storage: the acts of `cluster/backup/archives/directory.py`, in a process
-apart.
+"""Calls the operations of `cluster/backup/archives/directory.py` in a worker process.
 
-Work may take as long as bytes move. Where none has moved for `stall_s` the process is killed, and left behind if it
-hangs in the kernel.
+There is no time limit while data moves. A worker that moves none for `stall_s` is killed, or abandoned if it hangs in
+the kernel.
 """
 
 from __future__ import annotations
@@ -12,7 +11,6 @@ import contextlib
 import json
 import os
 import signal
-import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import asdict
@@ -21,6 +19,8 @@ from typing import Any
 
 import psutil
 
+from cluster import message_table
+from cluster.backup.archives.simulated import PretendedArchives
 from cluster.control.failures import from_wire
 from cluster.deadline import within
 from cluster.errors import Busy, InvalidInput, Unavailable
@@ -30,49 +30,55 @@ from cluster.node.storage.watch import StorageWatch
 from cluster.storage.definition import Storage
 from cluster.storage.names import place_of
 from cluster.storage.subprocesses import LINE_BYTES_MAX
-from cluster.storage.worker_calls import ROOT
+from cluster.storage.worker_calls import command, environment
 
-STALL_S, LOOK_S, LOOK_EVERY_S = 300.0, 12.0, 2.0
+STALL_S, LOOK_S, POLL_S = 300.0, 12.0, 2.0
 PROCESSES_MAX = 16  # of one storage
 IDLE = 8  # of ionice
-_COMMAND = (sys.executable, "-S", "-P", "-m", "cluster.backup.archives.worker")
+_COMMAND = command("cluster.backup.archives.worker")
 Process = asyncio.subprocess.Process
 
 
 class Archive:
-    """One storage, for one piece of work."""
+    """The backups on one storage, opened for one task."""
 
-    def __init__(self, storage: Storage, pretended: Any, known: set[Process], stall_s: float, ionice: int) -> None:
+    def __init__(
+        self, storage: Storage, pretended: PretendedArchives | None, known: set[Process], stall_s: float, ionice: int
+    ) -> None:
         self.storage, self._pretended, self._known = storage, pretended, known
         self.stall_s, self._ionice = stall_s, ionice
         self._process: Process | None = None
 
     def volid(self, name: str) -> str:
-        """Of a folder that is no storage, the path."""
+        """The path, if the target is a plain directory."""
         is_folder = self.storage.name.startswith("/")
         return f"{self.storage.path}/{place_of(name).file}" if is_folder else f"{self.storage.name}:{name}"
 
     async def do(
-        self, act: str, progress: Callable[[float], None] | None = None, filled: Mapping[str, str] | None = None, /,
+        self,
+        act: str,
+        progress: Callable[[float], None] | None = None,
+        filled: Mapping[str, str] | None = None,
+        /,
         **given: Any,
-    ) -> Any:  # fmt: skip
-        """`filled`: by folder, what is said when it runs out of room. Raises what the act does, Unavailable, Busy."""
+    ) -> Any:
+        """`filled` has, by directory, the error to raise when it runs out of space. Raises the operation's errors."""
         if self._pretended is not None:
             return getattr(self._pretended, act)(**given)
-        asked = {"storage": asdict(self.storage), "act": act, "given": given, "filled": filled or {}}
+        request = {"storage": asdict(self.storage), "act": act, "given": given, "filled": filled or {}}
         try:
             process = self._process = self._process or await self._start()
             assert process.stdin is not None
-            process.stdin.write(json.dumps(asked).encode() + b"\n")
-            while "progress" in (told := await self._next(process)):
+            process.stdin.write(json.dumps(request | message_table.table((filled or {}).values())).encode() + b"\n")
+            while "progress" in (response := await self._next(process)):
                 if progress is not None:
-                    progress(told["progress"])
-            if "error" in told:
-                raise from_wire(told["error"])
+                    progress(response["progress"])
+            if "error" in response:
+                raise from_wire(response["error"])
         except BaseException:
             self.close()
             raise
-        return told["answer"]
+        return response["answer"]
 
     def close(self) -> None:
         process, self._process = self._process, None
@@ -83,12 +89,22 @@ class Archive:
     async def _start(self) -> Process:
         self._known -= {each for each in self._known if each.returncode is not None}
         if len(self._known) >= PROCESSES_MAX:
-            raise Busy(f"Too much work waits for {self.storage.name}. Does it answer?")
-        environment = {"PATH": os.environ.get("PATH", os.defpath), "PYTHONPATH": str(ROOT), "LC_ALL": "C.UTF-8"}
+            raise Busy(
+                Message(
+                    "Too many operations are waiting for {storage}. Check that it is responding.",
+                    storage=self.storage.name,
+                )
+            )
         process = await asyncio.create_subprocess_exec(
-            *_COMMAND, env=environment, stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE, cwd="/",
-            start_new_session=True, umask=0o077, limit=LINE_BYTES_MAX,
-        )  # fmt: skip
+            *_COMMAND,
+            env=environment(),
+            stdin=asyncio.subprocess.PIPE,
+            stdout=asyncio.subprocess.PIPE,
+            cwd="/",
+            start_new_session=True,
+            umask=0o077,
+            limit=LINE_BYTES_MAX,
+        )
         self._known.add(process)
         how = (psutil.IOPRIO_CLASS_IDLE,) if self._ionice == IDLE else (psutil.IOPRIO_CLASS_BE, self._ionice)
         with contextlib.suppress(psutil.Error):
@@ -100,13 +116,13 @@ class Archive:
         moved, moved_s = -1, time.monotonic()
         while time.monotonic() - moved_s < self.stall_s:
             try:
-                line = await within(process.stdout.readline(), LOOK_EVERY_S)
+                line = await within(process.stdout.readline(), POLL_S)
             except TimeoutError:
                 if (now := await asyncio.to_thread(_bytes_moved, process.pid)) != moved:
                     moved, moved_s = now, time.monotonic()
                 continue
             if not line:
-                raise Unavailable("The work on the backup was cut off. The daemon's log may say why.")
+                raise Unavailable(Message("The backup worker exited unexpectedly. See the daemon's log."))
             return json.loads(line)
         raise Unavailable(
             Message("{name} has not responded for {stall_s} s.", name=self.storage.name, stall_s=f"{self.stall_s:g}")
@@ -119,7 +135,7 @@ class Archives:
         self._processes: dict[str, set[Process]] = {}
 
     def storage(self, name: str) -> Storage:
-        """`name` may be the path of a folder. Raises NotFound, Unavailable, InvalidInput."""
+        """`name` may be the path of a directory. Raises NotFound, Unavailable, InvalidInput."""
         if name.startswith("/"):
             return Storage(name, "dir", name, ("backup",), (), False, False, {"content-dirs": "backup=."})
         found = self._storages.here(name)
@@ -129,7 +145,7 @@ class Archives:
         return self._volumes.with_secrets(found)
 
     def locate(self, volume: str) -> tuple[str, str]:
-        """A backup's id or path → its storage or folder, and its name there. Raises InvalidInput."""
+        """Splits a backup's volume ID or path into its storage or directory and its name. Raises InvalidInput."""
         storage, _, name = volume.partition(":")
         if volume.startswith("/"):
             storage, name = str(PurePosixPath(volume).parent), f"backup/{PurePosixPath(volume).name}"
@@ -142,12 +158,8 @@ class Archives:
 
     @contextlib.contextmanager
     def open(self, name: str, stall_s: float = STALL_S, ionice: int = 4) -> Iterator[Archive]:
-        """Raises what `storage` does."""
-        storage, pretended = self.storage(name), None
-        if volumes := self._volumes.pretended(storage):
-            from cluster.backup.archives.simulated import PretendedArchives
-
-            pretended = PretendedArchives(volumes)
+        volumes = self._volumes.pretended(storage := self.storage(name))
+        pretended = PretendedArchives(volumes) if volumes else None
         archive = Archive(storage, pretended, self._processes.setdefault(name, set()), stall_s, ionice)
         try:
             yield archive
@@ -155,7 +167,7 @@ class Archives:
             archive.close()
 
     async def look(self, storage: str, act: str, /, **given: Any) -> Any:
-        """One short act."""
+        """Runs one short operation."""
         with self.open(storage, LOOK_S) as archive:
             return await archive.do(act, **given)
 

@@ -1,4 +1,4 @@
-"""Backups of guests on a node, put together: what jobs and handlers ask for."""
+"""The backup service: wires up its parts, starts tasks, and recovers from interrupted ones."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import logging
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from cluster.backup import options
@@ -18,10 +19,10 @@ from cluster.guests.keys import Kind
 from cluster.message import Message
 from cluster.model import ClusterState
 from cluster.node.access.rights import Rights
-from cluster.node.access.volumes import demand_read
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.file_restore import FileRestore
 from cluster.node.backup.locks import BUFFERS, LIVE, SAVING, BackupLocks, empty
+from cluster.node.backup.permissions import demand_backup
 from cluster.node.backup.records import Records
 from cluster.node.backup.restore import Restores
 from cluster.node.backup.restore_tests import RestoreTests
@@ -36,6 +37,7 @@ from cluster.node.options import Options
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.tasks.task_runner import TaskRunner
+from cluster.storage import os_errors
 from cluster.storage.names import place_of
 
 CONF_BYTES_MAX = 1 << 20
@@ -70,14 +72,13 @@ class Backups(NodeService):
         guests.recovery.register(unfinished.BACKUP, self._settle)
 
     def in_force(self, given: Given) -> dict[str, str]:
-        """With this node's `vzdump.conf` and the storage's settings. Raises InvalidInput, NotFound."""
+        """The effective options, with this node's `vzdump.conf` and the storage's settings applied."""
         values, conf = options.checked(given), self._read_conf()[0]
         storage = options.target_of(values, conf).get("storage")
         return options.in_force(values, conf, self._storages.one(storage).properties if storage else {})
 
     def start(self, given: Given, user: str, pool: frozenset[int] = frozenset()) -> str | None:
-        """→ the task; None where no guest is this node's to do. `pool` has the guests of the pool that is named.
-        Raises InvalidInput, Forbidden, NotFound."""
+        """Returns the UPID, or None if no selected guest is on this node. `pool` has the named pool's guests."""
         values = self.in_force(given)
         if values["stop"] == "1" and self._runs.current:
             self._tasks.stop(self._runs.current)
@@ -87,7 +88,7 @@ class Backups(NodeService):
         wanted = options.options_of(values)
         for storage in filter(None, (wanted.storage, wanted.buffer_storage if "fleecing" in given else "")):
             self._rights.demand(user, f"/storage/{storage}", "Datastore.AllocateSpace")
-        with contextlib.suppress(Unavailable):  # the task tells that, and the guests' records
+        with contextlib.suppress(Unavailable):  # reported by the task, and in the guests' records
             self.archives.storage(wanted.storage or wanted.dumpdir)
 
         async def work(task: Task) -> None:
@@ -98,19 +99,16 @@ class Backups(NodeService):
         return self._tasks.start("vzdump", str(guest_ids[0]) if len(guest_ids) == 1 else "", user, work)
 
     def drill(self, request: DrillBackup) -> str:
-        """→ the task. Raises NotFound, InvalidInput, Forbidden."""
+        """Starts a restore test and returns its UPID."""
         self._files.find(request.vmid)
         good = self.records.of(request.vmid).good
         if not (volume := request.volume or (good.volid if good else "")):
             raise NotFound(Message("Guest {vmid} has no backup yet.", vmid=request.vmid))
         if place_of(self.archives.locate(volume)[1]).guest != request.vmid:
             raise wrong_field("volume", f"must be a backup of guest {request.vmid}")
-        if volume.startswith("/"):
-            self._rights.demand_root(request.user)
-        else:
-            demand_read(self._rights, request.user, volume)
-        work = self.restore_tests.run
-        return self._tasks.start("vzdrill", str(request.vmid), request.user, lambda task: work(task, request, volume))
+        demand_backup(self._rights, request.user, volume)
+        work = partial(self.restore_tests.run, request=request, volume=volume)
+        return self._tasks.start("vzdrill", str(request.vmid), request.user, work)
 
     async def watch(self) -> None:
         while True:
@@ -118,14 +116,14 @@ class Backups(NodeService):
                 await self.restore_tests.recover()
                 break
             except QuireError as error:
-                log.warning("what a drill has left stays for now: %s", error.message)
+                log.warning("Cannot clean up after a restore test yet: %s", error.message)
                 await asyncio.sleep(AGAIN_S)
         if self._cache.exists():
             await empty(self._cache)
         await self.file_restore.watch()
 
     def _selected(self, values: Given, user: str, pool: frozenset[int]) -> list[int]:
-        """One that is named and does not exist is tried, and fails where people see it."""
+        """A named guest that does not exist stays selected, so that the task reports it."""
         here, every, rights = self._files.node, self._files.ids(), self._rights
         if named := options.ids_of(values.get("vmid", "")):
             for guest_id in named:
@@ -134,7 +132,7 @@ class Backups(NodeService):
             chosen = (pool if "pool" in values else every.keys()) - set(options.ids_of(values.get("exclude", "")))
             named = sorted(each for each in chosen if each in every and rights.may(user, f"/vms/{each}", "VM.Backup"))
         elif values.get("stop") != "1":
-            raise InvalidInput("Say which guests.", fields={"vmid": "or all, or pool is needed"})
+            raise InvalidInput("No guests are selected.", fields={"vmid": "is required unless all or pool is given"})
         return [each for each in named if every.get(each, (here,))[0] == here and values.get("node", here) == here]
 
     def _read_conf(self) -> tuple[dict[str, str], list[str]]:
@@ -144,21 +142,21 @@ class Backups(NodeService):
         except FileNotFoundError:
             return {}, []
         except OSError as error:
-            raise Unavailable(f"{self._conf}: {error.strerror}.") from None
+            raise os_errors.unavailable(error, self._conf) from None
 
     async def _settle(self, task: Task, guest_id: int) -> str:
-        """Work that was cut off. → what has become of it."""
+        """Cleans up after an interrupted operation, and describes the result."""
         config = self._files.here(guest_id).config
         work, backups = unfinished.said(config, unfinished.BACKUP), self._guests.hypervisor.backups
         if work == LIVE:
             self.restores.resume(guest_id, task.user)
-            return "The restore goes on in a task of its own."
+            return "The restore continues in a separate task."
         if work == SAVING and config.kind is Kind.MACHINE and may_freeze(config.main):
             with contextlib.suppress(NotFound):
                 await backups.thaw(guest_id)
         await self._locks.release(task, guest_id)
         if work != SAVING:
-            return f"Guest {guest_id} has the disks that its settings say."
+            return f"The interrupted restore of guest {guest_id} was cleaned up."
         await self._locks.tidy(task, guest_id, unfinished.said(config, unfinished.ARCHIVE))
         good = self.records.of(guest_id).good
         if good is None or good.upid != task.upid:

@@ -1,6 +1,6 @@
-"""Single files of a backup: listed, and handed out piece by piece from a copy that the node keeps for some minutes.
+"""Lists and extracts single files of a backup. Extracted files are cached for some minutes and read in chunks.
 
-Reading a backup may take longer than a caller waits. It goes on meanwhile, and who asks again gets its result.
+Extraction may take longer than a client waits. It continues, and a repeated request gets the result.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class FileRestore:
     def __init__(self, archives: Archives, cache: Path) -> None:
         self._archives, self._cache = archives, cache
         self._work: dict[tuple[str, str, str], asyncio.Task[Any]] = {}
-        self._asked = asyncio.Event()
+        self._used = asyncio.Event()
 
     async def files(self, volume: str, path: str) -> list[FileEntry]:
         rows = await self._result("files", volume, _plain(path))
@@ -43,12 +43,12 @@ class FileRestore:
         }
 
     async def watch(self) -> None:
-        """For ever: what nobody has asked for in a while goes."""
+        """Empties the cache when it has not been used for a while."""
         try:
             while True:
-                await self._asked.wait()
-                while self._asked.is_set() or not all(each.done() for each in self._work.values()):
-                    self._asked.clear()
+                await self._used.wait()
+                while self._used.is_set() or not all(each.done() for each in self._work.values()):
+                    self._used.clear()
                     await asyncio.sleep(KEPT_S)
                 self._work.clear()
                 await empty(self._cache)
@@ -58,7 +58,7 @@ class FileRestore:
 
     async def _result(self, act: str, volume: str, path: str) -> Any:
         key = (act, volume, path)
-        self._asked.set()
+        self._used.set()
         if key not in self._work:
             if sum(not each.done() for each in self._work.values()) >= AT_ONCE:
                 raise Busy(Message("Other backups are being read. Try again in a moment."))
@@ -94,7 +94,7 @@ class FileRestore:
 
 def _plain(path: str) -> str:
     if "\0" in path:
-        raise InvalidInput("That is no path.", fields={"filepath": "must be a path in the backup"})
+        raise InvalidInput("The path is invalid.", fields={"filepath": "must be a path in the backup"})
     return posixpath.normpath(f"/{path.lstrip('/')}")
 
 

@@ -1,4 +1,4 @@
-"""One backup of one guest: how its disks are got to hold still, and written to an archive."""
+"""Backs up one guest: quiesces its disks and writes them to an archive."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ from cluster.node.guests.holders import Task
 
 @dataclass(frozen=True, slots=True)
 class GuestBackup:
-    """Of a guest that is locked. `bases` are the names of its backups that this one may build on, the best first;
-    `filled` has the sentence for each folder that may run out of room; `hook` takes the name of a phase."""
+    """The guest is locked. `bases` are the backups that this one may be incremental to, best first. `filled` has the
+    error for each directory that may run out of space. `hook` takes the name of a phase."""
 
     guests: Guests
     volumes: Volumes
@@ -46,14 +46,11 @@ class GuestBackup:
     progress: Callable[[float], None]
     hook: Callable[[str], Awaitable[None]]
 
-    # --- a machine --------------------------------------------------------------------------------------------------
-
     async def machine(self) -> Any:
-        """→ what the archive says of it."""
         disks = {}
         for key, volume in contents.saved_disks(self.config).items():
-            source, said = await self.guests.disks.source(volume), parse_properties(self.config.main[key], "file")
-            format = said.get("format", "raw") if adoption.is_adopted(self.config) else source.format
+            source, options = await self.guests.disks.source(volume), parse_properties(self.config.main[key], "file")
+            format = options.get("format", "raw") if adoption.is_adopted(self.config) else source.format
             disks[key] = {"key": key, "path": source.path, "format": format}
         if not await self.guests.power.is_up(self.guest_id):
             return await self._write_disks(disks, {})
@@ -67,7 +64,7 @@ class GuestBackup:
                 raise TaskFailed(Message("The VM stopped during the backup.")) from None
             raise
         finally:
-            await self._forget_marks(is_kept)
+            await self._remove_bitmaps(is_kept)
         return written
 
     async def _snapshot(self, paths: dict[str, str]) -> dict[str, Export]:
@@ -85,8 +82,8 @@ class GuestBackup:
         async with contextlib.AsyncExitStack() as still:
             if runs and not pauses and may_freeze(self.config.main):
                 await still.enter_async_context(hypervisor.backups.frozen(guest_id, self.task.warn))
-            marks = [self._mark(each) for each in (self.name, *self.bases)]
-            exports = await hypervisor.backups.begin(guest_id, paths, self.buffer, marks[0], marks[1:])
+            bitmaps = [self._bitmap(each) for each in (self.name, *self.bases)]
+            exports = await hypervisor.backups.begin(guest_id, paths, self.buffer, bitmaps[0], bitmaps[1:])
         if pauses:
             await self.hook("pre-restart")
             await hypervisor.resume(guest_id)
@@ -98,29 +95,33 @@ class GuestBackup:
         for key, export in exports.items():
             disks[key] |= asdict(export) | {"base": export.base.rpartition("/")[2]}
         written = await self.archive.do(
-            "write_machine", self.progress, self._filled(bool(exports)), name=self.name, texts=self.texts,
-            disks=[*disks.values()], compress=self.options.compress, limit_kib_s=self.options.limit_kib_s,
-        )  # fmt: skip
+            "write_machine",
+            self.progress,
+            self._filled(bool(exports)),
+            name=self.name,
+            texts=self.texts,
+            disks=[*disks.values()],
+            compress=self.options.compress,
+            limit_kib_s=self.options.limit_kib_s,
+        )
         for key in disks:
-            self.task.log(f"{key}: all of it" if key in written["whole"] else f"{key}: what has changed")
+            self.task.log(f"{key}: full backup" if key in written["whole"] else f"{key}: incremental backup")
         return written
 
-    def _mark(self, name: str) -> str:
+    def _bitmap(self, name: str) -> str:
         return f"{self.archive.storage.name}:{name}"
 
-    async def _forget_marks(self, is_kept: bool) -> None:
-        """Each storage's last good backup has one."""
+    async def _remove_bitmaps(self, is_kept: bool) -> None:
+        """Keeps one dirty bitmap per storage, that of its last good backup."""
 
-        def is_unwanted(mark: str) -> bool:
-            return mark.startswith(self._mark("")) and (mark == self._mark(self.name)) != is_kept
+        def is_unwanted(bitmap: str) -> bool:
+            return bitmap.startswith(self._bitmap("")) and (bitmap == self._bitmap(self.name)) != is_kept
 
         try:
             with contextlib.suppress(NotFound):
                 await self.guests.hypervisor.backups.forget(self.guest_id, is_unwanted)
-        except QuireError as error:  # one too many costs some memory, and no backup
+        except QuireError as error:  # a leftover bitmap only costs memory
             self.task.log(error.message)
-
-    # --- a container ------------------------------------------------------------------------------------------------
 
     async def container(self) -> Any:
         adoption.check_native(self.config)
@@ -147,7 +148,7 @@ class GuestBackup:
             if self.guests.hypervisor.opens_disks:
                 await self.archive.do("stage", None, self._filled(True), tree=self._tree(paths, self.buffer))
 
-        self.task.log(f"Its files are copied to {self.buffer} while it runs, and what has changed while it is paused.")
+        self.task.log(f"Copying the files to {self.buffer}. The container is then paused to copy the changes.")
         await own.host.flush(guest_id, paths)  # from now on a write to a mapped file changes its time
         await stage()
         await self._paused(paths, stage)
@@ -177,16 +178,20 @@ class GuestBackup:
     async def _write_tree(self, paths: dict[str, str], buffer: str = "") -> Any:
         options = self.options
         return await self.archive.do(
-            "write_container", None, self._filled(False), name=self.name, texts=self.texts,
-            tree=self._tree(paths, buffer), compress=options.compress, threads=options.threads,
+            "write_container",
+            None,
+            self._filled(False),
+            name=self.name,
+            texts=self.texts,
+            tree=self._tree(paths, buffer),
+            compress=options.compress,
+            threads=options.threads,
             limit_kib_s=options.limit_kib_s,
-        )  # fmt: skip
+        )
 
     def _tree(self, paths: dict[str, str], buffer: str) -> dict[str, Any]:
         real = paths if self.guests.hypervisor.opens_disks else {}
         return {"config": self.texts["config"], "paths": real, "buffer": buffer, "left_out": self.options.left_out}
-
-    # --- both -------------------------------------------------------------------------------------------------------
 
     def _filled(self, with_buffer: bool) -> dict[str, str]:
         return {folder: text for folder, text in self.filled.items() if with_buffer or folder != self.buffer}

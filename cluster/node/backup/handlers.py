@@ -1,4 +1,4 @@
-"""Handlers and permission checks for guest backups. Checks that depend on a backup's content are in `rights.py`."""
+"""Handlers and permission checks for guest backups. Checks of a backup's content are in `permissions.py`."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.directory import Directory
 from cluster.node.access.rights import Rights
-from cluster.node.access.volumes import demand_read, may_read
+from cluster.node.access.volumes import may_read
 from cluster.node.backup import pruning
 from cluster.node.backup.assembly import Backups
-from cluster.node.backup.permissions import may_see_backups
+from cluster.node.backup.permissions import demand_backup, may_see_backups
 from cluster.node.backup.records import parts_of
 from cluster.node.dispatch import handles
 from cluster.node.guests.files import GuestFiles
@@ -46,10 +46,7 @@ def _may_back_up(rights: Rights, request: requests.BackUp) -> None:
 
 def _may_read(rights: Rights, request: _ForBackup) -> None:
     rights.demand_active(request.user)
-    if request.volume.startswith("/"):
-        rights.demand_root(request.user)
-    else:
-        demand_read(rights, request.user, request.volume)
+    demand_backup(rights, request.user, request.volume)
 
 
 def _may_prune(rights: Rights, request: requests.Prune) -> None:

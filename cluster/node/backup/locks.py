@@ -1,6 +1,6 @@
-"""A guest while a backup of it is made or put back: its lock, and how it is left, also after a killed daemon.
+"""Locks a guest during a backup or restore, and releases it afterwards, also after a daemon crash.
 
-The note beside the lock (`cluster/guests/unfinished.py`) has all that `release` needs.
+The pending operation stored with the lock (`cluster/guests/unfinished.py`) has everything that `release` needs.
 """
 
 from __future__ import annotations
@@ -11,21 +11,21 @@ import shutil
 from collections.abc import AsyncIterator, Iterable
 from pathlib import Path
 
-from cluster.errors import NotFound, QuireError, Unavailable
+from cluster.errors import NotFound, QuireError
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
-from cluster.message import Message
 from cluster.node.backup.archives import Archives
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.hibernation import SUSPENDED
 from cluster.node.guests.holders import Task
+from cluster.storage import os_errors
 
 LOCK = "backup"
 SAVING, RESTORING, LIVE = "saving", "restoring", "live"
 RUNNING = "running"
-BUFFERS = "backup-buffer"  # in a storage's folder
+BUFFERS = "backup-buffer"  # in a storage's directory
 TIDY_S = 5.0
 
 
@@ -37,7 +37,7 @@ class BackupLocks:
     async def locked(
         self, task: Task, guest_id: int, note: Values, images: Iterable[str] = (), digest: str = ""
     ) -> AsyncIterator[GuestConfig]:
-        """→ its config at that moment. `images` go afterwards, unless the config names them."""
+        """Yields the locked config. `images` are deleted afterwards, unless the config refers to them."""
 
         def begin(config: GuestConfig) -> GuestConfig:
             snapshots.check_unlocked(config, *([SUSPENDED] if note[unfinished.BACKUP] == SAVING else []))
@@ -55,12 +55,10 @@ class BackupLocks:
                     if unfinished.said(self._files.here(guest_id).config, unfinished.BACKUP) != LIVE:
                         await self.release(task, guest_id)
                 except QuireError as error:
-                    task.warn(
-                        Message("The guest stays locked until the cleanup succeeds. {message}", message=error.message)
-                    )
+                    task.warn(f"The guest stays locked until the cleanup succeeds. {error.message}")
 
     async def note(self, task: Task, guest_id: int, values: Values) -> None:
-        """An empty value takes its key away."""
+        """An empty value removes its key."""
 
         def edit(config: GuestConfig) -> None:
             noted = config.special[unfinished.SECTION] | values
@@ -69,7 +67,7 @@ class BackupLocks:
         await self._files.change(guest_id, edit, task.user)
 
     async def release(self, task: Task, guest_id: int) -> None:
-        """The guest goes on before the store is asked, or any storage."""
+        """Resumes the guest first, before accessing the store or any storage."""
         config = self._files.here(guest_id).config
         await self._resume(task, guest_id, config)
         if buffer := unfinished.said(config, unfinished.BUFFER):
@@ -86,18 +84,18 @@ class BackupLocks:
         await self._files.change(guest_id, end, task.user)
 
     async def tidy(self, task: Task, guest_id: int, storage: str) -> None:
-        """What was written of a backup that failed."""
+        """Removes a partial backup."""
         try:
             with self._archives.open(storage, TIDY_S) as archive:
                 await archive.do("tidy", guest=guest_id)
         except QuireError:
-            task.log("What was written so far is removed with the guest's next backup.")
+            task.log("The partial backup will be removed by the guest's next backup.")
 
     async def _resume(self, task: Task, guest_id: int, config: GuestConfig) -> None:
         is_machine = config.kind is Kind.MACHINE
         host = self._guests.hypervisor if is_machine else self._guests.containers.host
         run = (await host.running()).get(guest_id)
-        with contextlib.suppress(NotFound):  # it has just ended
+        with contextlib.suppress(NotFound):  # the guest has just stopped
             if run is Run.PAUSED and unfinished.said(config, unfinished.PAUSE):
                 await host.resume(guest_id)
             if run is not None and is_machine and unfinished.said(config, unfinished.BACKUP) == SAVING:
@@ -106,10 +104,10 @@ class BackupLocks:
             try:
                 await self.start(task, guest_id)
             except QuireError as error:
-                task.warn(f"The guest does not start again. {error.message}")
+                task.warn(f"Cannot restart the guest. {error.message}")
 
     async def start(self, task: Task, guest_id: int, *, paused: bool = False) -> None:
-        """In spite of the lock."""
+        """Starts the guest despite the lock."""
         if self._files.kind(guest_id) is Kind.MACHINE:
             await self._guests.power.bring_up(task, guest_id, paused=paused, despite=LOCK)
         else:
@@ -117,7 +115,7 @@ class BackupLocks:
 
 
 async def empty(buffer: Path, *, again: bool = False) -> None:
-    """With `again` the folder is there afterwards, and QEMU's account can pass through it."""
+    """With `again` the directory is recreated, and QEMU's account can traverse it."""
 
     def work() -> None:
         if buffer.parent.name == BUFFERS:
@@ -129,4 +127,4 @@ async def empty(buffer: Path, *, again: bool = False) -> None:
     try:
         await asyncio.to_thread(work)
     except OSError as error:
-        raise Unavailable(f"{buffer}: {error.strerror}.") from None
+        raise os_errors.unavailable(error, buffer) from None

@@ -1,4 +1,4 @@
-"""Who may what where that depends on a backup, whose settings give nobody more than asking for them would."""
+"""Permission checks that depend on a backup. A restore must not grant settings that the user could not set directly."""
 
 from __future__ import annotations
 
@@ -18,18 +18,26 @@ from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.storage.definition import Storage
 
-PROTECTED_MAX = 5  # of one guest, for who does not administer the storage
+PROTECTED_MAX = 5  # per guest, for users without Datastore.Allocate
 
 
 def may_see_backups(rights: Rights, user: str, guest_id: int) -> bool:
     return bool(rights.held(user, f"/vms/{guest_id}").keys() & {"VM.Audit", "VM.Backup"})
 
 
+def demand_backup(rights: Rights, user: str, volume: str) -> None:
+    """Only root may name a backup by its path."""
+    if volume.startswith("/"):
+        rights.demand_root(user)
+    else:
+        demand_read(rights, user, volume)
+
+
 def check_protectable(rights: Rights, user: str, storage: Storage, backups: list[dict[str, Any]]) -> None:
-    """One more of a guest that has these. Raises Conflict."""
+    """Raises Conflict if a guest with these backups may not protect another one."""
     usual = -1 if rights.may(user, f"/storage/{storage.name}", "Datastore.Allocate") or user == ROOT else PROTECTED_MAX
-    said = storage.properties.get("max-protected-backups", "")
-    limit = int(said) if said.removeprefix("-").isdecimal() else usual
+    setting = storage.properties.get("max-protected-backups", "")
+    limit = int(setting) if setting.removeprefix("-").isdecimal() else usual
     if 0 <= limit <= sum(each["protected"] for each in backups):
         raise Conflict(Message("A guest may have {limit} protected backups on {name}.", limit=limit, name=storage.name))
 
@@ -42,7 +50,8 @@ def demand_restore(rights: Rights, user: str, guest_id: int | None, given: Value
 
 
 def filter_config(rights: Rights, user: str, plan: Restored, given: Values, before: GuestConfig | None) -> None:
-    """Takes out what this user could not set, unless the guest has it now. Raises Forbidden for what was `given`."""
+    """Drops the settings that the user may not set, unless the guest has them now. Raises Forbidden for `given`
+    ones."""
     if user == ROOT:
         return
     config, had = plan.config, before or GuestConfig()

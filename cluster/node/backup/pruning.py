@@ -1,4 +1,4 @@
-"""Which backups on a storage go by `prune-backups`, and their removal."""
+"""Applies `prune-backups` to the backups on a storage."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ Rows = list[dict[str, Any]]
 
 
 def marked(backups: Rows, keep: str) -> Rows:
-    """Volumes, each with its `mark`. Raises InvalidInput."""
+    """Adds a `mark` to each volume. Raises InvalidInput."""
     dated = (retention.Dated(each["name"], _group(each), each["made_s"], each["protected"]) for each in backups)
     marks = retention.marks(dated, retention.read_retention(keep), None)
     return [each | {"mark": marks[each["name"]]} for each in backups]
 
 
 async def prune(task: Task, archive: Archive, records: Records, backups: Rows, keep: str, spared: str = "") -> None:
-    """`spared` was just made, which a clock that was set back would not know."""
+    """`spared` is the backup just created, which would look old if the clock was set back."""
     for each in marked(backups, keep):
         if each["mark"] == "remove" and each["name"] != spared:
             await archive.do("free", name=each["name"])
@@ -31,7 +31,7 @@ async def prune(task: Task, archive: Archive, records: Records, backups: Rows, k
 
 
 async def forget(task: Task, archive: Archive, records: Records, name: str) -> None:
-    """Where the guest's record names a backup that was removed, it names the newest that is left beside it."""
+    """If the guest's record names the removed backup, points it to the newest remaining one on that storage."""
     guest_id = place_of(name).guest
     good = records.of(guest_id).good if guest_id else None
     if guest_id is None or good is None or good.volid != archive.volid(name):

@@ -1,4 +1,4 @@
-"""The guests' records of backups and drills in the tree (`cluster/backup/record.py`). Only a guest's node writes."""
+"""Reads and updates the guests' backup records (`cluster/backup/record.py`). Only a guest's node writes them."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Records:
         return record.parse(self._store.tree.read(record.path_of(guest_id)))
 
     async def note(self, task: Task, guest_id: int, **parts: Any) -> None:
-        """A backup is no worse for a store that cannot be written."""
+        """A read-only store is only a warning: the backup is still good."""
         if guest_id not in self._store.tree.guests:
             return
         data = record.render(replace(self.of(guest_id), **parts))
@@ -37,4 +37,4 @@ class Records:
                 [Mkdir(record.FOLDER, parents=True), Write(record.path_of(guest_id), data)], task.user
             )
         except QuireError as error:
-            task.warn(f"The other nodes were not told. {error.message}")
+            task.warn(f"Cannot update the guest's backup record. {error.message}")

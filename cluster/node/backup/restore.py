@@ -1,6 +1,7 @@
-"""A guest out of a backup: a new one, in the place of one that is there, or one disk.
+"""Restores a backup as a new guest, over an existing guest, or as a single disk.
 
-What is there is replaced by one change of its file, after the last byte has come; a restore that fails changes nothing.
+An existing guest is replaced by one change of its config after all data is written, so a failed restore changes
+nothing.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ import asyncio
 import os
 import time
 from dataclasses import replace
+from functools import partial
 
 from cluster.backup import contents
 from cluster.backup.contents import Restored
@@ -54,14 +56,15 @@ class Restores:
         storage, name = self._archives.locate(volume)
         backup = backup_of(storage, name, await self._archives.look(storage, "settings", name=name))
         if backup.config.kind is not kind:
-            other = "a container: use pct restore" if kind is Kind.MACHINE else "a machine: use qmrestore"
-            raise Conflict(f"This is a backup of {other}.")
+            raise Conflict(
+                "This is a container backup. Use pct restore."
+                if kind is Kind.MACHINE
+                else "This is a VM backup. Use qmrestore."
+            )
         return backup
 
-    # --- a guest ----------------------------------------------------------------------------------------------------
-
     async def guest(self, request: RestoreBackup) -> tuple[str, int]:
-        """→ the task, and the guest's id."""
+        """Returns the task's UPID and the guest's ID."""
         kind, user = Kind(request.type), request.user
         is_there = request.vmid in self._files.ids()
         permissions.demand_restore(self._rights, user, request.vmid, request.values, is_there=is_there)
@@ -124,7 +127,7 @@ class Restores:
             raise Conflict(Message("Guest {guest_id} is running. Shut it down first.", guest_id=guest_id))
 
     def _keep_uuid_apart(self, plan: Restored, guest_id: int | None) -> None:
-        """libvirt runs no two machines of one UUID."""
+        """libvirt refuses to run two VMs with the same UUID."""
         uuid = parse_properties(plan.config.main.get("smbios1", "")).get("uuid")
         others = (self._files.settings(each).get("smbios1", "") for each in self._files.ids() if each != guest_id)
         if uuid and any(uuid in each for each in others):
@@ -144,7 +147,7 @@ class Restores:
         return is_live
 
     async def _replace(self, task: Task, old: Found, backup: Backup, plan: Restored, request: RestoreBackup) -> bool:
-        """Its snapshots go, and the disks that the backup has. Its other disks stay, as unused ones if need be."""
+        """Deletes the snapshots and the disks that the backup contains. Other disks stay, as unused disks if needed."""
         guest_id, main = old.guest_id, old.config.main
         volumes = await self._guests.disks.planned(guest_id, plan.wishes)
         attached = dict(snapshots.volumes(old.config, main))
@@ -166,7 +169,7 @@ class Restores:
     async def _fill(
         self, task: Task, guest_id: int, backup: Backup, plan: Restored, volumes: dict[str, str], request: RestoreBackup
     ) -> bool:
-        """→ whether some disks still read from the backup."""
+        """Returns whether some disks still read from the backup."""
         await self._restore_volumes.make(guest_id, plan, volumes)
         with self._archives.open(backup.storage) as archive:
             wants_live = request.live and plan.config.main.get("template") != "1"
@@ -202,17 +205,15 @@ class Restores:
             firewall = [Mkdir(rules.rpartition("/")[0], parents=True), Write(rules, backup.firewall.encode())]
         await self._store.propose([*written(replace(found, config=made), found.node), *firewall], task.user)
 
-    # --- while it runs ----------------------------------------------------------------------------------------------
-
     def resume(self, guest_id: int, user: str) -> None:
-        """A restore under a running machine that was cut off, as a task of its own. Raises Busy."""
+        """Resumes an interrupted live restore in a new task. Raises Busy."""
         if time.monotonic() < self._resumed_s.get(guest_id, -AGAIN_S) + AGAIN_S:
-            raise Busy("Its restore is taken up again in a few minutes.")
+            raise Busy("The restore will be resumed in a few minutes.")
         self._resumed_s[guest_id] = time.monotonic()
         self._guests.tasks.start("qmrestore", str(guest_id), user, lambda task: self._complete(task, guest_id))
 
     async def _complete(self, task: Task, guest_id: int) -> None:
-        """By QEMU while it runs, and else by the storage."""
+        """QEMU copies the remaining data while the VM runs; otherwise the storage worker does."""
         config, hypervisor = self._files.here(guest_id).config, self._guests.hypervisor
         new = unfinished.said(config, unfinished.IMAGES).split(",")
         lent = {
@@ -221,7 +222,7 @@ class Restores:
         paths = [*(await self._guests.disks.paths(lent)).values()]
         try:
             while (share := await hypervisor.backups.pull(guest_id, paths)) < 1:
-                task.step("copying while it runs", share)
+                task.step(Message("Copying disks"), share)
                 await asyncio.sleep(PULL_LOOK_S)
             left = [] if hypervisor.opens_disks else paths
         except NotFound:
@@ -232,23 +233,20 @@ class Restores:
             await archive.do("end_loan", guest=guest_id)
         await self._locks.release(task, guest_id)
 
-    # --- a disk -----------------------------------------------------------------------------------------------------
-
     async def disk(self, request: RestoreDisk) -> str:
         guest_id, key = request.vmid, request.disk
         backup, found = await self.open(request.volume, Kind.MACHINE), self._files.here(guest_id)
         if key not in backup.sizes or key not in backup.config.main or not is_drive(key):
             raise InvalidInput(
-                f"The backup has no {key}.", fields={"disk": f"must be one of {', '.join(backup.sizes)}"}
+                Message("The backup has no disk {key}.", key=key),
+                fields={"disk": f"must be one of {', '.join(backup.sizes)}"},
             )
         if found.kind is not Kind.MACHINE:
-            raise Conflict("This cannot be done with a container.")
+            raise Conflict("Single disks can only be restored to a VM.")
         adoption.check_native(found.config)
         snapshots.check_unlocked(found.config)
-        wish = contents.disk_wish(
-            key, backup.config.main[key], backup.sizes[key],
-            lambda former: self._restore_volumes.storage_for(Kind.MACHINE, request.storage, former),
-        )  # fmt: skip
+        storage_for = partial(self._restore_volumes.storage_for, Kind.MACHINE, request.storage)
+        wish = contents.disk_wish(key, backup.config.main[key], backup.sizes[key], storage_for)
         self._rights.demand(request.user, f"/storage/{wish.storage}", "Datastore.AllocateSpace")
         if request.replace:
             await self._check_stopped(guest_id)

@@ -1,6 +1,6 @@
-"""The drill: a backup is restored, started without a network, watched, photographed and thrown away. One at a time.
+"""Restore tests: restore a backup, boot it without a network, take a screenshot, and delete it. One at a time.
 
-It runs under an id that no guest can have. A file of the node names its volumes, for a daemon that is killed meanwhile.
+The guest runs under a reserved ID. A local file lists its volumes, so that they are freed after a daemon crash.
 """
 
 from __future__ import annotations
@@ -41,9 +41,9 @@ from cluster.node.guests.host import this_node
 from cluster.node.storage.watch import StorageWatch
 
 TEST_ID = 99
-LOOK_S = 0.5
-AGENT_PATIENCE = 3  # times as long a screen has to stand still where an agent is expected
-UNPACKED = 4  # times its size a container's backup is taken to need
+POLL_S = 0.5
+AGENT_PATIENCE = 3  # factor on the wait for a still screen if a guest agent is expected
+UNPACKED = 4  # the assumed compression ratio of a container's backup
 TEXT_MAX = 4000
 _ESCAPES = re.compile(r"\x1b(\[[0-9;?]*[ -~]|.)|[\x00-\x09\x0b-\x1f\x7f]")
 
@@ -57,20 +57,19 @@ class RestoreTests:
         self._pending, self._turn = folder / "under-way.json", asyncio.Lock()
 
     def picture(self, guest_id: int) -> Screenshot:
-        """Raises NotFound."""
-        drill, (png, text) = self._records.of(guest_id).drill, self._pictures(guest_id)
+        drill, (png, text) = self._records.of(guest_id).drill, self._screenshots(guest_id)
         if drill is None or drill.node != self._guests.files.node:
             raise NotFound(Message("This node has no restore test screenshot for guest {guest_id}.", guest_id=guest_id))
         return {"picture": png.read_bytes() if png.exists() else b"", "text": text.read_text() if text.exists() else ""}
 
     async def run(self, task: Task, request: DrillBackup, volume: str) -> None:
-        """Raises Busy where the node has no room for it, which says nothing about the backup."""
+        """Raises Busy if the node lacks the capacity, which does not count against the backup."""
         async with self._turn:
             await self._clean_up()
-            task.log(f"Drill of {volume}")
+            task.log(f"Restore test of {volume}")
             began_s, reason = time.monotonic(), ""
             try:
-                outcome, up_s = await self._drill(task, request, volume)
+                outcome, up_s = await self._test(task, request, volume)
             except Busy:
                 raise
             except QuireError as error:
@@ -88,9 +87,9 @@ class RestoreTests:
         async with self._turn:
             await self._clean_up()
 
-    async def _drill(self, task: Task, request: DrillBackup, volume: str) -> tuple[str, float]:
-        """→ the outcome, and when the guest was up."""
-        for file in self._pictures(request.vmid):
+    async def _test(self, task: Task, request: DrillBackup, volume: str) -> tuple[str, float]:
+        """Returns the outcome, and the time at which the guest was up."""
+        for file in self._screenshots(request.vmid):
             file.unlink(missing_ok=True)
         storage, name = self._archives.locate(volume)
         with self._archives.open(storage) as archive:
@@ -103,7 +102,7 @@ class RestoreTests:
             self._pending.write_text(json.dumps([*volumes.values()]))
             await self._restore_volumes.make(TEST_ID, plan, volumes)
             await self._restore_volumes.fill(task, archive, backup, plan, volumes)
-        task.step("starting", 0.9)
+        task.step(Message("Starting"), 0.9)
         if plan.config.kind is Kind.CONTAINER:
             await self._guests.containers.host.start(TEST_ID, plan.config, await self._guests.disks.paths(volumes))
             return await self._watch_container(request)
@@ -116,14 +115,14 @@ class RestoreTests:
         return await self._watch_machine(request, request.still_s * (AGENT_PATIENCE if machine.agent else 1))
 
     def _check(self, task: Task, guest_id: int, backup: Backup, plan: Restored) -> None:
-        """A drill takes no more than half of what the guests have left."""
+        """A test may use at most half of a storage's free space."""
         try:
             permissions.filter_config(self._rights, task.user, plan, {}, self._guests.files.find(guest_id).config)
             if self._guests.hypervisor.opens_disks and plan.config.kind is Kind.MACHINE:
                 memory_mib = describe(plan.config, TEST_ID, Node(Source)).memory_mib
                 Room(lambda: int(psutil.virtual_memory().available)).check_memory(memory_mib)
         except QuireError as error:
-            raise Busy(Message("The restore test was skipped. {message}", message=error.message)) from None
+            raise Busy(Message("The restore test was skipped. {reason}", reason=error.message)) from None
         needed = backup.size * (UNPACKED if plan.config.kind is Kind.CONTAINER else 1)
         for storage in {each.storage for each in plan.wishes}:
             if (room := self._storages.room(storage)) is not None and needed > room / 2:
@@ -132,12 +131,12 @@ class RestoreTests:
                 )
 
     async def _watch_machine(self, request: DrillBackup, still_s: float) -> tuple[str, float]:
-        """A screen stands still when it shows nothing new: a cursor may blink."""
+        """The screen counts as still when it only repeats earlier frames, so a cursor may blink."""
         hypervisor, seen, screen = self._guests.hypervisor, set[int](), b""
         began_s = changed_s = time.monotonic()
         try:
             while time.monotonic() - began_s < request.timeout_s:
-                answers = await self._answers()
+                answers = await self._agent_responds()
                 try:
                     screen = await hypervisor.backups.screen(TEST_ID)
                 except QuireError:
@@ -153,12 +152,12 @@ class RestoreTests:
                     changed_s = time.monotonic()
                 elif time.monotonic() - changed_s >= still_s:
                     return STILL, changed_s
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_S)
             return RUNNING, time.monotonic()
         finally:
-            self._pictures(request.vmid)[0].write_bytes(await asyncio.to_thread(png_of, screen))
+            self._screenshots(request.vmid)[0].write_bytes(await asyncio.to_thread(png_of, screen))
 
-    async def _answers(self) -> bool:
+    async def _agent_responds(self) -> bool:
         try:
             await self._guests.hypervisor.ask_agent(TEST_ID, "guest-ping")
         except QuireError:
@@ -166,7 +165,7 @@ class RestoreTests:
         return True
 
     async def _watch_container(self, request: DrillBackup) -> tuple[str, float]:
-        """It answers when it shows something at its first terminal."""
+        """A container has responded when its first terminal shows output."""
         host, began_s, text = self._guests.containers.host, time.monotonic(), ""
         ended = TaskFailed(Message("The container stopped unexpectedly."))
         if TEST_ID not in await host.running():
@@ -178,15 +177,15 @@ class RestoreTests:
             ):
                 with contextlib.suppress(TimeoutError, OSError):
                     await line.write(b"\r")
-                    async with time_limit(LOOK_S):
+                    async with time_limit(POLL_S):
                         while chunk := await line.read():
                             text = (text + _ESCAPES.sub("", chunk.decode(errors="replace")))[-TEXT_MAX:].lstrip("\n")
-                        await asyncio.sleep(LOOK_S)
+                        await asyncio.sleep(POLL_S)
                 if TEST_ID not in await host.running():
                     raise ended
         finally:
             line.close()
-            self._pictures(request.vmid)[1].write_text(text)
+            self._screenshots(request.vmid)[1].write_text(text)
         return (ANSWERED, time.monotonic()) if text.strip() else (RUNNING, began_s)
 
     async def _clean_up(self) -> None:
@@ -199,12 +198,12 @@ class RestoreTests:
         await self._guests.disks.free(TEST_ID, json.loads(self._pending.read_text() or "[]"), lambda line: None)
         self._pending.unlink()
 
-    def _pictures(self, guest_id: int) -> tuple[Path, Path]:
+    def _screenshots(self, guest_id: int) -> tuple[Path, Path]:
         return self._folder / f"{guest_id}.png", self._folder / f"{guest_id}.txt"
 
 
 def _strict(machine: Machine, sockets: Path) -> str:
-    """A BIOS that finds nothing to start reboots, which ends this machine: its screen would stand still as well."""
+    """Makes a BIOS without a boot device reboot, which stops this VM. Otherwise its still screen would pass."""
     root = ET.fromstring(domain_xml(machine, sockets))
     if not machine.firmware.uefi:
         ET.SubElement(next(root.iter("os")), "bios", rebootTimeout="0")

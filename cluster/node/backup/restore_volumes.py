@@ -1,10 +1,11 @@
-"""A backup opened for a restore or a drill: what guest it would make, and new volumes filled from it."""
+"""Plans the guest that a backup restores to, creates its volumes, and fills them from the backup."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from cluster.backup import contents
@@ -22,7 +23,7 @@ from cluster.node.storage.watch import StorageWatch
 
 @dataclass(frozen=True, slots=True)
 class Backup:
-    """`sizes` are of a machine's disks by key."""
+    """`sizes` are those of a VM's disks, by key."""
 
     storage: str
     name: str
@@ -32,10 +33,10 @@ class Backup:
     size: int
 
 
-def backup_of(storage: str, name: str, told: Mapping[str, Any]) -> Backup:
-    """Of what the act `settings` says."""
-    config = parse(told["config"].encode(), Kind(told["type"]))
-    return Backup(storage, name, config, told["firewall"], told["sizes"], told["size"])
+def backup_of(storage: str, name: str, stored: Mapping[str, Any]) -> Backup:
+    """From the result of the operation `settings`."""
+    config = parse(stored["config"].encode(), Kind(stored["type"]))
+    return Backup(storage, name, config, stored["firewall"], stored["sizes"], stored["size"])
 
 
 class RestoreVolumes:
@@ -43,25 +44,17 @@ class RestoreVolumes:
         self._guests, self._storages = guests, storages
 
     def plan(self, backup: Backup, storage: str, given: Values, before: Values, *, unique: bool = False) -> Restored:
-        def storage_for(former: str) -> str:
-            return self.storage_for(backup.config.kind, storage, former)
-
+        storage_for = partial(self.storage_for, backup.config.kind, storage)
+        prefix = self._guests.files.mac_prefix()
         plan = contents.restored(
-            backup.config,
-            backup.sizes,
-            given,
-            storage_for,
-            before,
-            os.urandom,
-            unique=unique,
-            mac_prefix=self._guests.files.mac_prefix(),
+            backup.config, backup.sizes, given, storage_for, before, os.urandom, unique=unique, mac_prefix=prefix
         )
         for wish in plan.wishes:
             self.storage_for(backup.config.kind, wish.storage, "")
         return plan
 
     def storage_for(self, kind: Kind, wanted: str, former: str) -> str:
-        """The one that is asked for; else where the disk was, or `local`. Raises InvalidInput, Unavailable."""
+        """The requested storage, else the disk's former one, else `local`. Raises InvalidInput, Unavailable."""
         content, storages = "images" if kind is Kind.MACHINE else "rootdir", self._storages
         fitting = {
             each.name
@@ -75,7 +68,7 @@ class RestoreVolumes:
         return storages.here(name).name
 
     async def make(self, guest_id: int, plan: Restored, volumes: Mapping[str, str]) -> None:
-        """Empty, and in the plan's config afterwards."""
+        """Creates the empty volumes and adds them to the plan's config."""
         for wish in plan.wishes:
             if plan.config.kind is Kind.CONTAINER:
                 value = await self._guests.containers.volumes.make(guest_id, plan.config, wish, volumes[wish.key])
@@ -84,16 +77,22 @@ class RestoreVolumes:
             plan.config.main[wish.key] = value
 
     async def fill(
-        self, task: Task, archive: Archive, backup: Backup, plan: Restored, volumes: Mapping[str, str],
-        limit_kib_s: int = 0, ignore_errors: bool = False,
-    ) -> None:  # fmt: skip
+        self,
+        task: Task,
+        archive: Archive,
+        backup: Backup,
+        plan: Restored,
+        volumes: Mapping[str, str],
+        limit_kib_s: int = 0,
+        ignore_errors: bool = False,
+    ) -> None:
         wishes = [each for each in plan.wishes if each.wish is Wish.NEW]
         paths = await self._guests.disks.paths({each.key: volumes[each.key] for each in wishes})
         filled = {
             os.path.dirname(paths[each.key]): Message("{storage} is full.", storage=each.storage) for each in wishes
         }
         if plan.config.kind is Kind.CONTAINER:
-            task.step("unpacking", 0.2)
+            task.step(Message("Extracting"), 0.2)
             real = paths if self._guests.hypervisor.opens_disks else {}
             config = render(plan.config).decode()
             await archive.do(
@@ -102,11 +101,17 @@ class RestoreVolumes:
         for number, wish in enumerate(wishes if plan.config.kind is Kind.MACHINE else ()):
 
             def progress(share: float, number: int = number, key: str = wish.key) -> None:
-                task.step(f"disk {key}", (number + share) / len(wishes))
+                task.step(Message("Disk {key}", key=key), (number + share) / len(wishes))
 
             await archive.do(
-                "restore_disk", progress, filled, name=backup.name, key=wish.key, target=paths[wish.key],
-                format=wish.format, limit_kib_s=limit_kib_s,
-            )  # fmt: skip
+                "restore_disk",
+                progress,
+                filled,
+                name=backup.name,
+                key=wish.key,
+                target=paths[wish.key],
+                format=wish.format,
+                limit_kib_s=limit_kib_s,
+            )
             task.log(f"{wish.key}: {volumes[wish.key]}")
         await archive.do("put_away", name=backup.name)

@@ -1,4 +1,4 @@
-"""A run of vzdump: guests one after another, each with its record, its log, and pruning after it. One at a time."""
+"""Runs vzdump: backs up guests in sequence, then writes each one's record and log, and prunes. One run at a time."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from cluster.deadline import time_limit
 from cluster.errors import Conflict, QuireError, TaskFailed
 from cluster.guests import unfinished
 from cluster.guests.keys import Kind
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import ClusterState
 from cluster.node.access.rights import Rights
 from cluster.node.backup import pruning
@@ -41,8 +41,8 @@ ENDINGS = {"": "tar", "gzip": "tar.gz", "lzo": "tar.lzo", "zstd": "tar.zst"}
 
 
 @dataclass
-class _Part:
-    """One guest's part of a task, whose lines are also kept beside its backup. It fills `share` from `before` on."""
+class _GuestTask:
+    """One guest's part of a task, whose log is also stored with its backup. Progress spans `share` from `before`."""
 
     task: Task
     before: float
@@ -91,14 +91,14 @@ class Runs:
         self.current = ""  # the UPID of the running backup task
 
     async def run(self, task: Task, guest_ids: Sequence[int], options: BackupOptions) -> None:
-        """Raises TaskFailed when any has failed; the others are done by then."""
-        whole, failures = _Part(task, 0, 1), {}
+        """Raises TaskFailed at the end if any guest failed."""
+        whole, failures = _GuestTask(task, 0, 1), {}
         try:
             async with self._in_turn(task, options):
                 for phase in ("job-init", "job-start"):
                     await self._hook(whole, options, phase)
                 for number, guest_id in enumerate(guest_ids):
-                    part = _Part(task, number / len(guest_ids), 1 / len(guest_ids))
+                    part = _GuestTask(task, number / len(guest_ids), 1 / len(guest_ids))
                     if reason := await self._attempt(part, guest_id, options):
                         failures[guest_id] = reason
                 guest_ids = ()
@@ -110,8 +110,8 @@ class Runs:
             raise
         if failures:
             raise TaskFailed(
-                " ".join(
-                    Message("Backup of VM {value} failed - {reason}", value=each, reason=reason)
+                joined(
+                    Message("Backup of VM {guest_id} failed - {reason}", guest_id=each, reason=reason)
                     for each, reason in failures.items()
                 )
             )
@@ -122,7 +122,7 @@ class Runs:
     @contextlib.asynccontextmanager
     async def _in_turn(self, task: Task, options: BackupOptions) -> AsyncIterator[None]:
         if self._turn.locked():
-            task.log(Message("Waiting for another backup on this node."))
+            task.log("Waiting for another backup on this node.")
         try:
             async with time_limit(options.lock_wait_s):
                 await self._turn.acquire()
@@ -135,15 +135,15 @@ class Runs:
             self.current = ""
             self._turn.release()
 
-    async def _attempt(self, task: _Part, guest_id: int, options: BackupOptions) -> str:
-        """→ why it has failed."""
+    async def _attempt(self, task: _GuestTask, guest_id: int, options: BackupOptions) -> str:
+        """Returns the error, if any."""
         if (node := self._files.ids().get(guest_id, (self._files.node,))[0]) != self._files.node:
-            task.log(f"VM {guest_id} has moved to {node}, and is left out.")
+            task.log(f"VM {guest_id} has moved to {node} and is skipped.")
             return ""
 
         async def work(_task: Task) -> None:
             with self._archives.open(options.storage or options.dumpdir, options.stall_s, options.ionice) as archive:
-                is_restic = REPOSITORY in archive.storage.properties  # it finds nothing twice in what is packed
+                is_restic = REPOSITORY in archive.storage.properties  # restic cannot deduplicate compressed data
                 wanted = replace(options, compress="") if is_restic else options
                 await self._back_up(task, self._files.here(guest_id), wanted, archive)
 
@@ -156,9 +156,9 @@ class Runs:
             return error.message
         return ""
 
-    async def _back_up(self, task: _Part, found: Found, options: BackupOptions, archive: Archive) -> None:
+    async def _back_up(self, task: _GuestTask, found: Found, options: BackupOptions, archive: Archive) -> None:
         guest_id, began_s = found.guest_id, time.time()
-        task.log(Message("Starting Backup of VM {guest_id} ({value})", guest_id=guest_id, value=found.kind.value))
+        task.log(f"Starting Backup of VM {guest_id} ({found.kind.value})")
         task.step(f"{found.kind.title} {guest_id}", 0)
         folder = await archive.do("prepare", guest=guest_id)
         before = [each for each in await archive.do("list", guest=guest_id) if each["kind"] == found.kind.value]
@@ -167,9 +167,11 @@ class Runs:
         place = place_of(name)
         task.hook_words = [options.mode, str(guest_id)]
         task.environment = {
-            "VMTYPE": found.kind.value, "HOSTNAME": title, "TARGET": f"{folder}/{place.file}",
+            "VMTYPE": found.kind.value,
+            "HOSTNAME": title,
+            "TARGET": f"{folder}/{place.file}",
             "LOGFILE": f"{folder}/{place.file.removesuffix(place.format)}log",
-        }  # fmt: skip
+        }
         await self._hook(task, options, "backup-start")
         try:
             written = await self._write(task, guest_id, options, archive, name, folder, before)
@@ -182,23 +184,23 @@ class Runs:
         )
         await self._records.note(task, guest_id, good=good, failure=None)
         task.log(f"{archive.volid(name)}: {written['written'] / (1 << 20):.1f} MiB written")
-        task.log(
-            Message(
-                "Finished Backup of VM {guest_id} ({value})",
-                guest_id=guest_id,
-                value=time.strftime("%H:%M:%S", time.gmtime(seconds)),
-            )
-        )
+        task.log(f"Finished Backup of VM {guest_id} ({time.strftime('%H:%M:%S', time.gmtime(seconds))})")
         state = self._state()
         about = {"cluster": state and state.name or "standalone node", "node": found.node, "vmid": guest_id}
         await self._finish(task, options, archive, name, notes_of(options.notes_template, guestname=title, **about))
 
     async def _write(
-        self, task: _Part, guest_id: int, options: BackupOptions, archive: Archive, name: str, folder: str,
+        self,
+        task: _GuestTask,
+        guest_id: int,
+        options: BackupOptions,
+        archive: Archive,
+        name: str,
+        folder: str,
         before: list[dict[str, Any]],
-    ) -> Any:  # fmt: skip
-        beside = options.tmpdir or self._storages.one(options.buffer_storage).path
-        buffer, record = f"{beside}/{BUFFERS}/{guest_id}", self._records.of(guest_id)
+    ) -> Any:
+        directory = options.tmpdir or self._storages.one(options.buffer_storage).path
+        buffer, record = f"{directory}/{BUFFERS}/{guest_id}", self._records.of(guest_id)
         is_suspect = (
             record.drill and record.drill.outcome == FAILED and record.good and record.drill.time >= record.good.time
         )
@@ -207,26 +209,36 @@ class Runs:
                 "{name} is full. Delete backups there, or reduce the retention.", name=archive.storage.name
             ),
             buffer: Message(
-                "The buffer in {beside} is full. Use a fleecing storage with more free space.", beside=beside
+                "The buffer in {directory} is full. Use a fleecing storage with more free space.", directory=directory
             ),
         }
         note = {unfinished.BACKUP: SAVING, unfinished.ARCHIVE: archive.storage.name, unfinished.BUFFER: buffer}
         async with self._locks.locked(task, guest_id, note) as config:
             await empty(Path(buffer), again=True)
             for key in contents.skipped_disks(config):
-                task.log(f"{key} is left out.")
+                task.log(f"{key} is excluded from the backup.")
             firewall = self._store.tree.read(firewall_path(guest_id)) or b""
             backup = GuestBackup(
-                self._guests, self._volumes, self._locks, task, guest_id, config, options, archive, name,
-                {"config": contents.saved_text(config), "firewall": firewall.decode(errors="replace")}, buffer,
-                [] if is_suspect else [each["name"] for each in reversed(before)], filled,
-                lambda share: task.step(f"{config.kind.title} {guest_id}", share),
-                lambda phase: self._hook(task, options, phase),
-            )  # fmt: skip
+                guests=self._guests,
+                volumes=self._volumes,
+                locks=self._locks,
+                task=task,
+                guest_id=guest_id,
+                config=config,
+                options=options,
+                archive=archive,
+                name=name,
+                texts={"config": contents.saved_text(config), "firewall": firewall.decode(errors="replace")},
+                buffer=buffer,
+                bases=[] if is_suspect else [each["name"] for each in reversed(before)],
+                filled=filled,
+                progress=lambda share: task.step(f"{config.kind.title} {guest_id}", share),
+                hook=lambda phase: self._hook(task, options, phase),
+            )
             return await (backup.machine() if config.kind is Kind.MACHINE else backup.container())
 
-    async def _finish(self, task: _Part, options: BackupOptions, archive: Archive, name: str, notes: str) -> None:
-        """The backup is good whatever fails here."""
+    async def _finish(self, task: _GuestTask, options: BackupOptions, archive: Archive, name: str, notes: str) -> None:
+        """A failure here is only a warning: the backup is good."""
         place = place_of(name)
         try:
             if notes or options.protected:
@@ -252,7 +264,7 @@ class Runs:
                 )
             )
 
-    async def _hook(self, task: _Part, options: BackupOptions, phase: str) -> None:
+    async def _hook(self, task: _GuestTask, options: BackupOptions, phase: str) -> None:
         if not options.script:
             return
         environment = {"PATH": os.environ.get("PATH", os.defpath), "STOREID": options.storage, **task.environment}
@@ -262,9 +274,9 @@ class Runs:
         for line in (*ran.output.decode(errors="replace").splitlines(), *ran.trouble.splitlines()):
             task.log(line)
         if ran.status:
-            raise TaskFailed(f"{options.script} has failed at {phase}.")
+            raise TaskFailed(f"The hook script {options.script} failed in phase {phase}.")
 
-    async def _last_hook(self, task: _Part, options: BackupOptions, phase: str) -> None:
+    async def _last_hook(self, task: _GuestTask, options: BackupOptions, phase: str) -> None:
         try:
             await self._hook(task, options, phase)
         except QuireError as error:
@@ -272,7 +284,7 @@ class Runs:
 
 
 def _free_name(found: Found, options: BackupOptions, now_s: float, before: pruning.Rows) -> str:
-    """Two of one second would share a log."""
+    """Two backups from the same second would share a log file."""
     taken = {each["name"].partition(".")[0] for each in before}
     stems = (
         f"backup/vzdump-{found.kind.value}-{found.guest_id}-{time.strftime(BACKUP_TIME, time.localtime(now_s + later))}"

@@ -14,7 +14,7 @@ import ssl
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from email.message import Message
+from email.message import Message as Headers
 from typing import Any, BinaryIO
 from urllib.error import HTTPError, URLError
 from urllib.parse import unquote, urlsplit
@@ -28,6 +28,7 @@ from urllib.request import (
 )
 
 from cluster.errors import InvalidInput, Unavailable
+from cluster.message import Message
 from cluster.node.outgoing.connection import Barred, Resolve, open_line
 
 LOOK_S, FILE_S = 30.0, 6 * 3600.0
@@ -93,17 +94,19 @@ class WebFiles:
                         if done > bytes_max:
                             raise _too_large(done, bytes_max)
                         if time.monotonic() > ends_s:
-                            raise Unavailable(f"The file did not arrive within {FILE_S / 3600:g} hours.")
+                            raise Unavailable(f"The download timed out after {FILE_S / 3600:g} hours.")
                         say(done, size)
                     if size is None or done >= size:
                         return done
             except (OSError, http.client.HTTPException) as error:
                 reason = str(error) or type(error).__name__
             else:
-                reason = "the line was closed"
+                reason = "the connection was closed"
             breaks = 0 if came else breaks + 1
             if breaks > BREAKS_MAX or not (done or came):
-                raise Unavailable(f"The file could not be had to its end, {done} bytes came: {reason}.")
+                raise Unavailable(
+                    Message("The download failed after {size} bytes: {reason}.", size=done, reason=reason)
+                )
 
     def _opener(self, verify: bool) -> OpenerDirector:
         """Only what is needed: no proxies of the environment, no files, no FTP."""
@@ -155,13 +158,13 @@ class _Lines(AbstractHTTPHandler):
 class _Redirects(HTTPRedirectHandler):
     def redirect_request(self, req: Request, fp: Any, code: int, msg: str, headers: Any, newurl: str) -> Request | None:
         if req.type == "https" and urlsplit(newurl).scheme.lower() != "https":
-            raise _Refused(f"{req.host} leads to an address without encryption.")
+            raise _Refused(Message("{host} redirects to an unencrypted URL.", host=req.host))
         return super().redirect_request(req, fp, code, msg, headers, newurl)
 
 
 def _opened(opener: OpenerDirector, url: str, method: str, start: int = 0, mark: str = "") -> Any:
     if not _ADDRESS.fullmatch(url):
-        raise InvalidInput("That is no address of a file.", fields={"url": "must begin with http:// or https://"})
+        raise InvalidInput("The URL is invalid.", fields={"url": "must begin with http:// or https://"})
     request = Request(url, method=method)
     if start and mark:
         request.add_header("Range", f"bytes={start}-")
@@ -174,19 +177,25 @@ def _opened(opener: OpenerDirector, url: str, method: str, start: int = 0, mark:
         raise _Refused(f"{host} answered {error.code} {_plain(str(error.reason))}".strip()) from None
     except URLError as error:
         if isinstance(error.reason, Barred):
-            barred = f"{host} leads to {error.reason.address}, and nothing is fetched from there"
-            raise InvalidInput(f"{barred}.", fields={"url": barred}) from None
-        raise Unavailable(f"{host} cannot be reached: {_plain(str(error.reason))}.") from None
+            reason = Message(
+                "Downloads from {address} ({host}) are not allowed.", address=error.reason.address, host=host
+            )
+            raise InvalidInput(reason, fields={"url": reason}) from None
+        raise Unavailable(
+            Message("Cannot connect to {host}: {reason}.", host=host, reason=_plain(str(error.reason)))
+        ) from None
     except (OSError, http.client.HTTPException, ValueError) as error:
-        raise Unavailable(f"{host} cannot be reached: {_plain(str(error) or type(error).__name__)}.") from None
+        raise Unavailable(
+            Message("Cannot connect to {host}: {reason}.", host=host, reason=_plain(str(error) or type(error).__name__))
+        ) from None
     if answer is None:
-        raise _Refused(f"{host} leads to an address that is not of the web.")
+        raise _Refused(f"{host} redirects to a URL that is neither HTTP nor HTTPS.")
     return answer
 
 
 def _about(answer: Any) -> About:
     """The name is the server's, or the last part of the address that answered."""
-    said = Message()
+    said = Headers()
     said["Content-Disposition"] = answer.headers.get("Content-Disposition", "attachment")
     name = said.get_filename() or unquote(urlsplit(answer.url).path)
     media_type = answer.headers.get_content_type() if "Content-Type" in answer.headers else "application/octet-stream"
@@ -211,7 +220,11 @@ def _mark(answer: Any) -> str:
 
 
 def _too_large(size: int, bytes_max: int) -> Unavailable:
-    return Unavailable(f"The file has {_gib(size)} GiB or more, and there is room for {_gib(bytes_max)} GiB.")
+    return Unavailable(
+        Message(
+            "The file needs at least {size} GiB, but only {free} GiB are free.", size=_gib(size), free=_gib(bytes_max)
+        )
+    )
 
 
 def _gib(size: int) -> str:

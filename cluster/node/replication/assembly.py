@@ -1,6 +1,6 @@
-"""Copies of guests' disks on other nodes on a node, put together.
+"""The replication service: wires up its parts and runs the jobs.
 
-A guest's node makes them (`runs.py`, `run.py`, `moments.py`), a job's target keeps them (`keeper.py`).
+A guest's node sends replicas (`runs.py`, `run.py`, `snapshots.py`), and a job's target stores them (`receiver.py`).
 """
 
 from __future__ import annotations
@@ -62,19 +62,19 @@ class Replication(NodeService):
         self.edits = Edits(files, api, lambda: self._nodes(online=False))
 
     async def take_over(self, guest_id: int, log: Callable[[str], None]) -> None:
-        """Makes the copy on this node the disks of a guest whose file has come here without them. Does nothing where
-        there is no copy, or the guest has its disks. Raises QuireError for a copy that cannot be used."""
+        """Turns this node's replica into the disks of a guest that has failed over. Does nothing if there is no replica
+        or the guest has its disks. Raises QuireError if the replica is unusable."""
         await self._receiver.take_over(guest_id, log)
 
     def line_for(self, asked: CopyCall) -> Line:
-        """For a node that has proved to be a member."""
+        """For an authenticated member."""
         return Answer(self._receiver.answer(asked))
 
     def own_job(self, name: str) -> Job:
         """Raises NotFound, and Conflict for one that another node runs."""
         job = self.edits.find(name)
         if (node := self._guests.files.find(job.guest_id).node) != self._guests.files.node:
-            raise Conflict(f"Job {job.name} is run by {node}, where its guest is. Ask that node.")
+            raise Conflict(f"Job {job.name} runs on {node}, the guest's node. Send the request there.")
         return job
 
     def conditions(self) -> tuple[Condition, ...]:
@@ -84,7 +84,7 @@ class Replication(NodeService):
         self._wake.set()
 
     async def watch(self) -> None:
-        """For ever. A cluster that has never had a job costs one look into the tree."""
+        """Without `replication.cfg`, each round costs one lookup in the tree."""
         store, sweeping = self._store, None
         self._snapshots.find_left()
         try:
@@ -109,7 +109,7 @@ class Replication(NodeService):
         try:
             await self.runs.look(self._nodes(online=True))
         except QuireError as error:
-            log.warning("Replication jobs wait: %s", error.message)
+            log.warning("Cannot start replication jobs: %s", error.message)
         self._conditions = tuple(status.conditions(self._store.tree, self._guests.files.node))
 
     def _nodes(self, *, online: bool) -> set[str]:

@@ -1,14 +1,14 @@
-"""Jobs are added, changed and removed, by any node and without asking another."""
+"""Adds, changes and removes replication jobs. Any node can do so without contacting another."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 
-from cluster.errors import Changed, Conflict, InvalidInput
+from cluster.errors import Conflict, wrong_field
 from cluster.guests.migration import storage_of
 from cluster.message import Message
 from cluster.node.guests.files import Found, GuestFiles, Store
-from cluster.node.proposals import propose
+from cluster.node.proposals import check_digest, propose
 from cluster.node.replication.replicas import shared
 from cluster.replica.operations import AnyOperation, Expect, Remove, digest_of
 from cluster.replication import jobs, moves, records, volumes
@@ -17,7 +17,7 @@ from cluster.storage import definition
 
 
 class Edits:
-    """`nodes` names the cluster's."""
+    """`nodes` lists all members."""
 
     def __init__(self, files: GuestFiles, store: Store, nodes: Callable[[], Collection[str]]) -> None:
         self._files, self._store, self._nodes = files, store, nodes
@@ -37,31 +37,30 @@ class Edits:
                 if other.number == number:
                     raise Conflict(f"replication job '{name}' already exists")
                 if other.target == target:
-                    raise _refused(
+                    raise wrong_field(
                         "target", Message("already has a replica of this guest, from job {name}", name=other.name)
                     )
             if values.get("source", found.node) != found.node:
-                raise _refused("source", "must be the guest's node")
+                raise wrong_field("source", "must be the guest's node")
             self._check_target(found, target)
             job = jobs.changed(Job(f"{guest_id}-{number}", guest_id, number, {"target": target}), values)
-            forgotten = Remove(records.outcome_path(job), missing_ok=True)  # of one that went with its target
+            forgotten = Remove(records.outcome_path(job), missing_ok=True)  # of a job that was removed with its target
             return [Expect(found.path, found.digest), *moves.rewriting(tree, [job.with_(source=found.node)]), forgotten]
 
         await propose(self._store, adding, user)
 
     async def change(self, name: str, values: Mapping[str, str], delete: Iterable[str], digest: str, user: str) -> None:
         def changing() -> list[AnyOperation]:
-            if digest and digest != self.digest():
-                raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
+            check_digest(self._store.tree.read(jobs.PATH), digest)
             job = self.find(name)
             if "source" in delete or values.get("source", job.source) != job.source:
-                raise _refused("source", "follows the guest by itself")
+                raise wrong_field("source", "is updated automatically when the guest moves")
             return moves.rewriting(self._store.tree, [jobs.changed(job, values, delete)])
 
         await propose(self._store, changing, user)
 
     async def remove(self, name: str, user: str, *, keep: bool) -> None:
-        """A copy that a guest has come to and not yet taken is all it has, and stays."""
+        """Keeps the replica of a guest that has failed over and not activated it yet: it is the guest's only data."""
 
         def removing() -> list[AnyOperation]:
             job, guests = self.find(name), self._store.tree.guests
@@ -73,15 +72,11 @@ class Edits:
     def _check_target(self, found: Found, target: str) -> None:
         tree = self._store.tree
         if target == found.node:
-            raise _refused("target", Message("must not be the guest's own node"))
+            raise wrong_field("target", Message("must not be the guest's own node"))
         if target not in self._nodes():
-            raise _refused("target", Message("is not a node of this cluster"))
+            raise wrong_field("target", Message("is not a node of this cluster"))
         storages = {each.name: each for each in definition.storages(tree.read(definition.PATH) or b"")}
         for disk in volumes.copied_disks(found.config, found.guest_id, shared(tree)):
             name = storage_of(disk.volume)
             if name not in storages or not storages[name].is_for(target):
                 raise Conflict(f"storage '{name}' is not available on node '{target}'")
-
-
-def _refused(field: str, reason: str) -> InvalidInput:
-    return InvalidInput("Parameter verification failed.", fields={field: reason})

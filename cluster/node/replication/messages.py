@@ -1,4 +1,4 @@
-"""What a guest's node asks of the node that keeps its copy. `counting` is the generation that the tree names."""
+"""Requests from a guest's node to the node that has its replica. `counting` is the current generation."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ class OfCopy(msgspec.Struct, frozen=True):
 
 
 class PrepareCopy(OfCopy, frozen=True, tag="prepare-copy"):
-    """→ by volume the generation that the target can make the next one from; empty for none."""
+    """Returns, by volume, the generation that the target can build on; empty for none."""
 
     generation: str
     sizes: dict[str, int]
 
 
 class CopyDigests(OfCopy, frozen=True, tag="copy-digests"):
-    """→ those of so many pieces, in base64."""
+    """Returns the digests of `count` chunks, in base64."""
 
     volume: str
     base: str
@@ -28,7 +28,7 @@ class CopyDigests(OfCopy, frozen=True, tag="copy-digests"):
 
 
 class ReceiveCopy(OfCopy, frozen=True, tag="receive-copy"):
-    """→ null, when what was pulled under the ticket is on the target's disks. Frames count disks in this order."""
+    """Returns when the stream of `ticket` is on the target's disks. Frames number the disks in the order of `sizes`."""
 
     generation: str
     sizes: dict[str, int]
@@ -37,7 +37,7 @@ class ReceiveCopy(OfCopy, frozen=True, tag="receive-copy"):
 
 
 class SettleCopy(OfCopy, frozen=True, tag="settle-copy"):
-    """→ null, when the generation that counts is one file for each disk."""
+    """Returns when the current generation is one file for each disk."""
 
 
 CopyCall = PrepareCopy | CopyDigests | ReceiveCopy | SettleCopy

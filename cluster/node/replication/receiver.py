@@ -1,4 +1,4 @@
-"""The copies that this node keeps: received, made a recovered guest's disks, and deleted when nobody wants them."""
+"""The replicas on this node: receives them, activates them after a failover, and deletes unused ones."""
 
 from __future__ import annotations
 
@@ -29,51 +29,56 @@ from cluster.replication.records import Copy
 from cluster.storage import names
 from cluster.storage.replicas import process
 
-BEHIND_S, BEHIND_LOOK_S = 10.0, 0.05  # that this node's tree may be behind the source's
+BEHIND_S, POLL_S = 10.0, 0.05  # how far this node's tree may lag behind the source's
 
 log = logging.getLogger(__name__)
 
 
 class Receiver:
-    """With `pretend` the cluster is a simulated one, and a copy is its record alone."""
+    """With `pretend` the cluster is simulated, and a replica is only its record."""
 
     def __init__(
-        self, files: GuestFiles, store: Store, storages: StorageWatch, disks: Disks, open_line: OpenLine,
-        run_of: Callable[[int], Awaitable[Run | None]], *, pretend: bool = False,
-    ) -> None:  # fmt: skip
+        self,
+        files: GuestFiles,
+        store: Store,
+        storages: StorageWatch,
+        disks: Disks,
+        open_line: OpenLine,
+        run_of: Callable[[int], Awaitable[Run | None]],
+        *,
+        pretend: bool = False,
+    ) -> None:
         self._files, self._store, self._storages, self._disks = files, store, storages, disks
         self._open_line, self._run_of, self._pretend = open_line, run_of, pretend
-        self._turns: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
+        self._locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self._receiving: dict[int, asyncio.Task[Any]] = {}
         self._swept: dict[str, set[int]] = {}  # by storage, the guests that it may have copies of
 
-    # --- what a source asks -----------------------------------------------------------------------------------------
-
-    async def answer(self, asked: messages.CopyCall) -> Any:
-        async with self._asked(asked) as copy:
-            guest_id, held = asked.guest_id, self._held(asked.guest_id, copy)
-            if isinstance(asked, messages.PrepareCopy):
+    async def answer(self, request: messages.CopyCall) -> Any:
+        async with self._validated(request) as copy:
+            guest_id, held = request.guest_id, self._held(request.guest_id, copy)
+            if isinstance(request, messages.PrepareCopy):
                 await self._retire(guest_id)
-                disks = self._disks_of(guest_id, asked.sizes)
-                for volume in asked.sizes:
+                disks = self._disks_of(guest_id, request.sizes)
+                for volume in request.sizes:
                     self._swept.get(storage_of(volume), set()).add(guest_id)
                 bases = await process.ask(
-                    "prepare", disks=disks, held=held, counting=asked.counting, generation=asked.generation
+                    "prepare", disks=disks, held=held, counting=request.counting, generation=request.generation
                 )
-                return dict(zip(asked.sizes, bases, strict=True))
-            if isinstance(asked, messages.CopyDigests):
-                disk = self._disks_of(guest_id, {asked.volume: 0}, {asked.volume: asked.base})[0]
-                return await process.ask("digests", disk=disk, first=asked.first, count=asked.count)
-            if isinstance(asked, messages.ReceiveCopy):
-                return await self._receive(asked)
-            return await process.ask("settle", disks=held, generation=asked.counting)
+                return dict(zip(request.sizes, bases, strict=True))
+            if isinstance(request, messages.CopyDigests):
+                disk = self._disks_of(guest_id, {request.volume: 0}, {request.volume: request.base})[0]
+                return await process.ask("digests", disk=disk, first=request.first, count=request.count)
+            if isinstance(request, messages.ReceiveCopy):
+                return await self._receive(request)
+            return await process.ask("settle", disks=held, generation=request.counting)
 
-    async def _receive(self, asked: messages.ReceiveCopy) -> None:
-        disks = self._disks_of(asked.guest_id, asked.sizes, asked.bases)
+    async def _receive(self, request: messages.ReceiveCopy) -> None:
+        disks = self._disks_of(request.guest_id, request.sizes, request.bases)
         async with process.started(
-            "receive", disks=disks, counting=asked.counting, generation=asked.generation
+            "receive", disks=disks, counting=request.counting, generation=request.generation
         ) as worker:
-            with contextlib.closing(await self._open_line(asked.source, Pull(asked.ticket))) as line:
+            with contextlib.closing(await self._open_line(request.source, Pull(request.ticket))) as line:
                 feeding = asyncio.create_task(worker.feed(line))
                 try:
                     await worker.answer()
@@ -82,22 +87,23 @@ class Receiver:
                     await asyncio.gather(feeding, return_exceptions=True)
 
     @contextlib.asynccontextmanager
-    async def _asked(self, asked: messages.OfCopy) -> AsyncIterator[Copy | None]:
-        """Only by the guest's node, and of the copy that both know."""
+    async def _validated(self, request: messages.OfCopy) -> AsyncIterator[Copy | None]:
+        """Accepts requests only from the guest's node, and only about the generation that both nodes consider
+        current."""
 
         def is_agreed() -> bool:
-            tree, copy = self._store.tree, self._copy(asked.guest_id)
-            guest = tree.guests.get(asked.guest_id)
-            is_wanted = any(job.target == self._files.node for job in records.jobs_of(tree, asked.guest_id))
-            is_theirs = guest is not None and guest.node == asked.source != self._files.node
-            return is_wanted and is_theirs and (copy.generation if copy else "") == asked.counting
+            tree, copy = self._store.tree, self._copy(request.guest_id)
+            guest = tree.guests.get(request.guest_id)
+            is_wanted = any(job.target == self._files.node for job in records.jobs_of(tree, request.guest_id))
+            is_theirs = guest is not None and guest.node == request.source != self._files.node
+            return is_wanted and is_theirs and (copy.generation if copy else "") == request.counting
 
-        for _ in range(int(BEHIND_S / BEHIND_LOOK_S)):
+        for _ in range(int(BEHIND_S / POLL_S)):
             if is_agreed():
-                self._drop_reception(asked.guest_id)
+                self._cancel_transfer(request.guest_id)
                 break
-            await asyncio.sleep(BEHIND_LOOK_S)
-        async with self._turn(asked.guest_id):
+            await asyncio.sleep(POLL_S)
+        async with self._lock(request.guest_id):
             if not is_agreed():
                 raise Conflict(
                     Message(
@@ -105,32 +111,34 @@ class Receiver:
                         node=self._files.node,
                     )
                 )
-            if isinstance(asked, messages.ReceiveCopy) and (task := asyncio.current_task()):
-                self._receiving[asked.guest_id] = task
+            if isinstance(request, messages.ReceiveCopy) and (task := asyncio.current_task()):
+                self._receiving[request.guest_id] = task
             try:
-                yield self._copy(asked.guest_id)
+                yield self._copy(request.guest_id)
             finally:
-                self._receiving.pop(asked.guest_id, None)
+                self._receiving.pop(request.guest_id, None)
 
-    def _drop_reception(self, guest_id: int) -> None:
-        """A line from a node that has died may stay open for long."""
+    def _cancel_transfer(self, guest_id: int) -> None:
+        """The connection from a failed node may stay open for a long time."""
         if (task := self._receiving.pop(guest_id, None)) is not None:
             task.cancel()
 
-    # --- a guest that was recovered ---------------------------------------------------------------------------------
-
-    async def take_over(self, guest_id: int, say: Callable[[str], None]) -> None:
-        """The record goes with the change that ends this, and with a migration to this node: while it is there, the
-        guest has not used disks here."""
+    async def take_over(self, guest_id: int, log_line: Callable[[str], None]) -> None:
+        """The replica's record is removed by the change that completes this, or by a migration to this node. While it
+        exists, the guest has not used disks here."""
         if self._files.find(guest_id).node != self._files.node or self._copy(guest_id) is None:
             return
-        self._drop_reception(guest_id)
-        async with self._turn(guest_id):
+        self._cancel_transfer(guest_id)
+        async with self._lock(guest_id):
             if (copy := self._copy(guest_id)) is None:
                 return
             needed = {disk.volume for disk in present_disks(self._store.tree, guest_id)}
-            if (run := await self._run_of(guest_id)) is Run.PAUSED:  # of a migration that was cut off, it may be
-                raise Conflict(f"Guest {guest_id} is paused on {self._files.node}. Stop it first.")
+            if (run := await self._run_of(guest_id)) is Run.PAUSED:  # possibly by an interrupted migration
+                raise Conflict(
+                    Message(
+                        "Guest {guest_id} is paused on {node}. Stop it first.", guest_id=guest_id, node=self._files.node
+                    )
+                )
             if not needed or run is not None:
                 await propose(self._store, lambda: moves.moved(self._store.tree, guest_id, "", self._files.node))
                 return
@@ -143,12 +151,12 @@ class Receiver:
                     )
                 )
             for moved in await self._place(guest_id, copy, needed):
-                say(f"An image of an earlier time was in the way, and is now {moved}.")
-            told: list[str] = []
-            await propose(self._store, lambda: self._recovering(guest_id, copy, told))
-            say(f"Its disks are the copy that was made on {copy.source}; what it wrote after that is lost.")
-            for line in told:
-                say(line)
+                log_line(f"An older image of the same name was renamed to {moved}.")
+            losses: list[str] = []
+            await propose(self._store, lambda: self._recovering(guest_id, copy, losses))
+            log_line(f"The guest now uses the replica from {copy.source}. Changes since the last replication are lost.")
+            for line in losses:
+                log_line(line)
             for storage in {storage_of(volume) for volume in copy.disks}:
                 self._swept.get(storage, set()).add(guest_id)
 
@@ -156,7 +164,7 @@ class Receiver:
         sizes = {volume: copy.disks[volume].size for volume in sorted(needed)}
         if self._pretend:
             for volume, size in sizes.items():
-                with contextlib.suppress(Conflict):  # it is there
+                with contextlib.suppress(Conflict):  # it exists
                     await self._disks.empty(guest_id, volumes.alone(volume), size)
             return []
         try:
@@ -169,35 +177,33 @@ class Receiver:
             ) from None
         return moved
 
-    def _recovering(self, guest_id: int, copy: Copy, told: list[str]) -> list[AnyOperation]:
+    def _recovering(self, guest_id: int, copy: Copy, losses: list[str]) -> list[AnyOperation]:
         tree, node, found = self._store.tree, self._files.node, self._files.here(guest_id)
         if self._copy(guest_id) != copy:
-            raise Changed("The guest's copy has just been changed. Try again.")
+            raise Changed("The guest's replica was changed in the meantime. Try again.")
         stale = records.Stale(tuple(disk.volume for disk in present_disks(tree, guest_id)))
         sources = (job.source for job in records.jobs_of(tree, guest_id) if job.source not in ("", node))
         source = next(sources, copy.source)
-        told[:] = volumes.recover(found.config, shared(tree))
+        losses[:] = volumes.recover(found.config, shared(tree))
         noted = records.writing(records.stale_path(source, guest_id), stale) if tree.find(f"nodes/{source}") else []
         forgotten = Remove(records.stale_path(node, guest_id), missing_ok=True)
         return [*written(found, node), *moves.moved(tree, guest_id, source, node), *noted, forgotten]
 
-    # --- what nobody wants ------------------------------------------------------------------------------------------
-
     async def sweep(self, busy: Callable[[int], bool]) -> None:
-        """With a tree that is up to date. Touches no storage where nothing has changed since the last time."""
+        """Needs an up-to-date tree. Accesses no storage unless something has changed."""
         for guest_id in records.stale_on(self._store.tree, self._files.node):
             try:
-                if not self._turn(guest_id).locked():
-                    async with self._turn(guest_id):
+                if not self._lock(guest_id).locked():
+                    async with self._lock(guest_id):
                         await self._retire(guest_id)
             except QuireError as error:
-                log.info("The stale disks of guest %d stay for now: %s", guest_id, error.message)
+                log.info("Cannot remove the stale disks of guest %d yet: %s", guest_id, error.message)
         for storage in self._storages.all():
             if not self._pretend and not storage.shared and self._storages.room(storage.name) is not None:
                 try:
                     await self._sweep(storage.name, busy)
                 except QuireError as error:
-                    log.warning("Copies on %s that nobody wants stay for now: %s", storage.name, error.message)
+                    log.warning("Cannot remove unused replicas on %s yet: %s", storage.name, error.message)
 
     async def _sweep(self, storage: str, busy: Callable[[int], bool]) -> None:
         if storage not in self._swept:
@@ -205,8 +211,8 @@ class Receiver:
             self._swept[storage] = set(found)
         for guest_id in sorted(self._swept[storage]):
             if not self._is_wanted(guest_id, storage) and not busy(guest_id):
-                self._drop_reception(guest_id)
-                async with self._turn(guest_id):
+                self._cancel_transfer(guest_id)
+                async with self._lock(guest_id):
                     if not self._is_wanted(guest_id, storage):
                         await process.ask("remove", images_folder=self._folder(storage), guest=guest_id)
                         self._swept[storage].remove(guest_id)
@@ -217,7 +223,7 @@ class Receiver:
         return any(storage_of(volume) == storage for volume in (*(copy.disks if copy else ()), *coming))
 
     async def _retire(self, guest_id: int) -> None:
-        """In its turn. Disks that this node had when the guest was recovered elsewhere lose their names."""
+        """Removes the disks that the guest left here when it failed over. The caller holds the guest's lock."""
         tree, node = self._store.tree, self._files.node
         if (stale := records.stale_on(tree, node).get(guest_id)) is None:
             return
@@ -234,10 +240,8 @@ class Receiver:
                 self._swept.get(storage_of(volume), set()).add(guest_id)
         await self._store.propose([Remove(records.stale_path(node, guest_id), missing_ok=True)], ROOT)
 
-    # --- where ------------------------------------------------------------------------------------------------------
-
-    def _turn(self, guest_id: int) -> asyncio.Lock:
-        return self._turns.setdefault(guest_id, asyncio.Lock())
+    def _lock(self, guest_id: int) -> asyncio.Lock:
+        return self._locks.setdefault(guest_id, asyncio.Lock())
 
     def _copy(self, guest_id: int) -> Copy | None:
         return records.copy_on(self._store.tree, self._files.node, guest_id)
@@ -246,7 +250,7 @@ class Receiver:
         return any(job.target == self._files.node for job in records.jobs_of(self._store.tree, guest_id))
 
     def _held(self, guest_id: int, copy: Copy | None) -> list[dict[str, Any]]:
-        """Without those on storages that are gone."""
+        """Skips the disks on storages that no longer exist."""
         held = []
         for volume, disk in copy.disks.items() if copy else ():
             with contextlib.suppress(NotFound):
@@ -258,12 +262,14 @@ class Receiver:
     ) -> list[dict[str, Any]]:
         return [
             {
-                "images": self._folder(storage_of(volume)), "guest": guest_id, "size": size,
+                "images": self._folder(storage_of(volume)),
+                "guest": guest_id,
+                "size": size,
                 "file": names.place_of(volume.partition(":")[2]).file.rpartition("/")[2],
                 "base": (bases or {}).get(volume, ""),
             }
             for volume, size in sizes.items()
-        ]  # fmt: skip
+        ]
 
     def _folder(self, storage: str) -> str:
         return names.folder_of(self._storages.here(storage), "images")

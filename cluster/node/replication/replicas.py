@@ -1,4 +1,4 @@
-"""Where a guest could be started if its node died, read from the tree."""
+"""Finds the nodes that have a replica from which a guest could start."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from cluster.storage import definition
 
 
 def replica_times(tree: Tree, guest_id: int) -> dict[str, int]:
-    """By the targets of its jobs, the time of the copy there; only copies of all its local disks."""
+    """The time of each target's replica. Only replicas that include all local disks count."""
     held = {job.target: records.copy_on(tree, job.target, guest_id) for job in records.jobs_of(tree, guest_id)}
     needed = {disk.volume for disk in present_disks(tree, guest_id)} if held else set()
     return {node: copy.time_s for node, copy in held.items() if copy and needed and needed <= copy.disks.keys()}
 
 
 def present_disks(tree: Tree, guest_id: int) -> tuple[LocalDisk, ...]:
-    """Its local ones; none of a guest that is not there."""
+    """The guest's local disks; none if the guest does not exist."""
     guest = tree.guests.get(guest_id)
     if guest is None or guest.kind not in KINDS:
         return ()
@@ -28,7 +28,7 @@ def present_disks(tree: Tree, guest_id: int) -> tuple[LocalDisk, ...]:
 
 
 def shared(tree: Tree) -> frozenset[str]:
-    """Names of storages."""
+    """The names of the shared storages."""
     return _shared(tree.read(definition.PATH) or b"")
 
 

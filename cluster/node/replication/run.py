@@ -1,4 +1,4 @@
-"""One run of a job on its guest's node: a moment of the disks goes to the target, and one change makes it count."""
+"""One run of a replication job: sends a snapshot of the disks to the target, and commits it with one store change."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ from cluster.storage.replicas import chunks, process
 from cluster.storage.replicas.chunks import SourceDisk
 
 DIGESTS_AT_ONCE = 1 << 15  # 8 GiB of a disk; they fit one answer
-TELL_EVERY_S = 10.0
+PROGRESS_S = 10.0
 
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """What a run works with. `offers` are the lines that wait on this node for another to pull them."""
+    """The services of a run. `offers` are the streams that wait on this node for another node to pull them."""
 
     files: GuestFiles
     store: Store
@@ -53,15 +53,15 @@ class Source:
 
 
 class Run:
-    """In the turn of the guest's disks. `sent` is in bytes."""
+    """Runs while holding the lock on the guest's disks. `sent` is in bytes."""
 
-    def __init__(self, source: Source, job: Job, say: Callable[[str], None]) -> None:
-        self._source, self._job, self._say = source, job, say
+    def __init__(self, source: Source, job: Job, log: Callable[[str], None]) -> None:
+        self._source, self._job, self._log = source, job, log
         self._found = source.files.here(job.guest_id)
         self._before = records.copy_on(source.store.tree, job.target, job.guest_id)
-        self._counting = self._before.generation if self._before else ""
+        self._current = self._before.generation if self._before else ""
         self._generation, self._time_s = secrets.token_hex(8), source.now_s()
-        self._about = (job.guest_id, source.files.node, self._counting)
+        self._header = (job.guest_id, source.files.node, self._current)
         self._tunnel = Tunnel(source.offers, int(job.rate * 1_000_000))
 
     @property
@@ -69,7 +69,7 @@ class Run:
         return self._tunnel.sent
 
     async def copy(self, outcome: Callable[[], Outcome]) -> None:
-        """Raises Changed where the guest was started, stopped or changed in a way that spoils this run."""
+        """Raises Changed if the guest was started, stopped or changed in a way that invalidates this run."""
         job, source = self._job, self._source
         if job.target == source.files.node:
             raise Conflict(
@@ -87,47 +87,48 @@ class Run:
         copy = Copy(self._generation, int(self._time_s), source.files.node, copied)
         await propose(source.store, lambda: self._committing(copy, outcome()))
         if not source.pretend:
-            await self._ask(messages.SettleCopy(job.guest_id, source.files.node, self._generation))
+            await self._call(messages.SettleCopy(job.guest_id, source.files.node, self._generation))
 
     def _committing(self, copy: Copy, outcome: Outcome) -> list[AnyOperation]:
-        """Only while the guest is this node's."""
+        """The store refuses the operations if the guest has left this node."""
         job, tree = self._job, self._source.store.tree
         found = self._source.files.here(job.guest_id)
         is_wanted = any(each.target == job.target for each in records.jobs_of(tree, job.guest_id))
         if not is_wanted or records.copy_on(tree, job.target, job.guest_id) != self._before:
-            raise Changed("The job was changed meanwhile.")
+            raise Changed("The job was changed during the run.")
         return [
-            Expect(found.path, found.digest), *records.writing(records.copy_path(job.target, job.guest_id), copy),
+            Expect(found.path, found.digest),
+            *records.writing(records.copy_path(job.target, job.guest_id), copy),
             *records.writing(records.outcome_path(job), outcome),
-        ]  # fmt: skip
+        ]
 
     async def _transfer(self, disks: dict[str, SourceDisk], wanted: list[volumes.LocalDisk]) -> list[str]:
-        """→ the stamps of the disks."""
+        """Returns the stamps of the disks."""
         found, snapshots = self._found, self._source.snapshots
         sizes = {volume: disk.size for volume, disk in disks.items()}
-        bases = await self._ask(messages.PrepareCopy(*self._about, self._generation, sizes))
+        bases = await self._call(messages.PrepareCopy(*self._header, self._generation, sizes))
         keys = {each.key: each.volume for each in wanted if each.is_written and found.kind is Kind.MACHINE}
         paths = {key: disks[volume].path for key, volume in keys.items()}
-        tracked = await snapshots.open_disks(found.guest_id, paths, self._counting)
+        tracked = await snapshots.open_disks(found.guest_id, paths, self._current)
         is_running = found.kind is Kind.CONTAINER and await snapshots.flush(found)
         stamps = await process.ask("stamps", paths=[disk.path for disk in disks.values()])
         async with contextlib.AsyncExitStack() as afterwards:
             folder = afterwards.enter_context(tempfile.TemporaryDirectory(prefix="quire-copy-"))
             for number, (each, stamp) in enumerate(zip(wanted, stamps, strict=True)):
                 volume, base = each.volume, bases[each.volume]
-                known = self._before.disks.get(volume) if self._before and base == self._counting else None
+                known = self._before.disks.get(volume) if self._before and base == self._current else None
                 if known and self._before and self._before.source == found.node:
                     disks[volume] = replace(disks[volume], stamp=known.stamp)
                 if not base:
-                    self._say(f"{volume}: all of it is sent")
+                    self._log(f"{volume}: full transfer")
                 elif known and tracked.get(each.key):
-                    self._say(f"{volume}: what the machine has written since the last copy is sent")
+                    self._log(f"{volume}: incremental transfer (dirty bitmap)")
                     disks[volume] = replace(disks[volume], is_tracked=True)
                 elif stamp == disks[volume].stamp and each.key not in tracked:
-                    self._say(f"{volume}: unchanged")
+                    self._log(f"{volume}: unchanged")
                     disks[volume] = replace(disks[volume], is_unchanged=True)
                 else:
-                    self._say(f"{volume}: compared with what {self._job.target} has")
+                    self._log(f"{volume}: comparing with the replica on {self._job.target}")
                     disks[volume] = await self._with_digests(volume, disks[volume], base, Path(folder, str(number)))
             if is_running and not all(disk.is_unchanged for disk in disks.values()):
                 for number, (volume, disk) in enumerate(disks.items()):
@@ -136,27 +137,27 @@ class Run:
                 return await self._of_container(disks, bases)
             self._time_s = self._source.now_s()
             if tracked:
-                snapshot = snapshots.of_machine(found, paths, self._counting, self._generation, self._say)
+                snapshot = snapshots.of_machine(found, paths, self._current, self._generation, self._log)
                 exports, buffer = await afterwards.enter_async_context(snapshot)
                 disks |= {keys[key]: _exported(disks[keys[key]], key, one, buffer) for key, one in exports.items()}
             return await self._stream(disks, bases)
 
     async def _of_container(self, disks: dict[str, SourceDisk], bases: dict[str, str]) -> list[str]:
-        async with self._source.snapshots.of_container(self._found, self._say) as hold_or_release:
+        async with self._source.snapshots.of_container(self._found, self._log) as hold_or_release:
 
-            async def serve(asked: str) -> None:
-                self._time_s = self._source.now_s()  # it stands still until this moment
-                await hold_or_release(asked)
+            async def serve(request: str) -> None:
+                self._time_s = self._source.now_s()  # the container is frozen until now
+                await hold_or_release(request)
 
             return await self._stream(disks, bases, serve)
 
     async def _with_digests(self, volume: str, disk: SourceDisk, base: str, into: Path) -> SourceDisk:
-        """They are fetched before the guest is made to hold a moment."""
+        """The digests are fetched before the snapshot, to keep it short."""
         count = chunks.count(disk.size)
         with await asyncio.to_thread(into.open, "wb") as file:
             for first in range(0, count, DIGESTS_AT_ONCE):
-                asked = messages.CopyDigests(*self._about, volume, base, first, min(DIGESTS_AT_ONCE, count - first))
-                await asyncio.to_thread(file.write, base64.b64decode(await self._ask(asked)))
+                request = messages.CopyDigests(*self._header, volume, base, first, min(DIGESTS_AT_ONCE, count - first))
+                await asyncio.to_thread(file.write, base64.b64decode(await self._call(request)))
         return replace(disk, digests=str(into), is_unchanged=False)
 
     async def _stream(
@@ -166,22 +167,22 @@ class Run:
         given = {"disks": list(disks.values()), "generation": self._generation, "is_running": serve is not None}
         async with process.started("send", **given) as worker, contextlib.aclosing(tunnel):
             sending = tunnel.start(worker.answer(serve))
-            tunnel.start(self._tell())
-            asked = messages.ReceiveCopy(*self._about, self._generation, sizes, bases, tunnel.offer(worker.line))
-            await tunnel.run(self._ask(asked))
+            tunnel.start(self._log_progress())
+            request = messages.ReceiveCopy(*self._header, self._generation, sizes, bases, tunnel.offer(worker.line))
+            await tunnel.run(self._call(request))
             stamps: list[str] = await sending
             return stamps
 
-    async def _tell(self) -> None:
+    async def _log_progress(self) -> None:
         while True:
-            await asyncio.sleep(TELL_EVERY_S)
-            self._say(f"{self.sent >> 20} MiB are sent")
+            await asyncio.sleep(PROGRESS_S)
+            self._log(f"{self.sent >> 20} MiB sent")
 
-    async def _ask(self, asked: messages.CopyCall) -> Any:
-        return await call(self._source.open_line, self._job.target, asked)
+    async def _call(self, request: messages.CopyCall) -> Any:
+        return await call(self._source.open_line, self._job.target, request)
 
 
 def _exported(disk: SourceDisk, key: str, export: Export, buffer: str) -> SourceDisk:
     if disk.is_tracked and not export.bitmap:
-        raise Changed("The machine was started anew meanwhile.")
+        raise Changed("The VM was restarted during the run.")
     return replace(disk, socket=export.socket, export=key, changes=export.changes, bitmap=export.bitmap, buffer=buffer)

@@ -1,4 +1,5 @@
-"""The jobs of this node's guests: begun when they are due, ended when their guest is needed, and their logs."""
+"""Runs the jobs of this node's guests when they are due, aborts them when a task needs the guest, and keeps their
+logs."""
 
 from __future__ import annotations
 
@@ -14,7 +15,7 @@ from pathlib import Path
 import msgspec
 
 from cluster.backup.calendar import read_event
-from cluster.errors import Changed, PeerError, QuireError, Unavailable
+from cluster.errors import Changed, PeerError, QuireError
 from cluster.message import Message
 from cluster.node.guests.holders import Account, Task
 from cluster.node.proposals import propose
@@ -24,10 +25,11 @@ from cluster.replica.operations import AnyOperation
 from cluster.replication import moves, records
 from cluster.replication.jobs import Job
 from cluster.replication.records import Outcome
+from cluster.storage import os_errors
 
 AT_ONCE = 2
-LOOK_S, SHOWN_AFTER_S = 0.5, 5.0  # a shorter run costs the store one change, not two
-AGAIN_S, SPOILED_MAX = 10.0, 3
+POLL_S, SHOWN_AFTER_S = 0.5, 5.0  # a shorter run costs the store one change, not two
+AGAIN_S, ABORTS_MAX = 10.0, 3
 LOG_LINES_MAX, ERROR_LENGTH_MAX = 1000, 500
 URGENT = ("qmigrate", "vzmigrate", "qmdestroy", "vzdestroy", "qmrollback", "vzrollback", "qmsuspend")
 
@@ -36,7 +38,7 @@ log = logging.getLogger(__name__)
 
 @dataclass
 class RunLog(Account):
-    """Its first lines and its last."""
+    """Keeps the first and the last lines."""
 
     def log(self, line: str) -> None:
         if len(self.lines) >= LOG_LINES_MAX:
@@ -52,7 +54,7 @@ class _Running:
 
 
 class Runs:
-    """`holders` are the tasks that work on a guest; `ended` is called after each run."""
+    """`holders` lists the tasks that hold a guest. `ended` is called after each run."""
 
     def __init__(
         self, source: Source, folder: Path, holders: Callable[[int], list[str]], ended: Callable[[], None]
@@ -60,23 +62,23 @@ class Runs:
         self._source, self._files, self._store, self._folder = source, source.files, source.store, folder
         self._holders, self._ended = holders, ended
         self._running: dict[int, _Running] = {}  # by guest
-        self._asked: set[str] = set()
+        self._requested: set[str] = set()
         self._not_before_s: dict[str, float] = {}
-        self._spoiled: dict[str, int] = {}
+        self._aborted: dict[str, int] = {}
         self._online: Collection[str] = ()
 
     def ask(self, job: Job) -> None:
-        """For a run as soon as can be."""
-        self._asked.add(job.name)
+        """Requests a run as soon as possible."""
+        self._requested.add(job.name)
 
     def is_asked(self, job: Job) -> bool:
-        return job.name in self._asked
+        return job.name in self._requested
 
     def runs(self, guest_id: int) -> Job | None:
         return self._running[guest_id].job if guest_id in self._running else None
 
     def log_of(self, job: Job) -> list[str]:
-        """Of the run under way, else of the last on this node."""
+        """The log of the current run, else of the last one on this node."""
         if (running := self._running.get(job.guest_id)) and running.job.name == job.name:
             return list(running.log.lines)
         try:
@@ -85,28 +87,28 @@ class Runs:
             return []
 
     async def look(self, online: Collection[str]) -> None:
-        """With a tree that is up to date."""
+        """Starts the due jobs. Needs an up-to-date tree."""
         back, self._online = {each for each in online if self._online and each not in self._online}, online
         await self._follow()
         tree, now_s, due = self._store.tree, self._source.now_s(), []
         own = [job for job in self._own() if job.source == self._files.node]
-        self._asked &= {job.name for job in own}
+        self._requested &= {job.name for job in own}
         for job in own:
             if job.target in back and not job.is_disabled and records.outcome_of(tree, job).failures:
-                self._asked.add(job.name)
-            at_s = 0 if job.name in self._asked else next_run_s(tree, job)
+                self._requested.add(job.name)
+            at_s = 0 if job.name in self._requested else next_run_s(tree, job)
             if at_s is not None and max(at_s, self._not_before_s.get(job.name, 0)) <= now_s:
                 due.append((at_s, job))
         for _, job in sorted(due, key=lambda each: each[0]):
             is_free = self._files.settings(job.guest_id).get("lock") in (None, "suspended")
             is_free = is_free and job.guest_id not in self._running and not self._is_needed(job.guest_id)
             if is_free and len(self._running) < AT_ONCE:
-                self._asked.discard(job.name)
+                self._requested.discard(job.name)
                 running = self._running[job.guest_id] = _Running(job, RunLog(job.name))
                 running.task = asyncio.create_task(self._run(job, running.log), name=f"replication job {job.name}")
 
     async def rest(self) -> None:
-        """Until the runs under way have ended."""
+        """Waits for the current runs."""
         await asyncio.gather(*(each.task for each in self._running.values()), return_exceptions=True)
 
     async def close(self) -> None:
@@ -121,7 +123,7 @@ class Runs:
         ]
 
     async def _follow(self) -> None:
-        """Jobs of a guest that has come. One that has come without its disks waits until it has taken its copy."""
+        """Updates the jobs of guests that have moved here. After a failover, this waits until the replica is in use."""
         store, node = self._store, self._files.node
 
         def arrived() -> set[int]:
@@ -139,67 +141,64 @@ class Runs:
         await propose(store, lambda: moves.removed(store.tree, marked("full"), keep=False))
         await propose(store, lambda: moves.removed(store.tree, marked("local"), keep=True))
 
-    # --- one run ----------------------------------------------------------------------------------------------------
-
-    async def _run(self, job: Job, told: RunLog) -> None:
+    async def _run(self, job: Job, run_log: RunLog) -> None:
         began_s, last = self._source.now_s(), records.outcome_of(self._store.tree, job)
-        is_noted = False
+        is_recorded = False
         try:
-            told.log("start replication job")
+            run_log.log("start replication job")
             try:
-                await self._watched(job, told, began_s)
-                self._spoiled.pop(job.name, None)
-                told.log("end replication job")
+                await self._watched(job, run_log, began_s)
+                self._aborted.pop(job.name, None)
+                run_log.log("end replication job")
             except QuireError as error:
-                await self._failed(job, told, error, began_s, last)
+                await self._failed(job, run_log, error, began_s, last)
             except OSError as error:
-                await self._failed(
-                    job, told, Unavailable(f"{error.filename or job.source}: {error.strerror}."), began_s, last
-                )
-            is_noted = True
-            await asyncio.to_thread(self._keep_log, job, told.lines)
+                await self._failed(job, run_log, os_errors.unavailable(error, job.source), began_s, last)
+            is_recorded = True
+            await asyncio.to_thread(self._keep_log, job, run_log.lines)
         except (QuireError, OSError) as error:
-            log.warning("The end of replication job %s is not noted: %s", job.name, error)
+            log.warning("Cannot record the result of replication job %s: %s", job.name, error)
         finally:
-            if not is_noted:  # it is due still
+            if not is_recorded:  # it is due still
                 self._not_before_s[job.name] = self._source.now_s() + AGAIN_S
             del self._running[job.guest_id]
             self._ended()
 
-    async def _failed(self, job: Job, told: RunLog, error: QuireError, began_s: float, last: Outcome) -> None:
-        """A run that the guest's own life has spoiled is no failure, unless that happens again and again."""
-        if isinstance(error, Changed) and self._spoiled.get(job.name, 0) < SPOILED_MAX:
-            self._spoiled[job.name] = self._spoiled.get(job.name, 0) + 1
+    async def _failed(self, job: Job, run_log: RunLog, error: QuireError, began_s: float, last: Outcome) -> None:
+        """A run invalidated by the guest's own activity is retried, and fails only if that keeps happening."""
+        if isinstance(error, Changed) and self._aborted.get(job.name, 0) < ABORTS_MAX:
+            self._aborted[job.name] = self._aborted.get(job.name, 0) + 1
             self._not_before_s[job.name] = self._source.now_s() + AGAIN_S
-            told.log(f"This run is given up, and made again: {error.message}")
+            run_log.log(f"The run was aborted and will be retried: {error.message}")
             if not job.is_disabled:
-                self._asked.add(job.name)
-            await self._note(job, last)
+                self._requested.add(job.name)
+            await self._record(job, last)
             return
-        told.log(f"end replication job with error: {error.message}")
+        run_log.log(f"end replication job with error: {error.message}")
         duration_s = round(self._source.now_s() - began_s, 1)
-        await self._note(job, Outcome(int(began_s), duration_s, last.failures + 1, error.message[:ERROR_LENGTH_MAX]))
+        reason = error.message if len(error.message) <= ERROR_LENGTH_MAX else error.message[:ERROR_LENGTH_MAX]
+        await self._record(job, Outcome(int(began_s), duration_s, last.failures + 1, reason))
 
-    async def _watched(self, job: Job, told: RunLog, began_s: float) -> None:
-        """A migration does not wait for a copy, and a job that is removed or switched off ends."""
+    async def _watched(self, job: Job, run_log: RunLog, began_s: float) -> None:
+        """Aborts the run if an urgent task needs the guest, or the job is removed or disabled."""
 
         async def work(task: Task) -> None:
             run = Run(self._source, job, task.log)
             await run.copy(lambda: Outcome(int(began_s), round(self._source.now_s() - began_s, 1), sent=run.sent))
-            task.log(f"{run.sent / (1 << 20):.1f} MiB were sent.")
+            task.log(f"{run.sent / (1 << 20):.1f} MiB sent in total.")
 
         read_event(job.schedule)
         if job.target not in self._online:
             raise PeerError(Message("{target} is offline.", target=job.target))
-        working = asyncio.ensure_future(self._source.disks.in_turn(job.guest_id, work)(told))
+        working = asyncio.ensure_future(self._source.disks.in_turn(job.guest_id, work)(run_log))
         try:
             is_shown = False
-            while not (await asyncio.wait([working], timeout=LOOK_S))[0]:
-                now = self._as_it_is(job)
+            while not (await asyncio.wait([working], timeout=POLL_S))[0]:
+                now = self._current(job)
                 if now is None or (now.is_disabled and not job.is_disabled):
-                    raise Changed("The job was changed meanwhile.")
+                    raise Changed("The job was changed during the run.")
                 if self._is_needed(job.guest_id):
-                    raise Changed("Other work on the guest goes first.")
+                    raise Changed("Another task needs the guest.")
                 if not is_shown and self._source.now_s() > began_s + SHOWN_AFTER_S:
                     is_shown = True
                     with contextlib.suppress(QuireError):  # the run itself finds out what is wrong with the store
@@ -219,12 +218,12 @@ class Runs:
 
         await propose(self._store, showing)
 
-    async def _note(self, job: Job, outcome: Outcome) -> None:
+    async def _record(self, job: Job, outcome: Outcome) -> None:
         outcome = msgspec.structs.replace(outcome, running_s=0)
-        if self._as_it_is(job) is not None and records.outcome_of(self._store.tree, job) != outcome:
+        if self._current(job) is not None and records.outcome_of(self._store.tree, job) != outcome:
             await propose(self._store, lambda: records.writing(records.outcome_path(job), outcome))
 
-    def _as_it_is(self, job: Job) -> Job | None:
+    def _current(self, job: Job) -> Job | None:
         return next((each for each in self._own() if (each.name, each.target) == (job.name, job.target)), None)
 
     def _is_needed(self, guest_id: int) -> bool:

@@ -1,6 +1,6 @@
-"""One moment of all disks of a running guest: a machine's is held by its hypervisor, a container stands still for it.
+"""Consistent snapshots of a running guest's disks: the hypervisor provides a VM's, and a container is frozen.
 
-What is held is noted in a file first, so that the daemon after a killed one lets the guest go.
+Each is noted in a file first, so that the guest is released after a daemon crash.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from cluster.storage.replicas import process
 
 T = TypeVar("T")
 OWNER = "quire-copy"  # of libvirt's job and of bitmaps; backups have their own
-STILL_S = 90.0  # less than a line may be silent
+FREEZE_S = 90.0  # shorter than the idle timeout of the connection
 
 log = logging.getLogger(__name__)
 
@@ -39,49 +39,47 @@ class Snapshots:
         self, store: Store, hypervisor: Hypervisor, containers: ContainerHost, disks: Disks, folder: Path
     ) -> None:
         self._store, self._hypervisor, self._containers, self._disks = store, hypervisor, containers, disks
-        self._folder, self._left = folder, set[Path]()
-
-    # --- machines ---------------------------------------------------------------------------------------------------
+        self._folder, self._leftovers = folder, set[Path]()
 
     async def open_disks(self, guest_id: int, paths: Mapping[str, str], generation: str) -> dict[str, bool]:
-        """Those of these keys that its running machine writes, and whether it knows what since that generation."""
+        """The keys of the disks that the running VM writes, and whether each has a dirty bitmap for `generation`."""
         if not paths or (await self._hypervisor.abilities()).problem:
             return {}
         if not await has_disks_open(self._hypervisor, guest_id):
             return {}
         blocks = [each.get("inserted", {}) for each in await self._hypervisor.monitor(guest_id, "query-block")]
         marked = {
-            block["file"] for block in blocks for bitmap in block.get("dirty-bitmaps", ())
+            block["file"]
+            for block in blocks
+            for bitmap in block.get("dirty-bitmaps", ())
             if bitmap.get("name") == f"{OWNER}/{generation}" and bitmap["recording"]
-        }  # fmt: skip
+        }
         return {key: path in marked for key, path in paths.items()}
 
     @contextlib.asynccontextmanager
     async def of_machine(
-        self, found: Found, paths: Mapping[str, str], base: str, generation: str, say: Callable[[str], None]
+        self, found: Found, paths: Mapping[str, str], base: str, generation: str, log_line: Callable[[str], None]
     ) -> AsyncIterator[tuple[dict[str, Export], str]]:
-        """→ its disks by key, and the folder of what it overwrites meanwhile. Raises Changed when it has ended."""
+        """Yields the exports by key, and the directory for overwritten blocks. Raises Changed if the VM stops."""
         guest_id, backups, tree = found.guest_id, self._hypervisor.backups, self._store.tree
         held = (records.copy_on(tree, job.target, guest_id) for job in records.jobs_of(tree, guest_id))
-        counting = {copy.generation for copy in held if copy}
+        current = {copy.generation for copy in held if copy}
         buffer = str(Path(next(iter(paths.values()))).parents[1] / "copy-buffers" / str(guest_id))
         try:
             async with self._noted(f"{guest_id}.machine", buffer):
-                await backups.forget(guest_id, lambda mark: mark not in counting, OWNER)
+                await backups.forget(guest_id, lambda mark: mark not in current, OWNER)
                 await process.ask("make_buffer", timeout_s=LOOK_S, folder=buffer)
                 freezes = may_freeze(found.config.main)
-                async with backups.frozen(guest_id, say) if freezes else contextlib.nullcontext():
-                    exports = await _whole(backups.begin(guest_id, paths, buffer, generation, [base], OWNER))
+                async with backups.frozen(guest_id, log_line) if freezes else contextlib.nullcontext():
+                    exports = await _shielded(backups.begin(guest_id, paths, buffer, generation, [base], OWNER))
                 yield exports, buffer
         except QuireError:
             if guest_id not in await self._hypervisor.running():
-                raise Changed("The machine has ended meanwhile.") from None
+                raise Changed("The VM stopped during the run.") from None
             raise
 
-    # --- containers -------------------------------------------------------------------------------------------------
-
     async def flush(self, found: Found) -> bool:
-        """What a container has written is in its images. → whether it runs."""
+        """Flushes a container's writes to its images. Returns whether it is running."""
         is_running = await self._run_of(found.guest_id) is not None
         if is_running:
             await self._containers.flush(found.guest_id, await self._disks.paths(images_of(found.config.main)))
@@ -89,29 +87,29 @@ class Snapshots:
 
     @contextlib.asynccontextmanager
     async def of_container(
-        self, found: Found, say: Callable[[str], None]
+        self, found: Found, log_line: Callable[[str], None]
     ) -> AsyncIterator[Callable[[str], Awaitable[None]]]:
-        """→ what makes it stand still, and lets it go on when it is called again."""
+        """Yields a function that freezes the container on the first call and resumes it on the second."""
         guest_id, since_s = found.guest_id, 0.0
         async with contextlib.AsyncExitStack() as still:
             limit = time_limit(None)
 
-            async def serve(_asked: str) -> None:
+            async def serve(_request: str) -> None:
                 nonlocal since_s
                 if since_s:
                     has_stood = await self._run_of(guest_id) is Run.PAUSED
                     limit.reschedule(None)
                     await still.aclose()
-                    say(f"The container stood still for {time.monotonic() - since_s:.2f} s.")
+                    log_line(f"The container was frozen for {time.monotonic() - since_s:.2f} s.")
                     if not has_stood:
-                        raise Changed("The container was resumed or stopped meanwhile.")
+                        raise Changed("The container was resumed or stopped during the run.")
                     return
                 await self.flush(found)  # most of it, while it still runs
                 since_s = time.monotonic()
-                limit.reschedule(asyncio.get_running_loop().time() + STILL_S)
+                limit.reschedule(asyncio.get_running_loop().time() + FREEZE_S)
                 if await self._run_of(guest_id) is Run.RUNNING:
                     await still.enter_async_context(self._noted(f"{guest_id}.container"))
-                    await _whole(self._containers.pause(guest_id))
+                    await _shielded(self._containers.pause(guest_id))
                 await self.flush(found)
 
             try:
@@ -121,7 +119,7 @@ class Snapshots:
                 raise TaskFailed(
                     Message(
                         "The container would be frozen for more than {still_s} s. Move its volumes to XFS or Btrfs.",
-                        still_s=f"{STILL_S:g}",
+                        still_s=f"{FREEZE_S:g}",
                     )
                 ) from None
 
@@ -129,33 +127,31 @@ class Snapshots:
         has_none = (await self._containers.abilities()).problem
         return None if has_none else (await self._containers.running()).get(guest_id)
 
-    # --- letting go -------------------------------------------------------------------------------------------------
-
     def find_left(self) -> None:
-        """By the daemon before this one."""
-        self._left = {*self._folder.glob("*.machine"), *self._folder.glob("*.container")}
+        """Finds the notes of the previous daemon."""
+        self._leftovers = {*self._folder.glob("*.machine"), *self._folder.glob("*.container")}
 
     async def release_left(self, is_held: Callable[[int], bool]) -> None:
-        for note in sorted(self._left):
+        for note in sorted(self._leftovers):
             if not is_held(int(note.stem)):
                 await self._release(note)
 
     @contextlib.asynccontextmanager
     async def _noted(self, name: str, text: str = "") -> AsyncIterator[None]:
         note = self._folder / name
-        if note in self._left:
+        if note in self._leftovers:
             await self._release(note)
         self._folder.mkdir(mode=0o700, exist_ok=True)
         note.write_text(text)
         try:
             yield
         finally:
-            await _whole(self._release(note))
+            await _shielded(self._release(note))
 
     async def _release(self, note: Path) -> None:
-        """What fails is tried again with every look."""
+        """A failure is retried in each round."""
         guest_id = int(note.stem)
-        self._left.add(note)
+        self._leftovers.add(note)
         try:
             if note.suffix == ".machine":
                 with contextlib.suppress(NotFound):
@@ -165,14 +161,14 @@ class Snapshots:
             elif await self._run_of(guest_id) is not None:
                 await self._containers.resume(guest_id)
         except QuireError as error:
-            log.warning("Guest %d is still held for a copy: %s", guest_id, error.message)
+            log.warning("Cannot release guest %d after replication: %s", guest_id, error.message)
             return
-        self._left.discard(note)
+        self._leftovers.discard(note)
         await asyncio.to_thread(note.unlink, missing_ok=True)
 
 
-async def _whole(work: Awaitable[T]) -> T:
-    """A call that is under way is waited for, also by who is cancelled: else it could come after its undoing."""
+async def _shielded(work: Awaitable[T]) -> T:
+    """Waits for the call even when cancelled; otherwise it could take effect after its cleanup."""
     task = asyncio.ensure_future(work)
     try:
         return await asyncio.shield(task)

@@ -1,4 +1,4 @@
-"""How jobs stand, read from the tree: the same on every node."""
+"""The status of replication jobs. It is read from the tree, so every node reports the same."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from cluster.replica.tree import Tree
 from cluster.replication import jobs, records, schedule
 from cluster.replication.jobs import Job
 
-FAILURES_TOLD = 2  # in a row; one alone is a node that reboots
+FAILURES_TO_ALERT = 2  # in a row; a single failure may be a reboot
 
 
 def next_run_s(tree: Tree, job: Job) -> int | None:
@@ -25,7 +25,7 @@ def next_run_s(tree: Tree, job: Job) -> int | None:
 
 def row(tree: Tree, job: Job, now_s: float) -> JobStatus:
     last, copy = records.outcome_of(tree, job), records.copy_on(tree, job.target, job.guest_id)
-    status = cast(JobStatus, jobs.told(job))
+    status = cast(JobStatus, jobs.api_settings(job))
     status.update({"last_sync": copy.time_s if copy else 0, "last_try": last.began_s, "fail_count": last.failures})
     status.update({"duration": last.duration_s, "sent": last.sent})
     if (guest := tree.guests.get(job.guest_id)) is not None:
@@ -46,7 +46,7 @@ def conditions(tree: Tree, node: str) -> Iterator[Condition]:
         guest = tree.guests.get(job.guest_id)
         if guest is not None and guest.node == node and not job.is_disabled:
             last = records.outcome_of(tree, job)
-            if last.failures >= FAILURES_TOLD:
+            if last.failures >= FAILURES_TO_ALERT:
                 sentence = Message(
                     "Replication of guest {guest_id} to {target} failed: {error}",
                     guest_id=job.guest_id,

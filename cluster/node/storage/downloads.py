@@ -57,11 +57,12 @@ class WebImage:
         file_name(self.content, self.name)
         if self.checksum and self.algorithm not in ALGORITHMS:
             raise InvalidInput(
-                "The checksum has no known algorithm.", fields={"checksum": f"must be of {', '.join(ALGORITHMS)}"}
+                "The checksum algorithm is unknown.", fields={"checksum": f"must use one of {', '.join(ALGORITHMS)}"}
             )
         if self.compression and self.compression not in COMPRESSIONS:
             raise InvalidInput(
-                "The file cannot be unpacked.", fields={"compression": Message("must be xz, gz, zst or bz2")}
+                "The compression format is not supported.",
+                fields={"compression": Message("must be xz, gz, zst or bz2")},
             )
 
 
@@ -81,9 +82,9 @@ class Downloads:
         path = self._uploads.place()
         try:
             left = [shutil.disk_usage(path.parent).free, self._room(storage)]
-            task.log(f"{without_secrets(image.url)} is fetched.")
+            task.log(f"Downloading {without_secrets(image.url)}.")
             await self._fetched(task, path, image, min(each for each in left if each is not None))
-            task.step("unpacking" if image.compression else "taking it in", 0.95)
+            task.step(Message("Decompressing") if image.compression else Message("Storing"), 0.95)
             return await store(
                 task,
                 self._volumes,
@@ -100,21 +101,21 @@ class Downloads:
             path.unlink(missing_ok=True)
 
     async def _fetched(self, task: Task, path: Path, image: WebImage, room: int) -> int:
-        loop, ended, told = asyncio.get_running_loop(), threading.Event(), 0.0
+        loop, ended, reported = asyncio.get_running_loop(), threading.Event(), 0.0
 
-        def say(done: int, size: int | None) -> None:
+        def on_progress(done: int, size: int | None) -> None:
             """In the thread: pages hear of each hundredth."""
-            nonlocal told
+            nonlocal reported
             if ended.is_set():
-                raise Unavailable("Nobody waits for the file any more.")
+                raise Unavailable("The download was cancelled.")
             fraction = done / size if size else 0.0
-            if fraction >= told + 0.01:
-                told = fraction
-                loop.call_soon_threadsafe(task.step, "fetching", fraction * 0.9)
+            if fraction >= reported + 0.01:
+                reported = fraction
+                loop.call_soon_threadsafe(task.step, Message("Downloading"), fraction * 0.9)
 
         def fetch() -> int:
             with path.open("r+b") as file:
-                return self._web.fetch(image.url, file, room, image.verify, say)
+                return self._web.fetch(image.url, file, room, image.verify, on_progress)
 
         try:
             return await asyncio.to_thread(fetch)
@@ -136,5 +137,5 @@ async def store(
     name = str(await volumes.work(storage, "take", content=content, existing=existing, **given))
     if name in before and existing == "replace":
         task.log(f"Replaced the existing file {storage}:{name}.")
-    task.log(f"It is there as {storage}:{name}.")
+    task.log(f"Stored as {storage}:{name}.")
     return name

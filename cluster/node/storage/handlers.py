@@ -6,12 +6,13 @@ from dataclasses import dataclass
 
 from cluster.access.pools import forget_storage
 from cluster.control import storage_requests as requests
-from cluster.errors import Changed, wrong_field
+from cluster.errors import wrong_field
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
+from cluster.node.proposals import check_digest
 from cluster.node.status.publisher import Publisher
 from cluster.node.storage.listing import rows
 from cluster.node.storage.watch import StorageWatch
@@ -109,6 +110,5 @@ def _store_secrets(draft: Draft, storage: str, settings: dict[str, str]) -> None
 
 def _read(draft: Draft, digest: str | None = None) -> bytes:
     data = draft.tree.read(PATH) or b""
-    if digest and digest != digest_of(data):
-        raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
+    check_digest(data, digest)
     return data

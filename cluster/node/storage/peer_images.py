@@ -15,6 +15,7 @@ from pathlib import Path
 from cluster.control.line import BLOCK_BYTES, Line
 from cluster.deadline import within
 from cluster.errors import InvalidInput, NotFound, PeerError, QuireError, Unavailable
+from cluster.message import Message
 from cluster.node.peer_lines import ImageWanted, OpenLine
 from cluster.node.storage.downloads import Task
 from cluster.node.storage.uploads import Uploads
@@ -39,7 +40,7 @@ class PeerImages:
 
     async def give(self, volume: str) -> Line:
         if not is_of_library(volume):
-            raise InvalidInput(f"{volume} is no disc and no cloud image.")
+            raise InvalidInput(f"{volume} is not an ISO image, container template or image to import.")
         storage, _, name = volume.partition(":")
         found = await self._volumes.look(storage, "look", name=name)
         reading = (
@@ -63,7 +64,7 @@ class PeerImages:
                 afterwards.callback(line.close)
                 path = self._uploads.place()
                 afterwards.callback(path.unlink, missing_ok=True)
-                task.log(f"{volume} is copied from {node}.")
+                task.log(f"Copying {volume} from {node}.")
                 await _receive(task, line, path)
                 await self._volumes.work(
                     storage, "take", source=str(path), content=place.content, file=place.file, verbatim=True
@@ -77,21 +78,21 @@ async def _receive(task: Task, line: Line, path: Path) -> None:
         with contextlib.suppress(TimeoutError):
             if piece := await within(line.read(), SILENT_S):
                 return piece
-        raise PeerError("The other node stopped before the image was whole. Try again.")
+        raise PeerError("The transfer from the other node was interrupted. Try again.")
 
     head = b""
     while len(head) < SIZE.size:
         head += await more()
     (size,), told = SIZE.unpack_from(head), 0
     if size > shutil.disk_usage(path.parent).free:
-        raise Unavailable(f"The image has {size >> 20} MiB, and there is not as much room in {path.parent}.")
+        raise Unavailable(f"The image needs {size >> 20} MiB, but {path.parent} has too little free space.")
     with path.open("r+b") as file:
         done = file.write(head[SIZE.size :])
         while done < size:
             done += await asyncio.to_thread(file.write, await more())
             if (percent := done * 100 // size) > told:
                 told = percent
-                task.step("fetching", percent / 100)
+                task.step(Message("Downloading"), percent / 100)
 
 
 class _FileLine:

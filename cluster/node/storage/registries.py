@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from cluster.errors import InvalidInput, TaskFailed
+from cluster.message import Message
 from cluster.node.storage.downloads import Task, Volumes, store
 from cluster.node.storage.uploads import Uploads
 from cluster.storage.names import file_name
@@ -18,7 +19,10 @@ def named(reference: str, filename: str = "") -> tuple[str, str]:
     """The reference as skopeo takes it, also from a pasted command, and the template's name. Raises InvalidInput."""
     reference = re.sub(r"^((docker|podman) pull\s+|docker://)", "", reference.strip(" \t\r\n\"'"))
     if not _REFERENCE.fullmatch(reference) or "//" in reference:
-        raise InvalidInput("That is no image.", fields={"reference": "must be like docker.io/library/nginx:latest"})
+        raise InvalidInput(
+            Message("The image reference is invalid."),
+            fields={"reference": Message("must be like docker.io/library/nginx:latest")},
+        )
     return reference, file_name("vztmpl", f"{(filename or reference).removesuffix('.tar')}.tar")
 
 
@@ -29,7 +33,7 @@ class Registries:
     async def pull(self, task: Task, storage: str, reference: str, file: str) -> None:
         path = self._uploads.place()
         try:
-            task.step("fetching", 0.1)
+            task.step(Message("Downloading"), 0.1)
             ran = await self._pulls.run(
                 "skopeo", "copy", "--quiet", f"docker://{reference}", f"oci-archive:{path}", timeout_s=PULL_S
             )

@@ -17,6 +17,7 @@ import time
 from pathlib import Path
 
 from cluster.errors import Busy, InvalidInput, Unavailable
+from cluster.message import Message
 from cluster.node.options import WebUser
 
 NAME = re.compile(r"[0-9a-f]{32}")
@@ -35,7 +36,9 @@ class Uploads:
         self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         there = self._clean()
         if there >= AT_ONCE_MAX:
-            raise Busy(f"{there} files are on their way to this node's storages already. Wait for one of them.")
+            raise Busy(
+                Message("This node already has {count} uploads in progress. Wait for one to finish.", count=there)
+            )
         path = self._folder / secrets.token_hex(16)
         os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
         if self._web_user is not None:
@@ -47,7 +50,7 @@ class Uploads:
     def one(self, name: str) -> Path:
         """Raises InvalidInput."""
         if not NAME.fullmatch(name) or not (self._folder / name).is_file():
-            raise InvalidInput("There is no such file on its way.", fields={"filename": "did not arrive"})
+            raise InvalidInput("The upload does not exist.", fields={"filename": "was not received"})
         return self._folder / name
 
     def gather(self, name: str, key: str, offset: int, total: int) -> int:
@@ -57,11 +60,20 @@ class Uploads:
             part.unlink()
             about = os.fstat(new.fileno())
             if offset + about.st_size > total:
-                raise InvalidInput("The part reaches beyond the end.", fields={"total": "is less than what came"})
+                raise InvalidInput(
+                    "The part extends beyond the end of the upload.",
+                    fields={"total": "is less than the bytes received"},
+                )
             self._unfinished.mkdir(mode=0o700, exist_ok=True)
             received = whole.stat().st_size if whole.exists() else 0
             if total - received > (free := shutil.disk_usage(self._unfinished).free):
-                raise Unavailable(f"The file has {total >> 20} MiB, and this node has room for {free >> 20} MiB.")
+                raise Unavailable(
+                    Message(
+                        "The file needs {size} MiB, but this node has only {free} MiB free.",
+                        size=total >> 20,
+                        free=free >> 20,
+                    )
+                )
             if offset == received:
                 with whole.open("ab") as gathered:
                     shutil.copyfileobj(new, gathered)

@@ -16,6 +16,7 @@ from typing import Protocol
 
 from cluster.deadline import time_limit
 from cluster.errors import NotFound, Unavailable
+from cluster.message import Message
 from cluster.model import StorageState
 from cluster.node.lifecycle import NodeService
 from cluster.node.status.messages import Stored
@@ -75,10 +76,17 @@ class StorageWatch(NodeService):
         if not found.is_for(self._node):
             raise Unavailable(f"storage '{name}' is not available on node '{self._node}'")
         if not found.is_used:
-            raise Unavailable(f"storage '{name}' is of the type {found.kind}, which Quire does not use")
+            raise Unavailable(f"storage '{name}' has the unsupported type {found.kind}")
         state = self._states.get(name)
         if state is not None and not state.active:
-            raise Unavailable(f"storage '{name}' is not available on node '{self._node}'. {state.reason}")
+            raise Unavailable(
+                Message(
+                    "storage '{name}' is not available on node '{node}'. {reason}",
+                    name=name,
+                    node=self._node,
+                    reason=state.reason,
+                )
+            )
         return found
 
     def room(self, name: str) -> int | None:

@@ -1,5 +1,5 @@
-"""Copies of guests' disks for other nodes: read on one, and kept on the other. Reasons: docs/decisions/0128.
+"""Transfers guests' disks to replicas on other nodes. Reasons: docs/decisions/0128.
 
-Blocking, in a process of its own: the daemon speaks with `worker.py` through `process.py`. `sending.py` is the source's
-part, `keeping.py` the target's; both read and write `disks.py` and share `pieces.py`.
+The code blocks, so the daemon runs it in `worker.py` through `process.py`. `sending.py` is the source's side and
+`receiving.py` the target's. Both use `disks.py` and `chunks.py`.
 """

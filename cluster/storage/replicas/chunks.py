@@ -1,6 +1,6 @@
-"""Disks cut into pieces of one size: their digests, and the frames in which they travel and wait to be written.
+"""Disks as fixed-size chunks: their digests, and the frames in which they are sent and stored as patches.
 
-A frame is what it is, which disk of the guest, where on it and how long; then its bytes, if it has any.
+A frame is a header (kind, disk number, offset, length), followed by the data, if any.
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ CHUNK_BYTES, DIGEST_BYTES = 256 << 10, 16
 NO_DIGEST = bytes(DIGEST_BYTES)  # of zeros, so that a list of digests has holes where its disk has
 ZEROS = bytes(CHUNK_BYTES)
 HEAD = struct.Struct(">BHQI")
-DATA, ZERO, BEAT, END = range(4)  # BEAT says that the sender lives, and has found nothing to send
+DATA, ZERO, BEAT, END = range(4)  # BEAT is a keepalive while there is nothing to send
 
 Frame = tuple[int, int, int, int, bytes]
 
 
 @dataclass(frozen=True, slots=True)
 class SourceDisk:
-    """A disk on its source. `stamp` is its file's as the target has it; the file `digests` has the target's, unless the
-    disk `is_unchanged` or `is_tracked` by a bitmap. A running machine shows it at `socket` as `export`, and its
-    `bitmap` in the export `changes`; what it overwrites meanwhile goes to the folder `buffer`."""
+    """`stamp` is the file's stamp at the last replication. The file `digests` has the target's digests, unless the disk
+    `is_unchanged` or `is_tracked` by a bitmap. A running VM serves it at `socket` as `export`, and its `bitmap` as
+    `changes`; blocks that the VM overwrites meanwhile go to the directory `buffer`."""
 
     path: str
     format: str
@@ -49,7 +49,7 @@ def digest(chunk: bytes) -> bytes:
 
 
 def numbers(ranges: Iterable[tuple[int, int]]) -> Iterator[int]:
-    """Of the pieces that these touch, each once."""
+    """The chunks that these byte ranges touch, each once."""
     reached = 0
     for start, end in ranges:
         first, reached = max(reached, start // CHUNK_BYTES), max(reached, count(end))
@@ -75,7 +75,7 @@ class Truncated(Unavailable):
 
 
 def frames(stream: BinaryIO) -> Iterator[Frame]:
-    """Those that change a disk. Raises Cut."""
+    """Yields the frames that change a disk. Raises Truncated."""
     while True:
         kind, disk, offset, length = HEAD.unpack(_exactly(stream, HEAD.size))
         if kind == END:

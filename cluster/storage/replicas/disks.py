@@ -1,4 +1,4 @@
-"""A disk as its guest sees it, whatever holds it: a raw file, or QEMU."""
+"""A disk's contents as its guest sees them, from a raw file or through QEMU."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ class Served(nbd.Export):
 
 
 def open_image(path: str, format: str, *, writable: bool = False) -> Disk:
-    """Who only reads takes no lock, and so keeps no machine from starting."""
+    """A reader takes no lock, so it cannot keep a VM from starting."""
     if format == "raw":
         return RawFile(os.open(path, os.O_RDWR if writable else os.O_RDONLY))
     image = {"driver": format, "file": {"driver": "file", "filename": path}, "force-share": not writable}
@@ -82,7 +82,7 @@ def open_image(path: str, format: str, *, writable: bool = False) -> Disk:
 
 
 def stamp_of(path: str) -> str:
-    """The same for as long as nobody writes the file."""
+    """Changes whenever the file is written."""
     status = os.stat(path)
     return f"{status.st_ino}-{status.st_size}-{status.st_mtime_ns}"
 

@@ -102,7 +102,7 @@ class Export:
             heard.clear()
             self._call("block_status", min(STATUS_BYTES_MAX, self.size - offset), offset, callback, 0)
             if not heard:
-                raise Unavailable(f"QEMU does not tell {self._context.decode()} of the disk.")
+                raise Unavailable(f"QEMU does not provide {self._context.decode()} for the disk.")
             for length, state in zip(heard[::2], heard[1::2], strict=True):
                 yield offset, min(offset + length, self.size), state
                 offset += length
@@ -114,5 +114,5 @@ class Export:
     def _call(self, name: str, *given: object) -> int:
         result: int = getattr(_library(), f"nbd_{name}")(self._handle, *given)
         if result < 0:
-            raise Unavailable(f"The disk does not answer: {_library().nbd_get_error().decode(errors='replace')}.")
+            raise Unavailable(f"Cannot access the disk: {_library().nbd_get_error().decode(errors='replace')}.")
         return result

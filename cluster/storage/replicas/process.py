@@ -1,4 +1,4 @@
-"""The daemon's end of `worker.py`: a storage that hangs holds up a process, and no thread of ours."""
+"""The daemon's side of `worker.py`. A storage that hangs blocks a process instead of one of the daemon's threads."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import os
 import signal
-import sys
 from asyncio.subprocess import PIPE, Process
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
@@ -18,36 +17,39 @@ from cluster.control.failures import from_wire
 from cluster.control.line import BULK_BYTES, Line, StreamLine
 from cluster.deadline import time_limit, within
 from cluster.errors import Unavailable
+from cluster.message import Message, joined
 from cluster.storage.subprocesses import END_S, SILENT
-from cluster.storage.worker_calls import ROOT
+from cluster.storage.worker_calls import command, environment
 
 ACT_S = 6 * 3600.0
 LINE_BYTES_MAX = 2 << 20
-_COMMAND = (sys.executable, "-S", "-P", "-m", "cluster.storage.replicas.worker")
+_COMMAND = command("cluster.storage.replicas.worker")
 
 
 class Worker:
     def __init__(self, process: Process) -> None:
         assert process.stdin is not None and process.stdout is not None and process.stderr is not None
-        self._input, self._told = process.stdin, process.stderr
+        self._input, self._output = process.stdin, process.stderr
         self.line: Line = StreamLine(process.stdout, process.stdin, BULK_BYTES)
 
     async def answer(self, serve: Callable[[str], Awaitable[None]] | None = None) -> Any:
-        """`serve` does what it asks meanwhile. Raises what the act does."""
+        """`serve` handles the worker's requests meanwhile. Raises the operation's errors."""
         last = b""
-        while line := await self._told.readline():
+        while line := await self._output.readline():
             if not line.startswith(b"{"):
                 last = line
                 continue
-            told = msgspec.json.decode(line)
-            if "error" in told:
-                raise from_wire(told["error"])
-            if "answer" in told:
-                return told["answer"]
+            message = msgspec.json.decode(line)
+            if "error" in message:
+                raise from_wire(message["error"])
+            if "answer" in message:
+                return message["answer"]
             assert serve is not None
-            await serve(told["asks"])
+            await serve(message["asks"])
             self._input.write(b"\n")
-        raise Unavailable(f"The work on the copy has ended early. {last.decode(errors='replace').strip()}".strip())
+        raise Unavailable(
+            f"The replication worker exited unexpectedly. {last.decode(errors='replace').strip()}".strip()
+        )
 
     async def feed(self, line: Line) -> None:
         with contextlib.suppress(OSError), contextlib.closing(self._input):  # the process says why
@@ -56,24 +58,29 @@ class Worker:
 
 
 async def ask(name: str, *, timeout_s: float = ACT_S, **given: Any) -> Any:
-    """One act that needs no stream."""
+    """Runs an operation that needs no stream."""
     try:
         async with time_limit(timeout_s), started(name, **given) as worker:
             return await worker.answer()
     except TimeoutError:
-        raise Unavailable(f"Cannot access the replica. {SILENT}") from None
+        raise Unavailable(joined((Message("Cannot access the replica."), SILENT))) from None
 
 
 @contextlib.asynccontextmanager
 async def started(name: str, **given: Any) -> AsyncIterator[Worker]:
-    environment = {"PATH": os.environ.get("PATH", os.defpath), "PYTHONPATH": str(ROOT), "LC_ALL": "C.UTF-8"}
     try:
         process = await asyncio.create_subprocess_exec(
-            *_COMMAND, env=environment, stdin=PIPE, stdout=PIPE, stderr=PIPE, start_new_session=True, umask=0o022,
+            *_COMMAND,
+            env=environment(),
+            stdin=PIPE,
+            stdout=PIPE,
+            stderr=PIPE,
+            start_new_session=True,
+            umask=0o022,
             limit=LINE_BYTES_MAX,
-        )  # fmt: skip
+        )
     except OSError as error:
-        raise Unavailable(f"No process can be started for the copy: {error.strerror}.") from None
+        raise Unavailable(f"Cannot start the replication worker: {error.strerror}.") from None
     assert process.stdin is not None
     try:
         process.stdin.write(codec.to_json({"act": name, "given": given}) + b"\n")

@@ -1,7 +1,7 @@
-"""Copies on their target: `images/copies/<guest>/<image>/<generation>`, where no list of volumes shows them.
+"""Replicas on their target, in `images/copies/<guest>/<image>/<generation>`, where volume lists do not show them.
 
-Nothing here decides which generation counts: the tree does. Changes to the one that counts wait in a file of frames,
-`<generation>.from.<base>`, until the tree names the new one. Writing them in can be cut off and done again.
+The store decides which generation is current (`counting`). Changes to it wait in a patch file,
+`<generation>.from.<base>`, until the store names the new one. Applying a patch can be interrupted and repeated.
 """
 
 from __future__ import annotations
@@ -34,8 +34,7 @@ _SNAPSHOTS = struct.Struct(">60xI")  # how many a qcow2 has
 
 @dataclass(frozen=True, slots=True)
 class ReplicaDisk:
-    """One disk of a guest: the folder of its storage's images, its file's name and its size. `base` is the generation
-    that the next one is made from; empty for none."""
+    """`images` is the storage's image directory. `base` is the generation that the next one builds on, if any."""
 
     images: str
     guest: int
@@ -49,7 +48,7 @@ class ReplicaDisk:
 
     @property
     def place(self) -> Path:
-        """Where it lies as a volume."""
+        """Its path as a regular volume."""
         return Path(self.images, str(self.guest), self.file)
 
     @property
@@ -58,7 +57,7 @@ class ReplicaDisk:
 
 
 def prepare(disks: Sequence[ReplicaDisk], held: Sequence[ReplicaDisk], counting: str, generation: str) -> list[str]:
-    """→ for each disk the generation that it can be made from. `held` are the disks of the one that counts."""
+    """Returns the base generation of each disk. `held` are the disks of the current generation."""
     with _locked([*disks, *held]):
         whole = set()
         for disk in held:
@@ -75,12 +74,12 @@ def prepare(disks: Sequence[ReplicaDisk], held: Sequence[ReplicaDisk], counting:
 
 
 def mark_of(images_folder: str, guest: int, file: str, generation: str) -> Path:
-    """A source that sees it has the same storage as its target."""
+    """A source that sees this file shares the storage with its target."""
     return ReplicaDisk(images_folder, guest, file).folder / f"{generation}.mark"
 
 
 def _base_of(disk: ReplicaDisk, counting: str, *, is_whole: bool) -> str:
-    """The one that counts, else what is left of a first copy or of the guest's own time here. The rest goes."""
+    """The current generation, else a partial first transfer or the guest's former disk. Deletes the other files."""
     others = [each for each in disk.folder.iterdir() if each.name.partition(".")[0] != counting]
     is_counted = is_whole or len(others) != len(list(disk.folder.iterdir()))
     usable = [disk.folder / counting] if is_whole else [] if is_counted else others
@@ -92,7 +91,7 @@ def _base_of(disk: ReplicaDisk, counting: str, *, is_whole: bool) -> str:
 
 
 def digests(disk: ReplicaDisk, first: int, count: int) -> str:
-    """Of so many pieces of its base, in base64."""
+    """Of `count` chunks of its base, in base64."""
     found = bytearray(count * chunks.DIGEST_BYTES)
     with _locked([disk]), contextlib.closing(open_image(str(disk.folder / disk.base), disk.format)) as image:
         for number in itertools.takewhile(lambda number: number < first + count, chunks.numbers(image.data())):
@@ -104,7 +103,7 @@ def digests(disk: ReplicaDisk, first: int, count: int) -> str:
 
 
 def receive(disks: Sequence[ReplicaDisk], counting: str, generation: str, stream: BinaryIO) -> None:
-    """Returns when `settle` needs nothing more to make this generation. The one that counts is not touched."""
+    """Receives everything that `settle` needs for this generation. The current generation is not modified."""
     with _locked(disks):
         try:
             _receive(disks, counting, generation, stream)
@@ -182,7 +181,7 @@ def _write(sink: Disk | _Patch, frame: Frame) -> None:
 
 
 def settle(disks: Sequence[ReplicaDisk], generation: str) -> None:
-    """The tree names this generation: it is made, and all else of the guest on these storages goes."""
+    """Builds the generation that the store now names, and deletes the guest's other replica files on these storages."""
     with _locked(disks):
         for disk in disks:
             _settle(disk, generation)
@@ -218,7 +217,7 @@ def _apply(patch: Path, base: Path, format: str) -> None:
 
 
 def place(disks: Sequence[ReplicaDisk], generation: str) -> list[str]:
-    """The copy is the guest's volumes, and stays until `remove`. → where files that were in the way are now."""
+    """Links the replica as the guest's volumes; it stays until `remove`. Returns the new paths of displaced files."""
     settle(disks, generation)
     moved = []
     with _locked(disks):
@@ -234,8 +233,8 @@ def place(disks: Sequence[ReplicaDisk], generation: str) -> list[str]:
 
 
 def retire(disks: Sequence[ReplicaDisk], *, reuse: bool) -> list[str]:
-    """Of volumes whose guest goes on elsewhere. With `reuse` they become the base of its next copy, unless they hold
-    snapshots or lean on a template. → where the others are now."""
+    """Removes the volumes of a guest that has failed over. With `reuse` they become the base of its next replica,
+    unless they have snapshots or a backing file. Returns the new paths of the others."""
     moved = []
     with _locked(disks):
         for disk in (each for each in disks if each.place.exists()):
@@ -251,7 +250,7 @@ def retire(disks: Sequence[ReplicaDisk], *, reuse: bool) -> list[str]:
 
 
 def guests(images_folder: str) -> list[int]:
-    """Of which a storage has copies, whole or not."""
+    """The guests with complete or partial replicas on a storage."""
     folder = Path(images_folder, FOLDER)
     return [int(each.name) for each in folder.iterdir() if each.name.isdecimal()] if folder.is_dir() else []
 
@@ -263,7 +262,7 @@ def remove(images_folder: str, guest: int) -> None:
 
 
 def _set_aside(disk: ReplicaDisk) -> str:
-    """Under a name that no guest's file has."""
+    """Renames the volume to a name that no guest uses."""
     others = (disk.place.with_stem(f"{disk.place.stem}-stale-{number}") for number in itertools.count())
     aside = next(each for each in others if not os.path.lexists(each))
     durable.rename(disk.place, aside)
@@ -284,7 +283,7 @@ def _patch(disk: ReplicaDisk, generation: str) -> Path:
 
 
 def _size_of(path: Path, disk: ReplicaDisk) -> int:
-    """As the guest sees it; -1 for what is not there or no image."""
+    """The virtual size; -1 if the file is missing or not an image."""
     if not path.is_file():
         return -1
     if disk.format == "raw":
@@ -297,7 +296,7 @@ def _size_of(path: Path, disk: ReplicaDisk) -> int:
 def _grow(path: Path, disk: ReplicaDisk) -> None:
     size = _size_of(path, disk)
     if size > disk.size:
-        raise Conflict(f"The copy of {disk.file} is larger than the disk.")
+        raise Conflict(f"The replica of {disk.file} is larger than the disk.")
     if size < disk.size and disk.format == "raw":
         with path.open("r+b") as file:
             file.truncate(disk.size)
@@ -308,7 +307,7 @@ def _grow(path: Path, disk: ReplicaDisk) -> None:
 
 @contextlib.contextmanager
 def _locked(disks: Sequence[ReplicaDisk]) -> Iterator[None]:
-    """A process of the daemon before this one may still be at work."""
+    """A worker of the previous daemon may still be running."""
     with contextlib.ExitStack() as opened:
         for folder in sorted({disk.folder.parent.resolve() for disk in disks}):
             folder.parent.parent.mkdir(mode=0o755, exist_ok=True)

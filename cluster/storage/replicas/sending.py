@@ -1,6 +1,6 @@
-"""A guest's disks on their source, as one stream of the pieces that the target lacks.
+"""Streams the chunks of a guest's disks that the target lacks.
 
-What has changed is told by QEMU's bitmap, or by a file's stamp. Else every piece is compared with the target's digest.
+Changes are found by QEMU's dirty bitmap or a file's stamp. Otherwise each chunk is compared with the target's digest.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ HOLD, RELEASE = "hold", "release"
 def send(
     disks: Sequence[SourceDisk], generation: str, stream: IO[bytes], ask: Callable[[str], None] | None = None
 ) -> list[str]:
-    """→ their stamps. With `ask` they are a running container's, which stands still from HOLD to RELEASE. Raises
-    Changed where a file was written while it was read."""
+    """Returns the disks' stamps. `ask` is for a running container, which is frozen from HOLD to RELEASE. Raises Changed
+    if a file was written while it was read."""
     for path in (Path(disk.path) for disk in disks):
         if receiving.mark_of(str(path.parents[1]), int(path.parent.name), path.name, generation).exists():
             raise Conflict(
-                Message("Both nodes see the same {parents}. Mark that storage as shared.", parents=path.parents[1])
+                Message("Both nodes see the same {directory}. Mark that storage as shared.", directory=path.parents[1])
             )
     with contextlib.ExitStack() as opened:
         readers = [_Reader(number, disk, stream, opened) for number, disk in enumerate(disks)]
@@ -45,7 +45,7 @@ def send(
 
 
 def make_buffer(folder: str) -> None:
-    """For what a machine overwrites while it is read; QEMU's account passes through."""
+    """For the blocks that a VM overwrites during the transfer. QEMU's account can traverse it."""
     os.makedirs(folder, 0o711, exist_ok=True)
     check_room(folder)
 
@@ -56,7 +56,7 @@ def remove_buffer(folder: str) -> None:
 
 
 def _of_still(readers: Sequence[_Reader], stream: IO[bytes]) -> list[str]:
-    """Files first: the settings of UEFI are read as near to the moment of the others as can be."""
+    """Files come first, so that the UEFI variables are read as close as possible to the snapshot of the disks."""
     files = [each for each in readers if not each.disk.socket]
     stamps = {each: stamp_of(each.disk.path) for each in files}
     for each in files:
@@ -65,7 +65,7 @@ def _of_still(readers: Sequence[_Reader], stream: IO[bytes]) -> list[str]:
         else:
             each.compare(each.open(), stream)
     if any(stamp_of(each.disk.path) != stamps[each] for each in files):
-        raise Changed("The guest has begun to write to its disks.")
+        raise Changed("The guest started writing to its disks.")
     for each in readers:
         if each.disk.is_tracked:
             each.send_dirty(each.open(), stream)
@@ -77,7 +77,7 @@ def _of_still(readers: Sequence[_Reader], stream: IO[bytes]) -> list[str]:
 def _of_running(
     readers: Sequence[_Reader], stream: IO[bytes], ask: Callable[[str], None], opened: contextlib.ExitStack
 ) -> list[str]:
-    """It never stands still for the network: it is cloned, or what has changed since a first round is put by."""
+    """The freeze never waits for the network: images are reflinked, or changes since a first pass are spooled."""
     spools = [opened.enter_context(tempfile.TemporaryFile(dir=each.folder)) for each in readers]  # noqa: SIM115
     cloned = [_clone(each.disk.path, spool) for each, spool in zip(readers, spools, strict=True)]
     for each, is_cloned in zip(readers, cloned, strict=True):
@@ -102,7 +102,7 @@ def _of_running(
 
 
 def _clone(path: str, into: IO[bytes]) -> bool:
-    """→ whether the file system shares the blocks."""
+    """Returns False if the file system has no reflinks."""
     into.truncate(0)
     with open(path, "rb") as image:
         try:
@@ -125,7 +125,7 @@ class _Reader:
         image = Served(socket=disk.socket, name=disk.export) if disk.socket else open_image(disk.path, disk.format)
         self._opened.callback(image.close)
         if image.size != disk.size:
-            raise Changed(f"{disk.path} has just got another size.")
+            raise Changed(f"{disk.path} was resized during the run.")
         return image
 
     def send_dirty(self, image: Disk, out: IO[bytes]) -> None:
@@ -153,7 +153,7 @@ class _Reader:
                 out.flush()
 
     def _candidates(self, image: Disk) -> Iterator[tuple[int, bool]]:
-        """Pieces with data here, and those with data only there."""
+        """The chunks with data on the source, and those with data only on the target."""
         reached, end = 0, chunks.count(self.disk.size)
         for number in (*chunks.numbers(image.data()), end):
             if self._known.count(0, reached * DIGEST_BYTES, number * DIGEST_BYTES) < (number - reached) * DIGEST_BYTES:

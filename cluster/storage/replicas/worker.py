@@ -1,7 +1,7 @@
-"""One act on copies in a process of its own. `process.py` alone speaks with it.
+"""Runs one replication operation for `process.py`.
 
-The first line of its input is `{act, given}`. It tells `{answer}`, `{error}` or `{asks}` as lines on standard error,
-and waits for a line after the last. Frames go out on standard output, or follow the first line.
+The first input line is `{act, given}`. It writes `{answer}`, `{error}` or `{asks}` lines to standard error, and waits
+for a line after `{asks}`. Frames go to standard output, or follow the first input line.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ from typing import IO, Any
 
 from cluster.control.failures import to_wire
 from cluster.errors import Changed, QuireError, Unavailable
+from cluster.message import joined
+from cluster.storage import os_errors
 from cluster.storage.replicas import receiving, sending
 from cluster.storage.replicas.chunks import SourceDisk
 from cluster.storage.replicas.disks import stamp_of
@@ -38,30 +40,30 @@ def act(name: str, given: dict[str, Any], stream: IO[bytes], ask: Callable[[str]
 
 
 def main() -> None:
-    """What qemu-nbd prints is kept apart from both ways out."""
-    stream, said, printed = os.fdopen(os.dup(1), "wb"), os.dup(2), os.memfd_create("printed")
+    """Keeps qemu-nbd's output out of both channels."""
+    stream, errors, printed = os.fdopen(os.dup(1), "wb"), os.dup(2), os.memfd_create("printed")
     for each in (1, 2):
         os.dup2(printed, each)
 
-    def say(told: dict[str, Any]) -> None:
-        with open(said, "w", encoding="utf-8", closefd=False) as out:
-            print(json.dumps(told), file=out)
+    def send(message: dict[str, Any]) -> None:
+        with open(errors, "w", encoding="utf-8", closefd=False) as out:
+            print(json.dumps(message), file=out)
 
     def ask(what: str) -> None:
-        say({"asks": what})
+        send({"asks": what})
         if not sys.stdin.buffer.readline():
-            raise Changed("The daemon has ended.")
+            raise Changed("The daemon has exited.")
 
     try:
-        asked = json.loads(sys.stdin.buffer.readline())
-        say({"answer": act(asked["act"], asked["given"], stream, ask)})
+        request = json.loads(sys.stdin.buffer.readline())
+        send({"answer": act(request["act"], request["given"], stream, ask)})
     except QuireError as error:
-        error.message = f"{error.message} {os.pread(printed, 500, 0).decode(errors='replace')}".strip()
-        say({"error": to_wire(Unavailable(error.message) if isinstance(error, Unavailable) else error)})
+        error.message = joined((error.message, os.pread(printed, 500, 0).decode(errors="replace").strip()))
+        send({"error": to_wire(Unavailable(error.message) if isinstance(error, Unavailable) else error)})
     except OSError as error:
-        say({"error": to_wire(Unavailable(f"{error.filename or 'The storage'}: {error.strerror}."))})
+        send({"error": to_wire(os_errors.unavailable(error, "Storage"))})
     finally:
-        os.dup2(said, 2)
+        os.dup2(errors, 2)
 
 
 if __name__ == "__main__":

@@ -1,1 +1,1 @@
-"""Scheduled backup jobs."""
+"""Scheduled backup jobs and restore tests on a node."""

@@ -1,4 +1,4 @@
-"""Backup jobs on a node, put together."""
+"""The backup job service: wires up the scheduler, and runs jobs on request."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from cluster.control.job_requests import NodeRun
 from cluster.control.line import Line
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, NoQuorum, NotFound, QuireError
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import TaskState
 from cluster.node.access.rights import Rights
 from cluster.node.backup.assembly import Backups
@@ -72,16 +72,16 @@ class Jobs(NodeService):
         self._news.set()
 
     async def watch(self) -> None:
-        """For ever: a look at each full minute, and when there is news."""
+        """Runs the scheduler at each full minute, and after a relevant change."""
         try:
             while True:
                 self._news.clear()
-                time.tzset()  # the host may have been given another zone
+                time.tzset()  # the host's time zone may have changed
                 if self._is_writable() and not self._is_shutting_down():
                     try:
                         await self._scheduler.look()
                     except QuireError as error:
-                        log.warning("How the backup jobs went cannot be told yet: %s", error.message)
+                        log.warning("Cannot store the results of the backup jobs yet: %s", error.message)
                 with contextlib.suppress(TimeoutError):
                     async with time_limit(LOOK_S - time.time() % LOOK_S):
                         await self._news.wait()
@@ -89,7 +89,7 @@ class Jobs(NodeService):
             await self._work.config_backups.close()
 
     async def run_everywhere(self, job_id: str, user: str) -> list[NodeRun]:
-        """A node that cannot begin keeps no other from it. Raises NotFound, Forbidden."""
+        """A node that cannot start the job does not affect the others. Raises NotFound, Forbidden."""
         self.changes.demand_run(job := self.files.job(job_id), user)
 
         async def on(node: str) -> NodeRun:
@@ -103,11 +103,12 @@ class Jobs(NodeService):
         return [row for row in await asyncio.gather(*map(on, self.overview.nodes_of(job))) if row.get("upid") != ""]
 
     def line_for(self, wanted: JobWanted) -> Line:
-        """For a node that has proved to be a member, and has looked at the user's rights."""
+        """For an authenticated member that has already checked the user's permissions."""
         return Answer(self._run_here(wanted.job_id, wanted.user))
 
     async def forget(self, guest_id: int, user: str, *, purge: bool) -> None:
-        """Of a guest that is removed: its excuse is not for the next one of that id. With `purge` no job names it."""
+        """Drops a deleted guest's exclusion, so that its ID does not inherit it. `purge` also removes it from all
+        jobs."""
 
         def edit(data: bytes) -> bytes:
             if guest_id in job_file.read(data).excuses:
@@ -129,7 +130,7 @@ class Jobs(NodeService):
         return self._store.is_open and self._store.replica.writable
 
     def _nodes(self) -> list[str]:
-        """Of a simulated cluster only this one does any work."""
+        """In a simulated cluster only this node runs jobs."""
         members = () if self._options.engine == "simulated" else self._store.nodes()
         return sorted(each.name for each in members) or [self._options.name]
 
@@ -139,7 +140,7 @@ class Jobs(NodeService):
 
 
 class BackupWork:
-    """The tasks of a job on this node."""
+    """Starts the tasks of a job on this node."""
 
     def __init__(
         self, name: str, tasks: TaskRunner, storages: StorageWatch, backups: Backups, config_backups: ConfigBackups
@@ -162,18 +163,18 @@ class BackupWork:
         good = self._backups.records.of(guest_id).good
         is_from_elsewhere = good is not None and good.node != self._name
         if good is not None and is_from_elsewhere and not self._storages.one(good.volid.partition(":")[0]).shared:
-            raise NotFound(f"Its last backup lies on {good.node}.")  # it has moved since; the backup is no worse for it
+            raise NotFound(f"The guest's last backup is on {good.node}.")  # the guest has moved; not a failed test
         return self._backups.drill(DrillBackup(guest_id))
 
     def status(self, upid: str) -> TaskState:
         return self._tasks.status(upid)
 
     def _save_guests(self, values: dict[str, str], user: str) -> str | None:
-        """What keeps a run from beginning is a failed task like any other: there is nobody to tell it to."""
+        """A scheduled run has no caller, so an error at its start becomes a failed task."""
         try:
             return self._backups.start(values, user)
         except QuireError as error:
-            reasons = " ".join(f"{key} {reason}." for key, reason in error.fields.items())
+            reasons = joined(Message("{key} {reason}.", key=key, reason=reason) for key, reason in error.fields.items())
             failure = QuireError(reasons or error.message)
 
         async def fail(_task: TaskContext) -> None:

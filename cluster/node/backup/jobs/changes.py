@@ -1,4 +1,4 @@
-"""Changes of `jobs.cfg`. A job runs as root@pam later, so what its settings take is asked for when they are made."""
+"""Edits `jobs.cfg`. Jobs run as root@pam, so the privileges that their settings require are checked here."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from collections.abc import Collection, Mapping
 from cluster.access.names import ROOT
 from cluster.backup import coverage, job_file, options
 from cluster.backup.job_file import DRILL, DRILL_DEFAULTS, JOB, JOBS_MAX, NIGHTLY, OF_SCHEDULER, STORE, Job
-from cluster.errors import Changed, Conflict, Forbidden, wrong_field
+from cluster.errors import Conflict, Forbidden, wrong_field
 from cluster.message import Message
 from cluster.node.access.rights import Rights
 from cluster.node.backup.jobs.files import JobFiles
+from cluster.node.proposals import check_digest
 from cluster.node.storage.watch import StorageWatch
-from cluster.replica.operations import digest_of
 
 WINDOW_MINUTES_MAX = 24 * 60
 
@@ -31,7 +31,7 @@ class JobChanges:
             if job_id in jobs:
                 raise wrong_field("id", Message("is already used by another job"))
             if len(jobs) >= JOBS_MAX:
-                raise Conflict(f"There are {JOBS_MAX} backup jobs, and no room for more.")
+                raise Conflict(Message("The limit of {limit} backup jobs is reached.", limit=JOBS_MAX))
             return job_file.written(data, JOB, job_id, self._after({}, {"enabled": "1", **given}, (), user))
 
         await self._files.change(edit, user)
@@ -41,8 +41,7 @@ class JobChanges:
         self, job_id: str, given: Mapping[str, str], delete: Collection[str], digest: str, user: str
     ) -> None:
         def edit(data: bytes) -> bytes:
-            if digest and digest != digest_of(data):
-                raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
+            check_digest(data, digest)
             self._demand_target(job := self._files.job(job_id), user)
             return job_file.written(data, JOB, job_id, self._after(job.values, given, delete, user))
 
@@ -53,7 +52,7 @@ class JobChanges:
 
     async def change_drill(self, given: Mapping[str, str], user: str) -> None:
         if unknown := sorted(given.keys() - DRILL_DEFAULTS.keys()):
-            raise wrong_field(unknown[0], "is no setting of the drill")
+            raise wrong_field(unknown[0], "is not a setting of the restore test schedule")
         window = given.get("window", "1")
         if not (window.isascii() and window.isdigit() and 0 < int(window[:9]) <= WINDOW_MINUTES_MAX):
             raise wrong_field("window", f"must be a number of minutes from 1 to {WINDOW_MINUTES_MAX}")
@@ -67,7 +66,7 @@ class JobChanges:
         await self._files.change(lambda data: job_file.with_excuse(data, guest_id, reason), user)
 
     def demand_run(self, job: Job, user: str) -> None:
-        """A run by hand is the user's own. Raises Forbidden: it must not count as a job that failed."""
+        """A manual run needs the user's own privileges. Checked first, so that a refusal is not a failed job."""
         self._demand_target(job, user)
         self._rights.demand(user, f"/storage/{job.values.get('storage', 'local')}", "Datastore.AllocateSpace")
         for guest in coverage.selected(job, self._files.guests(), self._files.read().excuses):

@@ -1,4 +1,4 @@
-"""What the tree says about jobs: their file, the guests as jobs see them, and each node's last runs."""
+"""Reads the jobs, the guests they select from, and each node's last runs from the store."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class JobFiles:
         return job_file.read(self.text())
 
     def job(self, job_id: str) -> Job:
-        """Raises NotFound in the words programs look for."""
+        """API clients match the text of the error."""
         if (found := self.read().jobs.get(job_id)) is None:
             raise NotFound(f"No such job '{job_id}'")
         return found
@@ -49,24 +49,29 @@ class JobFiles:
         pools = _pools(tree.read(user_cfg.PATH) or b"")
         return [
             Guest(
-                guest_id, kind.value, node, pools.get(str(guest_id), ""),
-                self._guests.settings(guest_id), record.parse(tree.read(record.path_of(guest_id))),
+                guest_id,
+                kind.value,
+                node,
+                pools.get(str(guest_id), ""),
+                self._guests.settings(guest_id),
+                record.parse(tree.read(record.path_of(guest_id))),
             )
             for guest_id, (node, kind) in self._guests.ids().items()
             if wanted(guest_id, node)
-        ]  # fmt: skip
+        ]
 
     def outcomes(self, node: str) -> dict[str, Outcome]:
-        """By the job's id. A file that cannot be read says that nothing is known."""
+        """By job ID. An unreadable file counts as empty."""
         try:
-            return msgspec.json.decode(self.store.tree.read(_runs_path(node)) or b"{}", type=dict[str, Outcome])
+            return codec.unpack_json(self.store.tree.read(_runs_path(node)) or b"{}", dict[str, Outcome])
         except (msgspec.DecodeError, ValueError):
             return {}
 
     async def write_outcomes(self, node: str, outcomes: Mapping[str, Outcome]) -> None:
         if outcomes != self.outcomes(node):
-            told = Write(_runs_path(node), msgspec.json.format(codec.to_json(outcomes), indent=1) + b"\n")
-            await self.store.propose([Mkdir(f"nodes/{node}", parents=True), told], "root@pam")
+            data = codec.to_json({name: codec.pack(outcome) for name, outcome in outcomes.items()})
+            write = Write(_runs_path(node), msgspec.json.format(data, indent=1) + b"\n")
+            await self.store.propose([Mkdir(f"nodes/{node}", parents=True), write], "root@pam")
 
 
 def _runs_path(node: str) -> str:

@@ -1,4 +1,4 @@
-"""What is told about jobs: how they and the guests stand, and what their schedules will bring."""
+"""Reports on backup jobs: their status, the guests' coverage, and forecasts from their schedules."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from cluster.node.backup.records import parts_of
 from cluster.replica.operations import digest_of
 from cluster.replication import records as replications
 
-# Where nothing was timed yet.
+# Estimates for work that has not run yet.
 DRILL_GUESSED_S, REPLICATION_GUESSED_S, STORE_GUESSED_S = 60, 10, 1
 
 
 class Overview:
-    """`nodes` names all of the cluster."""
+    """`nodes` lists all members."""
 
     def __init__(self, files: JobFiles, nodes: Callable[[], list[str]], now_s: Callable[[], float]) -> None:
         self._files, self._nodes, self._now_s = files, nodes, now_s
@@ -47,7 +47,7 @@ class Overview:
         return JobList(jobs=jobs, drill=row(file.drill), notes=list(file.notes), digest=digest_of(self._files.text()))
 
     def nodes_of(self, job: Job) -> list[str]:
-        """Those that have a part in it."""
+        """The nodes that take part in a job."""
         busy = {each.node for each in coverage.selected(job, self._files.guests(), self._files.read().excuses)}
         return [node for node in self._nodes() if node in busy or (job.is_on(STORE) and job.is_for(node))]
 
@@ -79,7 +79,7 @@ class Overview:
             }
 
     def work(self) -> list[Work]:
-        """Of backups, the drill and replication."""
+        """The expected work of backups, restore tests and replication."""
         guests = self._files.guests()
         return [
             Work(job.kind, job.name, node, event, lasts_s)

@@ -1,7 +1,6 @@
-"""Starts this node's part of each job when it is due, and notes what came of it. One look does all there is to do.
+"""Starts this node's part of each job when it is due (`cluster/backup/job_runs.py`), and records the results.
 
-When a job is due is `cluster/backup/job_runs.py`. What this node remembers lies in its state folder; lost, it costs
-one missed run at most.
+Its state is a local file. Losing it costs at most one missed run.
 """
 
 from __future__ import annotations
@@ -23,24 +22,24 @@ from cluster.backup.coverage import Guest
 from cluster.backup.job_file import DRILL_DEFAULTS, Job, JobFile
 from cluster.backup.job_runs import Outcome, Turn
 from cluster.errors import Conflict, NotFound, QuireError
-from cluster.message import Message
+from cluster.message import Message, listed
 from cluster.model import TaskState
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.tasks.task_runner import UNEXPECTED
 
 LOOK_S = 60
-GRACE_S = 2 * coverage.DAY_S  # a new guest has two nights to be saved and proven
+GRACE_S = 2 * coverage.DAY_S  # a new guest has two nights to be backed up and verified
 NAMED_MAX = 12
 
 log = logging.getLogger(__name__)
 
 
 class Work(Protocol):
-    """What a scheduler starts: tasks, known by their UPIDs."""
+    """The tasks that a scheduler starts, identified by UPID."""
 
     def back_up(self, job: Job, guest_ids: list[int], user: str) -> list[str]:
-        """Raises Busy, Unavailable where no task can begin."""
+        """Raises Busy or Unavailable if no task can start."""
 
     def drill(self, guest_id: int) -> str: ...
 
@@ -50,7 +49,7 @@ class Work(Protocol):
 
 @dataclass(slots=True)
 class SchedulerState:
-    """`running` and `outcomes` are by a job's id; `wanting_since_s` says since when a guest is without a proof."""
+    """`running` and `outcomes` are by job ID. `wanting_since_s` is since when each guest has been unverified."""
 
     turns: dict[str, Turn] = field(default_factory=dict)
     running: dict[str, list[str]] = field(default_factory=dict)
@@ -60,7 +59,7 @@ class SchedulerState:
 
 @dataclass(slots=True)
 class TestWindow:
-    """The drill under way: no guest is begun after `until_s`."""
+    """The current round of restore tests. No test starts after `until_s`."""
 
     until_s: int
     waiting: list[int]
@@ -78,7 +77,7 @@ class _Review:
 
 
 class Scheduler:
-    """`conditions` are what the last look found wrong. `zone` None is the host's."""
+    """`conditions` are the problems that the last round found. A `zone` of None is the host's."""
 
     def __init__(
         self, node: str, files: JobFiles, work: Work, path: Path, now_s: Callable[[], float], zone: tzinfo | None = None
@@ -90,13 +89,13 @@ class Scheduler:
         self._review: _Review | None = None
         try:
             self._kept = path.read_bytes()
-            self._state = msgspec.json.decode(self._kept, type=SchedulerState)
+            self._state = codec.unpack_json(self._kept, SchedulerState)
         except (OSError, msgspec.DecodeError, ValueError):
             self._kept, self._state = b"", SchedulerState()
         self.conditions: tuple[Condition, ...] = ()
 
     async def look(self) -> None:
-        """Only while the store can be written: without quorum a job waits. Raises what a change of the store does."""
+        """One round. Call it only while the store is writable: without quorum, jobs wait. Raises the store's errors."""
         now_s, file, memory = int(self._now_s()), self._files.read(), self._state
         every = [*file.jobs.values(), file.drill]
         if self._is_first_look:
@@ -115,7 +114,7 @@ class Scheduler:
         await self._files.write_outcomes(self._node, dict(memory.outcomes))
 
     def run(self, job: Job, user: str) -> str:
-        """This node's part, now. → the UPID of its last task; empty where it has no part. Raises QuireError."""
+        """Starts this node's part now. Returns the UPID of its last task, or "" if the node has no part."""
         now_s, file, every = int(self._now_s()), self._files.read(), self._files.guests()
         self._settle(file, now_s)
         if job.name in self._state.running:
@@ -127,7 +126,7 @@ class Scheduler:
             self._state.outcomes.pop(job.name, None)
             return ""
         self._state.running[job.name] = upids
-        before = self._state.outcomes.get(job.name)  # a failure is over when a run has ended well, not when it begins
+        before = self._state.outcomes.get(job.name)  # a failure stands until a run has succeeded
         self._state.outcomes[job.name] = Outcome(upids[-1], now_s, 0, before.status if before else "OK")
         return upids[-1]
 
@@ -154,7 +153,7 @@ class Scheduler:
         memory.outcomes = {name: outcome for name, outcome in memory.outcomes.items() if name in mine}
 
     def _end(self, upid: str) -> str | None:
-        """How the task has ended; None while it runs."""
+        """The task's final status; None while it runs."""
         try:
             state = self._work.status(upid)
         except NotFound:
@@ -172,7 +171,7 @@ class Scheduler:
                     window.upid = self._work.drill(guest_id)
                     return
                 except QuireError as error:
-                    log.warning("The drill of %d cannot begin: %s", guest_id, error.message)
+                    log.warning("Cannot start the restore test of guest %d: %s", guest_id, error.message)
         self._window = None
 
     def _failed(self, file: JobFile) -> list[Condition]:
@@ -213,17 +212,12 @@ class Scheduler:
         since_s = {one: before.get(one, now_s) for one, standing in stands.items() if standing not in coverage.SOUND}
         self._state.wanting_since_s = since_s
         late = [str(one) for one in since_s if stands[one] == "drill-failed" or now_s - since_s[one] >= GRACE_S]
-        more = Message(" and {count} more", count=len(late) - NAMED_MAX) if len(late) > NAMED_MAX else ""
-        sentence = Message(
-            "Guests on {node} without a verified backup: {names}{more}.",
-            node=self._node,
-            names=", ".join(late[:NAMED_MAX]),
-            more=more,
-        )
+        names = listed(late, NAMED_MAX) if len(late) > NAMED_MAX else ", ".join(late)
+        sentence = Message("Guests on {node} without a verified backup: {guests}.", node=self._node, guests=names)
         return [Condition(f"backup-unproven/{self._node}", "backup-unproven", self._node, sentence)] if late else []
 
     def _keep(self) -> None:
-        if (data := codec.to_json(self._state)) != self._kept:
+        if (data := codec.pack_json(self._state)) != self._kept:
             try:
                 write_durably(self._path, data, 0o600)
                 self._kept = data
