@@ -51,7 +51,7 @@ async def test_a_backup_has_notes_and_may_be_protected(api: Api, node: FakeNode,
 
 async def test_an_id_of_another_storage_is_refused(api: Api) -> None:
     refused = await api.get(f"{CONTENT}/nas:iso/a.iso")
-    assert body(refused)["errors"] == {"volume": "is of another storage than local"}
+    assert body(refused)["errors"] == {"volume": "does not belong to storage local"}
     assert (await api.get(f"{CONTENT}/iso%2F..%2F..%2Fetc%2Fshadow")).status_code == 400
 
 

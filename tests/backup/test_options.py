@@ -28,7 +28,7 @@ def test_what_cannot_be_is_refused_by_its_key(given: dict[str, str], key: str) -
 def test_the_file_is_read_as_people_save_it(data: bytes) -> None:
     values, notes = options.read_conf(data)
     assert values == {"storage": "nas", "bwlimit": "500", "exclude-path": "/srv/a\n/srv/b c", "maxfiles": "2"}
-    assert notes == ["Line 5 of vzdump.conf cannot be read, and does nothing."]
+    assert notes == ["Line 5 of vzdump.conf is invalid and is ignored."]
 
 
 def test_the_call_counts_before_the_storage_and_that_before_the_file() -> None:

@@ -137,7 +137,7 @@ async def test_a_fence_agent_of_debian_is_asked_and_its_password_is_never_told(n
     await node.daemon.availability.driver.fence_agents.switch_off(device)
     assert power.read_text() == "off" and await node.ask(ask.TryFenceDevice("alpha")) == "off"
     await node.ask(ask.ChangeFenceDevice("alpha", "fence_ipmilan"))
-    with pytest.raises(TaskFailed, match="fence_ipmilan has failed: .*address"):
+    with pytest.raises(TaskFailed, match="fence_ipmilan failed: .*address"):
         await node.ask(ask.TryFenceDevice("alpha"))
 
 

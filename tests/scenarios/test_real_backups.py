@@ -252,7 +252,7 @@ def test_a_container_on_a_storage_that_shares_blocks_is_saved_from_a_snapshot(al
         box = Container(alpha, next(IDS)).make(rootfs="cow:0.0625")
         box.sh("echo kept >/root/note")
         program = str(Path(PVECM).with_name("vzdump"))
-        assert "Its files are copied" not in run(
+        assert "Copying the files" not in run(
             alpha, program, str(box.vmid), "--socket", alpha.socket, "--dumpdir", "/run"
         )
         assert len(alpha.get("/nodes/alpha/storage/cow/content")) == 1 and box.sh("cat /root/note") == "kept"

@@ -82,7 +82,7 @@ def test_what_contradicts_the_file_is_refused() -> None:
             edits.added(DATA, "dir", name, {"path": "/a"})
     with pytest.raises(Conflict, match="type pbs"):
         edits.changed(DATA, "vault", {"nodes": "alpha"}, ())
-    with pytest.raises(Conflict, match="always there"):
+    with pytest.raises(Conflict, match="cannot be removed"):
         edits.removed(DATA, "local")
     for act in (lambda: edits.removed(DATA, "gone"), lambda: edits.changed(DATA, "gone", {}, ())):
         with pytest.raises(NotFound, match="'gone' does not exist"):

@@ -137,7 +137,7 @@ async def test_one_disk_comes_back_beside_the_one_that_is_there_or_in_its_place(
     assert office.holds(100, 2) and office.holds(100, 1, "unused0")
     await office.done(ask.RestoreDisk(100, volume, "scsi0", replace=True))
     assert office.holds(100, 1) and office.holds(100, 2, "unused1")
-    with pytest.raises(InvalidInput, match="no scsi7"):
+    with pytest.raises(InvalidInput, match="no disk scsi7"):
         await office.ask(ask.RestoreDisk(100, volume, "scsi7"))
 
 
@@ -179,7 +179,7 @@ async def test_what_is_no_backup_of_ours_is_refused_by_a_sentence(office: Office
     (office.local / "dump/vzdump-qemu-7000-2024_01_31-21_00_00.vma.zst").write_bytes(b"VMA\0")
     with pytest.raises(Conflict, match=r"does not read \.vma"):
         await office.ask(ask.RestoreBackup("local:backup/vzdump-qemu-7000-2024_01_31-21_00_00.vma.zst", "qemu", 200))
-    with pytest.raises(Conflict, match="use qmrestore"):
+    with pytest.raises(Conflict, match="Use qmrestore"):
         await office.ask(ask.RestoreBackup(volume, "lxc", 200))
     with pytest.raises(InvalidInput, match="not a backup"):
         await office.ask(ask.RestoreBackup("local:100/vm-100-disk-0.qcow2", "qemu", 200))

@@ -45,12 +45,12 @@ def test_a_file_that_was_replaced_meanwhile_comes_anew(web: Web) -> None:
 
 def test_a_server_that_never_gives_a_byte_is_given_up(web: Web) -> None:
     web.gives = 0
-    with pytest.raises(Unavailable, match="could not be had to its end"):
+    with pytest.raises(Unavailable, match="download failed after"):
         fetched(f"{web.url}/file.qcow2")
 
 
 def test_what_has_no_room_is_refused_with_the_figures(web: Web) -> None:
-    with pytest.raises(Unavailable, match="there is room for"):
+    with pytest.raises(Unavailable, match="GiB are free"):
         fetched(f"{web.url}/file.qcow2", bytes_max=MIB)
 
 
@@ -66,7 +66,7 @@ def test_what_is_no_address_of_the_web_is_refused(url: str) -> None:
 
 
 def test_nothing_is_fetched_from_this_host_itself(web: Web) -> None:
-    with pytest.raises(InvalidInput, match="nothing is fetched from there"):
+    with pytest.raises(InvalidInput, match="are not allowed"):
         fetched(f"{web.url}/file.qcow2", local=False)
     assert web.asked == []
 
@@ -74,7 +74,7 @@ def test_nothing_is_fetched_from_this_host_itself(web: Web) -> None:
 def test_a_redirect_is_judged_as_the_first_address_was(web: Web) -> None:
     """0.0.0.0 leads to this very server where nobody looks."""
     web.leads_to = f"{web.url.replace('127.0.0.1', '0.0.0.0')}/file.qcow2"
-    with pytest.raises(InvalidInput, match="nothing is fetched from there"):
+    with pytest.raises(InvalidInput, match="are not allowed"):
         fetched(f"{web.url}/away")
     web.leads_to = "file:///etc/hostname"
     with pytest.raises(Unavailable):

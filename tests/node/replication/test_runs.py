@@ -129,7 +129,7 @@ async def test_after_a_recovery_the_job_turns_round_and_the_stale_disk_is_its_ba
 async def test_an_image_in_the_way_of_a_copy_is_kept_under_another_name(copied: CopyHall) -> None:
     copied.disk("beta").parent.mkdir()
     copied.disk("beta").write_bytes(b"half a migration")
-    assert "in the way" in (await copied.recover_on("beta"))[0]
+    assert "was renamed to" in (await copied.recover_on("beta"))[0]
     assert copied.disk("beta").read_bytes() == CONTENT
     assert copied.disk("beta", "vm-100-disk-0-stale-0.raw").read_bytes() == b"half a migration"
 

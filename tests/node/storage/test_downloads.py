@@ -90,7 +90,7 @@ async def test_a_file_of_a_wrong_kind_is_refused_before_anything_is_asked(downlo
         await downloads.bring(Tasks(), "data", WebImage(web.url, "iso", "debian.txt"))
     with pytest.raises(InvalidInput):
         await downloads.bring(Tasks(), "data", WebImage(web.url, "iso", "a.iso", compression="lzo"))
-    with pytest.raises(InvalidInput, match="no known algorithm"):
+    with pytest.raises(InvalidInput, match="algorithm is unknown"):
         await downloads.bring(Tasks(), "data", WebImage(web.url, "iso", "a.iso", checksum="00"))
     assert web.asked == []
 
