@@ -124,7 +124,7 @@ class HaStatus(TypedDict):
     problem: str
 
 
-class Standing(Request[HaStatus], tag="ha.standing"):
+class GetHaStatus(Request[HaStatus], tag="ha.standing"):
     """With `foreseen`, each service has the `fate` that would follow a failure of its node."""
 
     foreseen: bool = False
@@ -137,7 +137,7 @@ class StatusLines(Request[list[dict[str, str | int]]], tag="ha.status-lines"):
     user: str = "root@pam"
 
 
-class Foresee(Request[list[Failover]], tag="ha.foresee"):
+class SimulateFailure(Request[list[Failover]], tag="ha.foresee"):
     """Simulates the failure of these nodes. The guests are listed in placement order."""
 
     nodes: list[str]

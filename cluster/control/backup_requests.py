@@ -127,7 +127,7 @@ class FileChunk(TypedDict):
     data: bytes
 
 
-class BackupFilePiece(Request[FileChunk], tag="backup.file-piece"):
+class BackupFileChunk(Request[FileChunk], tag="backup.file-piece"):
     """Reads from a file, or from a directory as a tar. Raises Busy while the backup is still being read."""
 
     volume: str
@@ -136,7 +136,7 @@ class BackupFilePiece(Request[FileChunk], tag="backup.file-piece"):
     user: str = "root@pam"
 
 
-class DrillBackup(Request[TaskStarted], tag="backup.drill"):
+class RunRestoreTest(Request[TaskStarted], tag="backup.drill"):
     """Runs a restore test, by default of the guest's last good backup. `storage` holds the temporary disks."""
 
     vmid: int
@@ -152,6 +152,6 @@ class Screenshot(TypedDict):
     text: str  # a container's console
 
 
-class DrillPicture(Request[Screenshot], tag="backup.drill-picture"):
+class RestoreTestScreenshot(Request[Screenshot], tag="backup.drill-picture"):
     vmid: int
     user: str = "root@pam"

@@ -1,4 +1,4 @@
-"""Requests about backup jobs, the restore test schedule and backup coverage."""
+"""Requests about backup jobs, the restore test schedule, backup coverage, and restoring the cluster configuration."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import NotRequired, TypedDict
 
 from cluster.control.backup_requests import RecordParts
 from cluster.control.request import Request
+from cluster.control.store_requests import Rescued
 
 
 class LastRun(TypedDict):
@@ -79,7 +80,7 @@ class JobVolumes(Request[list[JobGuest]], tag="jobs.volumes"):
     user: str = "root@pam"
 
 
-class ChangeDrill(Request[None], tag="jobs.drill"):
+class ScheduleRestoreTests(Request[None], tag="jobs.drill"):
     """`values` are schedule, enabled and window (minutes)."""
 
     values: dict[str, str]
@@ -107,7 +108,7 @@ class BackupCoverage(Request[list[Coverage]], tag="jobs.coverage"):
     user: str = "root@pam"
 
 
-class ExcuseGuest(Request[None], tag="jobs.excuse"):
+class ExcludeGuest(Request[None], tag="jobs.excuse"):
     """Marks a guest as not requiring backups. Without a reason, the mark is removed."""
 
     vmid: int
@@ -151,8 +152,8 @@ class JobCalendar(Request[list[BusyHour]], tag="jobs.calendar"):
     user: str = "root@pam"
 
 
-class Rescue(Request, tag="store.rescue"):
-    """→ as StoreImport, with guests: {id: the node it was on}. `name` is a store's copy in the folder of exchange."""
+class Rescue(Request[Rescued], tag="store.rescue"):
+    """Restores the cluster configuration from the backup `name` in the exchange directory."""
 
     name: str
     force: bool = False

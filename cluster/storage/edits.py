@@ -110,8 +110,7 @@ SETTINGS: dict[str, dict[str, Setting]] = {
         **_COMMON,
         "path": _PATH_SETTING,
         "server": Setting(Message("an IP address or a host name"), _is_server, fixed=True),
-        "export": Setting(Message("the absolute path that the server exports"), _fits(_EXPORT),
-                          fixed=True),
+        "export": Setting(Message("the absolute path that the server exports"), _fits(_EXPORT), fixed=True),
         "options": Setting(Message("mount options without spaces"), _fits(r"[^\s#]+")),
     },
 }

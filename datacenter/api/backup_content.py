@@ -102,7 +102,7 @@ async def files(call: Call, asked: OfFile) -> list[BackedUpFile]:
 
 
 async def piece(call: Call, asked: PieceOfFile) -> dict[str, Any]:
-    found = await gateway.call(ask.BackupFilePiece(_volume(asked), _path(asked), asked.offset, call.user), LOOK_S)
+    found = await gateway.call(ask.BackupFileChunk(_volume(asked), _path(asked), asked.offset, call.user), LOOK_S)
     return {**found, "data": base64.b64encode(found["data"]).decode()}
 
 

@@ -249,7 +249,7 @@ async def drill(call: Call, _asked: Parameters) -> dict[str, Any]:
 
 
 async def change_drill(call: Call, asked: DrillParameters) -> None:
-    await gateway.call(ask.ChangeDrill(texts(asked), call.user))
+    await gateway.call(ask.ScheduleRestoreTests(texts(asked), call.user))
 
 
 async def analyze(call: Call, asked: ScheduleParameters) -> list[ScheduledTime]:
@@ -268,8 +268,8 @@ OWN = (
         Within("Only guests on which the caller has VM.Audit or VM.Backup are listed."), CoverageParameters,
         list[CoverageRow],
     ),
-    Endpoint("PUT", _EXCUSE, "Mark a guest as not requiring backups.", asks(ask.ExcuseGuest), MODIFY, Excuse),
-    Endpoint("DELETE", _EXCUSE, "Mark a guest as requiring backups again.", asks(ask.ExcuseGuest), MODIFY, OneGuest),
+    Endpoint("PUT", _EXCUSE, "Mark a guest as not requiring backups.", asks(ask.ExcludeGuest), MODIFY, Excuse),
+    Endpoint("DELETE", _EXCUSE, "Mark a guest as requiring backups again.", asks(ask.ExcludeGuest), MODIFY, OneGuest),
     Endpoint("GET", "/cluster/jobs/drill", "Get the restore test schedule.", drill, AUDIT, returns=JobRow),
     Endpoint("PUT", "/cluster/jobs/drill", "Update the restore test schedule.", change_drill, MODIFY, DrillParameters),
     Endpoint(

@@ -30,13 +30,13 @@ async def current(call: Call, _asked: Any) -> list[dict[str, str | int]]:
 
 
 async def manager_status(call: Call, _asked: Any) -> dict[str, Any]:
-    response = await gateway.call(ask.Standing(user=call.user))
+    response = await gateway.call(ask.GetHaStatus(user=call.user))
     status = {"node_status": {}, "service_status": {}, "timestamp": 0, **response["status"]}
     return {"manager_status": status, "lrm_status": response["agents"], "quorum": response["quorum"]}
 
 
 async def overview(call: Call, _asked: Any) -> dict[str, object]:
-    response = await gateway.call(ask.Standing(True, call.user))
+    response = await gateway.call(ask.GetHaStatus(True, call.user))
     return {key: value for key, value in response.items() if key != "agents"}
 
 
@@ -63,7 +63,7 @@ async def confirm_off(call: Call, asked: Any) -> None:
 
 
 async def what_if(call: Call, asked: Any) -> list[ask.Failover]:
-    return await gateway.call(ask.Foresee(asked.off.replace(",", " ").split(), call.user))
+    return await gateway.call(ask.SimulateFailure(asked.off.replace(",", " ").split(), call.user))
 
 
 async def decisions(call: Call, _asked: Any) -> list[ask.Decision]:

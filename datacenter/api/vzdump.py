@@ -180,12 +180,12 @@ async def records(call: Call, _asked: Parameters) -> list[ask.BackupRecord]:
 
 async def drill(call: Call, asked: DrillParameters) -> str:
     return await begun(
-        ask.DrillBackup(asked.vmid, asked.volume or "", asked.storage or "", asked.timeout, asked.still, call.user)
+        ask.RunRestoreTest(asked.vmid, asked.volume or "", asked.storage or "", asked.timeout, asked.still, call.user)
     )
 
 
 async def picture(call: Call, asked: OfGuest) -> DrillPicture:
-    found = await gateway.call(ask.DrillPicture(asked.vmid, call.user))
+    found = await gateway.call(ask.RestoreTestScreenshot(asked.vmid, call.user))
     return DrillPicture(picture=base64.b64encode(found["picture"]).decode(), text=found["text"])
 
 

@@ -15,10 +15,10 @@ def answers(node, upid):
     return {
         ask.Resources: lambda request: {"rows": [RESOURCE], "digest": "d" * 40, "notes": []},
         ask.Rules: lambda request: {"rows": [RULE], "digest": "d" * 40, "notes": []},
-        ask.Standing: lambda request: STANDING, ask.StatusLines: lambda request: [QUORUM],
+        ask.GetHaStatus: lambda request: STANDING, ask.StatusLines: lambda request: [QUORUM],
         ask.MoveResource: lambda request: {"sid": request.sid, "requested-node": request.node},
         ask.Replay: lambda request: {"serial": request.serial, "moves": [], "again": []},
         ask.TryFenceDevice: lambda request: "on",
-        **dict.fromkeys((ask.Foresee, ask.Decisions, ask.FenceDevices), lambda request: []),
+        **dict.fromkeys((ask.SimulateFailure, ask.Decisions, ask.FenceDevices), lambda request: []),
         **dict.fromkeys((ask.ChangeResource, ask.ChangeRule, ask.Command, ask.ChangeFenceDevice), lambda request: None),
     }  # fmt: skip

@@ -16,7 +16,7 @@ VOLUME = "local:backup/vzdump-qemu-100-2026_01_01-00_00_00.disks"
 def answers(node: FakeNode, upid: str) -> dict[type[Any], Any]:
     drill = record.Drill(2, VOLUME, "alpha", record.STILL, 420, "", upid)
     known = record.Record(record.Good(1, VOLUME, "alpha", 60, 4096, 4096, upid), None, drill, drill)
-    begins = (ask.BackUp, ask.Prune, ask.RestoreBackup, ask.RestoreDisk, ask.DrillBackup)
+    begins = (ask.BackUp, ask.Prune, ask.RestoreBackup, ask.RestoreDisk, ask.RunRestoreTest)
     return {
         **dict.fromkeys(begins, lambda request: {"upid": upid, "vmid": 100}),
         ask.BackupDefaults: lambda request: options.in_force({}, {}, {}),
@@ -24,6 +24,6 @@ def answers(node: FakeNode, upid: str) -> dict[type[Any], Any]:
         ask.BackupSettings: lambda request: "name: web\n",
         ask.PlanPruning: lambda request: [{"volid": VOLUME, "ctime": 1, "type": "qemu", "vmid": 100, "mark": "keep"}],
         ask.BackupFiles: lambda request: [{"name": "scsi0", "type": "v"}],
-        ask.BackupFilePiece: lambda request: {"name": "hostname", "size": 4, "data": b"web\n"},
-        ask.DrillPicture: lambda request: {"picture": b"\x89PNG", "text": ""},
+        ask.BackupFileChunk: lambda request: {"name": "hostname", "size": 4, "data": b"web\n"},
+        ask.RestoreTestScreenshot: lambda request: {"picture": b"\x89PNG", "text": ""},
     }

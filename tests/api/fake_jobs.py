@@ -18,7 +18,7 @@ VOLUME = {"id": "101:scsi0", "name": "local:101/vm-101-disk-0.qcow2", "included"
 def answers(node: FakeNode, upid: str) -> dict[type, Any]:
     run = {"node": "alpha", "upid": upid, "start_s": 1, "end_s": 2, "status": "OK"}
     job = {"id": "nightly", "values": VALUES, "next_s": 75_600, "guests": 1, "runs": [run]}
-    changes = (ask.ChangeBackupJob, ask.RemoveBackupJob, ask.ChangeDrill, ask.ExcuseGuest)
+    changes = (ask.ChangeBackupJob, ask.RemoveBackupJob, ask.ScheduleRestoreTests, ask.ExcludeGuest)
     return {
         **dict.fromkeys(changes, lambda _: None),
         ask.BackupJobs: lambda _: {"jobs": [job], "drill": DRILL, "notes": [], "digest": "d" * 40},

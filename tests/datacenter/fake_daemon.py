@@ -177,7 +177,7 @@ class FakeDaemon:
             event_ask.ClusterEvents: self.timeline.answer,
             job_ask.BackupCoverage: lambda request: [],
             job_ask.BackupJobs: lambda request: {"jobs": self.backup_jobs, "drill": DRILL, "notes": [], "digest": ""},
-            ha_ask.Foresee: lambda request: self.fates,
+            ha_ask.SimulateFailure: lambda request: self.fates,
             alert_ask.Alerts: lambda request: {"leads": True, "current": [], "settings": self.alert_settings},
             storage_ask.Storages: lambda request: [],
             storage_ask.Pools: lambda request: [],

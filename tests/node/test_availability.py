@@ -70,7 +70,7 @@ async def test_one_that_does_not_start_is_given_up_with_the_cause_and_can_be_tri
     await node.write("nodes/alpha/qemu-server/100.conf", "scsi0: local:100/vm-100-disk-0.qcow2\n")
     await node.ask(ask.ChangeResource("100", "add", {"max_restart": "0", "max_relocate": "0"}))
     await stands(node, 100, "error", "stopped")
-    assert "vm-100-disk-0" in (await node.ask(ask.Standing()))["services"][0]["reason"]
+    assert "vm-100-disk-0" in (await node.ask(ask.GetHaStatus()))["services"][0]["reason"]
     assert [each.kind async for each in node.daemon.availability.report.conditions()][:1] == ["ha-failed"]
     await node.write("nodes/alpha/qemu-server/100.conf", "memory: 64\n")
     assert await done(node, guests.StartGuest(100)) == ("hastart", "OK")

@@ -110,7 +110,7 @@ def web(hosts: Visit) -> Machine:
 def test_a_running_machine_is_copied_byte_for_byte_and_then_only_what_it_wrote(hosts: Visit, web: Machine) -> None:
     scribble(hosts, web, 2, MIB)
     web.do("status/suspend")
-    assert MIB <= copy_now(web)["sent"] < 8 * MIB and "compared" not in log(web)
+    assert MIB <= copy_now(web)["sent"] < 8 * MIB and "comparing" not in log(web)
     assert is_the_same(hosts, web, "beta")
     web.do("status/resume")
     assert pvesr(web, "status").splitlines()[1].split()[:3] == [f"{web.vmid}-0", "Yes", "local/beta"]

@@ -82,17 +82,17 @@ class AvailabilityHandlers:
             self._member(subject)
         return await changes.command("arm-ha" if name == "arm-ha" else f"{name} {subject}", user)
 
-    @handles(requests.Standing, require.audit)
-    async def status(self, request: requests.Standing) -> requests.HaStatus:
-        return await self.ha.report.standing(foreseen=request.foreseen)
+    @handles(requests.GetHaStatus, require.audit)
+    async def status(self, request: requests.GetHaStatus) -> requests.HaStatus:
+        return await self.ha.report.status(foreseen=request.foreseen)
 
     @handles(requests.StatusLines, require.audit)
     async def status_lines(self, request: requests.StatusLines) -> list[dict[str, str | int]]:
         return self.ha.report.status_lines()
 
-    @handles(requests.Foresee, require.audit)
-    async def simulate(self, request: requests.Foresee) -> list[requests.Failover]:
-        return self.ha.report.foresee(set(map(self._member, request.nodes)))
+    @handles(requests.SimulateFailure, require.audit)
+    async def simulate(self, request: requests.SimulateFailure) -> list[requests.Failover]:
+        return self.ha.report.simulate_failure(set(map(self._member, request.nodes)))
 
     @handles(requests.Decisions, require.audit)
     async def list_decisions(self, request: requests.Decisions) -> list[requests.Decision]:

@@ -101,14 +101,16 @@ class Report:
         ]
         return {"rows": rows, "digest": digest_of(data), "notes": rules.parse(data)[1]}
 
-    async def standing(self, *, foreseen: bool) -> HaStatus:
+    async def status(self, *, foreseen: bool) -> HaStatus:
         now, timing = self.situation(), self._membership.timing
-        each_alone = {fate.sid: fate for fate in await self._each_alone(now)} if foreseen else {}
+        predictions = (
+            {prediction.sid: prediction for prediction in await self._predict_each_node(now)} if foreseen else {}
+        )
         return {
             "status": codec.to_builtins(now.status),
             "agents": codec.to_builtins(now.agents),
             "nodes": [self._node_row(now, name) for name in sorted({*now.hosts, *now.status.fences})],
-            "services": [self._service_row(sid, each_alone.get(sid)) for sid in now.resources],
+            "services": [self._service_row(sid, predictions.get(sid)) for sid in now.resources],
             "quorum": {"node": self._name, "quorate": int(self._driver.sight().writable)},
             "known_s": round(timing.change_s, 1),
             "lease_s": timing.lease_s,
@@ -119,7 +121,7 @@ class Report:
         words = {sid: state_word(self._files, sid) for sid in self._files.resources}
         return list(status_lines(self.situation(), words, quorate=self._driver.sight().writable))
 
-    def foresee(self, dead: Set[str]) -> list[Failover]:
+    def simulate_failure(self, dead: Set[str]) -> list[Failover]:
         failovers: list[Failover] = codec.to_builtins(self._predict(self.situation(), dead))
         return [each | {"name": self._name_of(each["sid"])} for each in failovers]
 
@@ -147,7 +149,7 @@ class Report:
                     self._name,
                     Message("{sid} is not running. {reason}", sid=sid, reason=service.reason),
                 )
-        exposed = [each for each in await self._each_alone(now) if each.starts and not each.target]
+        exposed = [each for each in await self._predict_each_node(now) if each.starts and not each.target]
         if exposed and not now.status.disarm and not now.status.fences:
             sentence = Message(
                 "{sid} cannot fail over from {source}. {reason}",
@@ -157,7 +159,7 @@ class Report:
             )
             yield Condition("ha-unprotected/guests", "ha-unprotected", self._name, sentence)
 
-    async def _each_alone(self, now: Situation) -> list[Prediction]:
+    async def _predict_each_node(self, now: Situation) -> list[Prediction]:
         found = []
         for node in sorted({guest.node for guest in now.guests.values()}):
             found += self._predict(now, {node})
@@ -185,7 +187,7 @@ class Report:
             "left_s": None if left_s is None else max(round(left_s), 0),
         }
 
-    def _service_row(self, sid: str, fate: Prediction | None) -> ServiceRow:
+    def _service_row(self, sid: str, prediction: Prediction | None) -> ServiceRow:
         service = self._files.status.service_status.get(sid) or Service("", self._files.owner(sid) or "")
         return {
             "sid": sid,
@@ -195,7 +197,7 @@ class Report:
             "crm_state": service.state,
             "target": service.target,
             "reason": service.reason,
-            "fate": codec.to_builtins(fate),
+            "fate": codec.to_builtins(prediction),
         }
 
     def _name_of(self, sid: str) -> str:

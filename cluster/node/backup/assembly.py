@@ -11,7 +11,7 @@ from pathlib import Path
 
 from cluster.backup import options
 from cluster.backup.options import Given
-from cluster.control.backup_requests import DrillBackup
+from cluster.control.backup_requests import RunRestoreTest
 from cluster.errors import InvalidInput, NotFound, QuireError, Unavailable, wrong_field
 from cluster.guests import unfinished
 from cluster.guests.agent import may_freeze
@@ -98,7 +98,7 @@ class Backups(NodeService):
 
         return self._tasks.start("vzdump", str(guest_ids[0]) if len(guest_ids) == 1 else "", user, work)
 
-    def drill(self, request: DrillBackup) -> str:
+    def start_restore_test(self, request: RunRestoreTest) -> str:
         """Starts a restore test and returns its UPID."""
         self._files.find(request.vmid)
         good = self.records.of(request.vmid).good

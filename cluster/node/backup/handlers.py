@@ -139,16 +139,16 @@ class BackupHandlers:
     async def list_files(self, request: requests.BackupFiles) -> list[requests.FileEntry]:
         return await self.backups.file_restore.files(request.volume, request.path)
 
-    @handles(requests.BackupFilePiece, _may_read)
-    async def read_file(self, request: requests.BackupFilePiece) -> requests.FileChunk:
+    @handles(requests.BackupFileChunk, _may_read)
+    async def read_file(self, request: requests.BackupFileChunk) -> requests.FileChunk:
         return await self.backups.file_restore.chunk(request.volume, request.path, request.offset)
 
-    @handles(requests.DrillBackup, require.on_guest("VM.Backup"))
-    async def test_restore(self, request: requests.DrillBackup) -> TaskStarted:
-        return {"upid": self.backups.drill(request)}
+    @handles(requests.RunRestoreTest, require.on_guest("VM.Backup"))
+    async def test_restore(self, request: requests.RunRestoreTest) -> TaskStarted:
+        return {"upid": self.backups.start_restore_test(request)}
 
-    @handles(requests.DrillPicture, require.on_guest("VM.Backup", "VM.Console"))
-    async def screenshot(self, request: requests.DrillPicture) -> requests.Screenshot:
+    @handles(requests.RestoreTestScreenshot, require.on_guest("VM.Backup", "VM.Console"))
+    async def screenshot(self, request: requests.RestoreTestScreenshot) -> requests.Screenshot:
         return self.backups.restore_tests.picture(request.vmid)
 
     def _retention(self, request: requests.PlanPruning | requests.Prune) -> str:

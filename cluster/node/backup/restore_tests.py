@@ -21,7 +21,7 @@ from cluster.backup import contents
 from cluster.backup.contents import Restored
 from cluster.backup.record import ANSWERED, FAILED, RUNNING, STILL, Drill
 from cluster.backup.screenshots import png_of
-from cluster.control.backup_requests import DrillBackup, Screenshot
+from cluster.control.backup_requests import RunRestoreTest, Screenshot
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NotFound, QuireError, TaskFailed
 from cluster.guests.domain import domain_xml
@@ -62,7 +62,7 @@ class RestoreTests:
             raise NotFound(Message("This node has no restore test screenshot for guest {guest_id}.", guest_id=guest_id))
         return {"picture": png.read_bytes() if png.exists() else b"", "text": text.read_text() if text.exists() else ""}
 
-    async def run(self, task: Task, request: DrillBackup, volume: str) -> None:
+    async def run(self, task: Task, request: RunRestoreTest, volume: str) -> None:
         """Raises Busy if the node lacks the capacity, which does not count against the backup."""
         async with self._turn:
             await self._clean_up()
@@ -87,7 +87,7 @@ class RestoreTests:
         async with self._turn:
             await self._clean_up()
 
-    async def _test(self, task: Task, request: DrillBackup, volume: str) -> tuple[str, float]:
+    async def _test(self, task: Task, request: RunRestoreTest, volume: str) -> tuple[str, float]:
         """Returns the outcome, and the time at which the guest was up."""
         for file in self._screenshots(request.vmid):
             file.unlink(missing_ok=True)
@@ -130,7 +130,7 @@ class RestoreTests:
                     Message("The restore test was skipped. {storage} does not have enough free space.", storage=storage)
                 )
 
-    async def _watch_machine(self, request: DrillBackup, still_s: float) -> tuple[str, float]:
+    async def _watch_machine(self, request: RunRestoreTest, still_s: float) -> tuple[str, float]:
         """The screen counts as still when it only repeats earlier frames, so a cursor may blink."""
         hypervisor, seen, screen = self._guests.hypervisor, set[int](), b""
         began_s = changed_s = time.monotonic()
@@ -164,7 +164,7 @@ class RestoreTests:
             return False
         return True
 
-    async def _watch_container(self, request: DrillBackup) -> tuple[str, float]:
+    async def _watch_container(self, request: RunRestoreTest) -> tuple[str, float]:
         """A container has responded when its first terminal shows output."""
         host, began_s, text = self._guests.containers.host, time.monotonic(), ""
         ended = TaskFailed(Message("The container stopped unexpectedly."))

@@ -126,7 +126,7 @@ async def test_a_restore_that_fails_leaves_what_was_there(office: Office) -> Non
     assert "qemu-img" in await office.outcome(ask.RestoreBackup(volume, "qemu", 200))
     assert office.values(100) == before and office.holds(100, 2) and [*office.daemon.guests.files.ids()] == [100]
     assert [*(office.local / "images").glob("*/*")] == [office.image(100)]
-    assert "qemu-img" in await office.outcome(ask.DrillBackup(100))
+    assert "qemu-img" in await office.outcome(ask.RunRestoreTest(100))
     assert office.daemon.backups.records.of(100).drill.outcome == "failed"
 
 
@@ -143,11 +143,11 @@ async def test_one_disk_comes_back_beside_the_one_that_is_there_or_in_its_place(
 
 async def test_a_drill_leaves_its_picture_and_nothing_else(office: Office) -> None:
     with pytest.raises(NotFound, match="Guest 100 has no backup yet"):
-        await office.ask(ask.DrillBackup(100))
+        await office.ask(ask.RunRestoreTest(100))
     volume = await office.back_up()
-    await office.done(ask.DrillBackup(100))
+    await office.done(ask.RunRestoreTest(100))
     assert (await office.ask(ask.BackupRecords()))[0]["proof"]["volid"] == volume
-    assert (await office.ask(ask.DrillPicture(100)))["picture"].startswith(b"\x89PNG")
+    assert (await office.ask(ask.RestoreTestScreenshot(100)))["picture"].startswith(b"\x89PNG")
     assert not await office.daemon.guests.hypervisor.running() and not (office.local / "images/99").exists()
 
 
@@ -160,7 +160,7 @@ async def test_a_backup_gives_nobody_what_only_root_may_set(office: Office) -> N
     assert await office.outcome(ask.RestoreBackup(volume, "lxc", 300, user=ALICE)) == "WARNINGS: 3"
     config = office.daemon.guests.files.here(300).config
     assert sorted(config.main) == ["hostname", "rootfs", "unprivileged"] and not config.raw
-    assert (await office.ask(ask.BackupFilePiece(volume, "/etc/motd", user=ALICE)))["data"] == b"hi"
+    assert (await office.ask(ask.BackupFileChunk(volume, "/etc/motd", user=ALICE)))["data"] == b"hi"
     await office.done(ask.RestoreBackup(volume, "lxc", 301))
     assert office.values(301)["mp0"] == "/etc,mp=/host"
     others = await office.back_up()
@@ -211,9 +211,9 @@ async def test_a_simulated_cluster_has_backups_drills_and_files(tmp_path: Path) 
         await office.done(CreateContainer("local:vztmpl/any.tar.zst", {"hostname": "db"}, 901, start=True))
         for guest_id, kind, file in ((900, "qemu", "/scsi0/1/etc/hostname"), (901, "lxc", "/etc/hostname")):
             volume = await office.back_up(guest_id)
-            await office.done(ask.DrillBackup(guest_id))
+            await office.done(ask.RunRestoreTest(guest_id))
             await office.done(ask.RestoreBackup(volume, kind, guest_id + 10, live=True))
-            assert (await office.ask(ask.BackupFilePiece(volume, file)))["data"] in (b"web\n", b"db\n")
+            assert (await office.ask(ask.BackupFileChunk(volume, file)))["data"] in (b"web\n", b"db\n")
         assert [each["proof"]["outcome"] for each in await office.ask(ask.BackupRecords()) if "proof" in each] == [
             "answered"
         ] * 2

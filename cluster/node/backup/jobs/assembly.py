@@ -12,7 +12,7 @@ from cluster.alerts.condition import Condition
 from cluster.backup import job_file
 from cluster.backup.job_file import STORE, Job
 from cluster.backup.options import PARAMETERS
-from cluster.control.backup_requests import DrillBackup
+from cluster.control.backup_requests import RunRestoreTest
 from cluster.control.job_requests import NodeRun
 from cluster.control.line import Line
 from cluster.deadline import time_limit
@@ -159,12 +159,12 @@ class BackupWork:
             upids.append(upid)
         return upids
 
-    def drill(self, guest_id: int) -> str:
+    def start_restore_test(self, guest_id: int) -> str:
         good = self._backups.records.of(guest_id).good
         is_from_elsewhere = good is not None and good.node != self._name
         if good is not None and is_from_elsewhere and not self._storages.one(good.volid.partition(":")[0]).shared:
             raise NotFound(f"The guest's last backup is on {good.node}.")  # the guest has moved; not a failed test
-        return self._backups.drill(DrillBackup(guest_id))
+        return self._backups.start_restore_test(RunRestoreTest(guest_id))
 
     def status(self, upid: str) -> TaskState:
         return self._tasks.status(upid)

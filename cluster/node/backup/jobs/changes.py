@@ -50,7 +50,7 @@ class JobChanges:
     async def remove(self, job_id: str, user: str) -> None:
         await self._files.change(lambda data: job_file.written(data, JOB, self._files.job(job_id).name, None), user)
 
-    async def change_drill(self, given: Mapping[str, str], user: str) -> None:
+    async def schedule_restore_tests(self, given: Mapping[str, str], user: str) -> None:
         if unknown := sorted(given.keys() - DRILL_DEFAULTS.keys()):
             raise wrong_field(unknown[0], "is not a setting of the restore test schedule")
         window = given.get("window", "1")

@@ -59,9 +59,9 @@ class JobHandlers:
         may_see = partial(may_see_backups, self.rights, request.user)
         return self.jobs.overview.volumes(self.jobs.files.job(request.job_id), may_see)
 
-    @handles(requests.ChangeDrill, _MODIFY)
-    async def schedule_restore_tests(self, request: requests.ChangeDrill) -> None:
-        await self.jobs.changes.change_drill(request.values, request.user)
+    @handles(requests.ScheduleRestoreTests, _MODIFY)
+    async def schedule_restore_tests(self, request: requests.ScheduleRestoreTests) -> None:
+        await self.jobs.changes.schedule_restore_tests(request.values, request.user)
         self.jobs.look_soon()
 
     @handles(requests.BackupCoverage, require.active_user)
@@ -69,8 +69,8 @@ class JobHandlers:
         may_see = partial(may_see_backups, self.rights, request.user)
         return list(self.jobs.overview.coverage(lambda guest_id: request.vmid in (0, guest_id) and may_see(guest_id)))
 
-    @handles(requests.ExcuseGuest, _MODIFY)
-    async def exclude(self, request: requests.ExcuseGuest) -> None:
+    @handles(requests.ExcludeGuest, _MODIFY)
+    async def exclude(self, request: requests.ExcludeGuest) -> None:
         if request.reason is not None:
             self.guest_files.settings(request.vmid)  # raises NotFound
         await self.jobs.changes.excuse(request.vmid, request.reason, request.user)

@@ -41,7 +41,7 @@ class Work(Protocol):
     def back_up(self, job: Job, guest_ids: list[int], user: str) -> list[str]:
         """Raises Busy or Unavailable if no task can start."""
 
-    def drill(self, guest_id: int) -> str: ...
+    def start_restore_test(self, guest_id: int) -> str: ...
 
     def status(self, upid: str) -> TaskState:
         """Raises NotFound."""
@@ -108,7 +108,7 @@ class Scheduler:
             if not is_running and job_runs.is_due(job, memory.turns[job.key], now_s, self._zone):
                 memory.turns[job.key] = Turn(now_s, job.schedule)
                 self._begin_due(job, file, now_s)
-        self._drill_next(file, now_s)
+        self._test_next(file, now_s)
         self.conditions = (*self._failed(file), *self._unverified(file, now_s))
         self._keep()
         await self._files.write_outcomes(self._node, dict(memory.outcomes))
@@ -160,7 +160,7 @@ class Scheduler:
             return UNEXPECTED
         return None if state.end_time_s is None else state.status
 
-    def _drill_next(self, file: JobFile, now_s: int) -> None:
+    def _test_next(self, file: JobFile, now_s: int) -> None:
         window = self._window
         if window is None or (window.upid and self._end(window.upid) is None):
             return
@@ -168,7 +168,7 @@ class Scheduler:
         while window.waiting and now_s < window.until_s and file.drill.enabled:
             if (guest_id := window.waiting.pop(0)) in here:
                 try:
-                    window.upid = self._work.drill(guest_id)
+                    window.upid = self._work.start_restore_test(guest_id)
                     return
                 except QuireError as error:
                     log.warning("Cannot start the restore test of guest %d: %s", guest_id, error.message)

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control.job_requests import AddBackupJob, BackupCoverage, ChangeBackupJob, ExcuseGuest, RunBackupJob
+from cluster.control.job_requests import AddBackupJob, BackupCoverage, ChangeBackupJob, ExcludeGuest, RunBackupJob
 from cluster.errors import Forbidden, InvalidInput
 from tests.node.alone import Alone, alone
 
@@ -60,7 +60,7 @@ async def test_a_job_that_could_not_run_is_refused_for_its_field(node: Alone, va
 
 async def test_an_excuse_goes_with_its_guest(node: Alone) -> None:
     await node.write("nodes/alpha/qemu-server/100.conf", "name: scratch\n")
-    await node.ask(ExcuseGuest(100, "nothing on it"))
+    await node.ask(ExcludeGuest(100, "nothing on it"))
     assert [each["standing"] for each in await node.ask(BackupCoverage())] == ["excused"]
     await node.daemon.jobs.forget(100, "root@pam", purge=False)
     assert [each["jobs"] for each in await node.ask(BackupCoverage())] == [["nightly"]]

@@ -47,7 +47,7 @@ class Node:
             raise Busy("Too many tasks.")
         return [self._begin(guest_ids)] if guest_ids else []
 
-    def drill(self, guest_id: int) -> str:
+    def start_restore_test(self, guest_id: int) -> str:
         return self._begin(guest_id)
 
     def status(self, upid: str) -> TaskState:

@@ -1,1 +1,0 @@
-from cluster.node.outgoing.permission import demand_network as demand_network
