@@ -1,7 +1,4 @@
-"""What the cluster did not keep, beside the configuration: shown to root@pam, and made again by hand.
-
-The journal is this node's own; other nodes have theirs.
-"""
+"""Discarded changes on the Config page, which root@pam can view and reapply. Each node has its own list."""
 
 from __future__ import annotations
 

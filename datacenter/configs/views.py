@@ -208,10 +208,13 @@ async def _review(request: Any) -> HttpResponse:
         return fragment(request, "configs/_review.html", problem=error.message)
     found = await gateway.call(StoreCheck(path, data, user=user))
     context: dict[str, Any] = {
-        "errors": found["errors"], "warnings": found["warnings"], "grammar": found["grammar"],
-        "lines": difference(now["data"], data), "reviewed": digest_of(data), "now": now,
-        "same": now["data"] == data and bool(now["digest"]), "request_id": uuid.uuid4().hex,
-    }  # fmt: skip
+        **found,
+        "lines": difference(now["data"], data),
+        "reviewed": digest_of(data),
+        "now": now,
+        "same": now["data"] == data and bool(now["digest"]),
+        "request_id": uuid.uuid4().hex,
+    }
     known = [request.POST.get("digest", ""), *request.POST.getlist("over")]
     if now["digest"] not in known:
         context["others"] = True

@@ -114,7 +114,7 @@ async def _elsewhere(request: Any, upid: str) -> dict[str, Any]:
     if row.get("exitstatus"):
         task = replace(task, end_time_s=task.end_time_s or task.start_time_s, progress=1.0)
     lines = await internal_call.ask(request, "GET", f"{ONE}/log", {**asked, "limit": "0"})
-    return {"task": task, "lines": read_log({"lines": lines}), "elsewhere": True}
+    return {"task": task, "lines": read_log({"total": len(lines), "lines": lines}), "elsewhere": True}
 
 
 def _node_of(upid: str) -> str:

@@ -1,7 +1,6 @@
-"""corosync.conf as this node holds to it: the committed one, and while that cannot be read the last one that could.
+"""The corosync.conf in effect: the committed one, or the last valid one while that is invalid.
 
-A member stays one whatever the file says: a brace that is missing, or a file that is gone, makes nobody a stand-alone
-node. What was read last is remembered, and after a start taken from this host's own copy, which corosync reads.
+A broken or missing file never makes a member standalone. After a restart, the fallback is the host's own copy.
 """
 
 from __future__ import annotations

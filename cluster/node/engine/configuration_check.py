@@ -1,8 +1,6 @@
-"""The one check that a corosync.conf passes before it is committed, behind every door: page, API, command, mount,
-restore.
+"""Validates corosync.conf before any user's change to it is committed, finally with corosync itself.
 
-What is wrong is named with its line. Corosync itself has the last word. Workflows write what they made and verified
-themselves, and do not come here.
+Workflows verify their own changes and bypass this check.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
-"""Catching up: how a node that lacks history gets it from another, and how this node gives it.
+"""Both sides of catching up: a node names the points that it has and needs, and receives the entries or a snapshot.
 
-The request is the points the asker has and the one it wants; the answer is the entries between, or a whole snapshot.
-Carried by HTTPS between nodes, pinned and proved with the corosync key (`cluster/control/peer.py`), never by the group.
+The transfer uses pinned HTTPS, authenticated with the corosync key, and never the group.
 """
 
 from __future__ import annotations

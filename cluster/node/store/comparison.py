@@ -1,9 +1,7 @@
-"""Whether all nodes have the same tree at the same place of the one order: each says a digest, and a majority decides.
+"""Compares the nodes' trees by digest at the same log index, to detect a forged file or faulty memory.
 
-The order of changes is agreed on, and what each node made of them should be alike; it is not when a file was forged
-with its checksum, or memory failed. A digest is kept for each of the latest changes, so that nodes that stand at
-different places can still be compared. Who finds itself alone is filled anew; where no majority agrees, nobody knows
-who is right, and this node stops writing. Says and hears through the status group; changes nothing itself.
+Digests of recent changes are kept, so that nodes at different indexes can be compared. A node that differs from the
+majority is resynchronized. If no version has a majority, this node stops writing.
 """
 
 from __future__ import annotations

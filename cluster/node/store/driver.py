@@ -1,7 +1,6 @@
-"""The one place where a replica's effects are performed: engine, disk, other nodes' histories, waiting askers, timers.
+"""Performs a replica's effects on the engine, the disk, timers and waiting callers, in the order of `effects.py`.
 
-Keeps the order that `cluster/replica/effects.py` states. One driver lives as long as one life of the store: when the
-store becomes another cluster's, the daemon makes a new one. It decides nothing; asked from outside is `propose`.
+Each opening of the store has its own driver.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
-"""One life of the store on this node: its disk, its replica, the driver between, and the engine they speak through.
+"""This node's store: its disk, replica, driver and engine connection.
 
-The store changes lineage when the node founds a cluster, adopts one or gives one up; each time a life ends and another
-begins, on the same path. A stand-alone store lives on the engine of one (`cluster/engine/standalone.py`). Who asks for
-a change of life is `membership/host.py`; what a life reports goes out through its signals.
+All four are replaced when the node founds, joins or leaves a cluster. A standalone node uses `StandaloneEngine`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The mount's door into this node: the committed tree, proposals on behalf of a local user, and the virtual files.
-
-Counts what `.version` shows. Which files are virtual is the mount's business; their text is `virtual_files.py`.
-"""
+"""Connects the FUSE mount to this node's tree, proposals and virtual files, and keeps the counters of `.version`."""
 
 from __future__ import annotations
 

@@ -1,8 +1,7 @@
-"""How this node's store is woken: opened as it is, made where there never was one, or set aside and begun again blank.
+"""Opens this node's store, creates it, or quarantines it and starts blank. Safe to run in any thread.
 
-A store is begun again when what is on disk is not what this node left there: damaged, gone, an older copy, another
-node's or another cluster's. A blank one has no say in what the cluster's history is. Runs in any thread; what a life
-of the store is made of is `local_store.py`.
+A store starts blank if it is damaged, missing, an older copy, or belongs to another node or cluster. A blank store has
+no influence on the choice of the cluster's history.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Who waits to read at this node: for the newest state, or for a state this node has not reached yet.
+"""Reads that wait for the latest state (see `cluster/replica/reading.py`), or for a point that a session has seen.
 
-A *point* is how far a node's committed state reaches, as text that a session carries from one request to the next,
-perhaps to another node: eight characters of the store's identity, then epoch and index. A point of another store, from
-before the node joined a cluster say, binds nobody. What makes a state the newest is `cluster/replica/reading.py`.
+A point is eight characters of the store's UUID, then an epoch and an index. A session carries it from one request to
+the next, possibly to another node. A point of another store, for example from before a join, is ignored.
 """
 
 from __future__ import annotations

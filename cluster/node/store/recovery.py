@@ -1,9 +1,4 @@
-"""Watches over this node's store on its disk, and brings it back by itself when the disk works again.
-
-A store whose disk failed takes no part in writing; here it is opened anew, verified, and joins the others again, after
-a moment that grows with every try. What failed is told with what to do about it. Whether what is found can be
-believed is `opening.py`'s word; what a page shows is `status/cluster_state.py`'s.
-"""
+"""Reopens this node's store after a disk failure, with exponential backoff, and reports the failure and its fix."""
 
 from __future__ import annotations
 
@@ -27,20 +22,22 @@ log = logging.getLogger(__name__)
 
 
 class Recovery:
-    """`trouble` says what is wrong with this node's disk or store, and what to do; "" when nothing is. `told` is called
-    when that changes, `busy` says whether a workflow has the store."""
+    """`trouble` describes the current problem and its fix, or is empty. `busy`: a workflow is using the store."""
 
     def __init__(
-        self, local_store: LocalStore, busy: Callable[[], bool], told: Callable[[str], None], now_s: Callable[[], float]
+        self,
+        local_store: LocalStore,
+        busy: Callable[[], bool],
+        on_change: Callable[[str], None],
+        now_s: Callable[[], float],
     ) -> None:
         self.trouble = ""
-        self._local_store, self._busy, self._told, self._now_s = local_store, busy, told, now_s
+        self._local_store, self._busy, self._on_change, self._now_s = local_store, busy, on_change, now_s
         self._stopped = False
         self._again_s, self._delay_s, self._well_since_s = 0.0, TRY_FIRST_S, -WELL_AFTER_S
         self._had_room, self._errno = True, 0
 
     async def watch(self) -> None:
-        """For ever."""
         while True:
             await asyncio.sleep(LOOK_AGAIN_S if self.trouble and not self._stopped else LOOK_EVERY_S)
             if self._local_store.is_open and not self._busy():
@@ -63,7 +60,7 @@ class Recovery:
         """Nothing that this node could do by itself would help."""
         self._stopped = True
         self._local_store.fail(sentence, damaged=False)
-        self._tell(
+        self._report(
             Message(
                 "{reason} This node has stopped writing. Compare the nodes with 'pvecm verify', move the "
                 "incorrect stores away, and restart all nodes.",
@@ -83,18 +80,18 @@ class Recovery:
             self._delay_s = TRY_FIRST_S
         self._again_s = self._now_s() + self._delay_s
         if self._local_store.damage:
-            self._tell(
+            self._report(
                 Message(
                     "This node's configuration store is damaged. {reason} It is quarantined and resynchronized.",
                     reason=self._local_store.damage,
                 )
             )
         else:
-            self._tell_advice(self._local_store.replica.failed_errno)
+            self._report_errno(self._local_store.replica.failed_errno)
 
-    def _tell_advice(self, number: int) -> None:
+    def _report_errno(self, number: int) -> None:
         self._errno = number
-        self._tell(advice(number, self._local_store.replica.reason, str(self._local_store.path.parent)))
+        self._report(advice(number, self._local_store.replica.reason, str(self._local_store.path.parent)))
 
     async def _try(self) -> None:
         local_store = self._local_store
@@ -108,7 +105,7 @@ class Recovery:
         else:
             self._well_since_s = self._now_s()
             self._delay_s = min(TRY_MAX_S, self._delay_s * 2)
-            self._tell("")
+            self._report("")
 
     async def _probe(self) -> None:
         """What a look at the disk says is more than the first error did, which was in the middle of its failing."""
@@ -117,14 +114,14 @@ class Recovery:
             await asyncio.to_thread(probe, folder)
         except OSError as error:
             if not self._local_store.damage:
-                self._tell_advice(error.errno or errno.EIO)
+                self._report_errno(error.errno or errno.EIO)
             raise Unavailable(f"{folder} cannot be written: {error.strerror}.") from None
 
-    def _tell(self, trouble: str) -> None:
+    def _report(self, trouble: str) -> None:
         if trouble != self.trouble:
             log.warning("%s", trouble or "The store was reopened and is healthy.")
             self.trouble = trouble
-            self._told(trouble)
+            self._on_change(trouble)
 
 
 def advice(number: int, reason: str, folder: str) -> str:
@@ -148,10 +145,10 @@ def advice(number: int, reason: str, folder: str) -> str:
 
 def has_room(folder: str) -> bool:
     try:
-        told = os.statvfs(folder)
+        stats = os.statvfs(folder)
     except OSError:
         return False
-    return told.f_bavail * told.f_frsize > 2 * PROBE_BYTES
+    return stats.f_bavail * stats.f_frsize > 2 * PROBE_BYTES
 
 
 def probe(folder: str) -> None:

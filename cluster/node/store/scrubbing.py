@@ -1,8 +1,7 @@
-"""Once an hour this node reads its whole store again, a little at a time, and compares it with checksums and memory.
+"""Rereads the whole store every hour, and compares it with its checksums and with memory.
 
-Slices are read in a thread, with a rest after each that is longer than the slice took, so that nobody waits for it.
-A finding ends the life of the store, which is then set aside and filled by the others (`recovery.py`). What one pass
-reads is `cluster/store/scrub.py`.
+It reads short slices in a thread and pauses after each, so that writes are not delayed. A finding fails the store,
+which `recovery.py` then quarantines and resynchronizes.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ log = logging.getLogger(__name__)
 
 
 class Scrubbing:
-    """`last` is the newest report. Clocks and sleep are handed in; `every_s` 0 means never."""
+    """`last` is the latest report. An `every_s` of 0 disables scrubbing."""
 
     def __init__(
         self,
@@ -40,14 +39,13 @@ class Scrubbing:
         self._now_s, self._monotonic_s, self._sleep = now_s, monotonic_s, sleep
 
     async def watch(self) -> None:
-        """For ever."""
         while self._every_s:
             await self._sleep(self._every_s)
             if self._local_store.is_open and self._local_store.replica.phase is not Phase.FAILED:
                 await self.scrub()
 
     async def scrub(self) -> ScrubReport | None:
-        """One pass; None when the store changed hands meanwhile, or could not be read."""
+        """Returns None if the store was replaced meanwhile, or could not be read."""
         local_store, disk, began_s = self._local_store, self._local_store.disk, self._monotonic_s()
         scrub = Scrub(local_store.path, lambda inode: local_store.tree.entries.get(inode))
         try:

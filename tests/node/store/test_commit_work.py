@@ -43,4 +43,4 @@ async def lines_per_commit(folder: Path, guests: int) -> int:
 
 async def test_the_work_per_commit_does_not_grow_with_the_number_of_guests(tmp_path: Path) -> None:
     few, many = await lines_per_commit(tmp_path / "few", 2), await lines_per_commit(tmp_path / "many", 3000)
-    assert 0 < many < few + 3000, "at least one line per guest"
+    assert 0 < many < few + 1000  # a pass over the guests would add at least 3,000
