@@ -4,8 +4,6 @@ site_dir: build/manual
 use_directory_urls: false
 hooks:
   - docgen/hooks.py
-not_in_nav: |
-  /decisions/0*
 validation:
   omitted_files: warn
   anchors: warn
@@ -94,3 +92,21 @@ nav:
       - internals/attacks.md
       - internals/ui-components.md
       - internals/walks.md
+      - Design decisions:
+          - Overview: decisions/README.md
+          - decisions/daemon.md
+          - decisions/replica.md
+          - decisions/store.md
+          - decisions/mount.md
+          - decisions/membership.md
+          - decisions/access.md
+          - decisions/api.md
+          - decisions/web-ui.md
+          - decisions/monitoring.md
+          - decisions/guests.md
+          - decisions/storage.md
+          - decisions/backup.md
+          - decisions/high-availability.md
+          - decisions/networks.md
+          - decisions/packaging.md
+          - decisions/testing.md
