@@ -1,7 +1,4 @@
-"""Changes to `storage.cfg` that make sense: a storage added, changed or taken away, or a refusal naming the setting.
-
-Each takes the file and returns it. Only the section that is meant differs afterwards. Pure.
-"""
+"""Validates and applies changes to `storage.cfg`. Each function returns the new file, with only one section changed."""
 
 from __future__ import annotations
 

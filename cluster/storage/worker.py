@@ -1,7 +1,7 @@
-"""Acts on a storage's volumes in a process of their own, so that nothing else waits for the storage.
+"""Runs volume operations in a separate process, so that only this process waits for the storage.
 
-`worker_calls.py` alone speaks with it: JSON in, `{storage, act, given}`, and JSON out, `{answer}` or `{error}`.
-Each is a line. It starts often, and so imports little.
+`worker_calls.py` sends JSON lines of `{storage, act, given}` and receives `{answer}` or `{error}`. The worker starts
+often, so it imports little.
 """
 
 from __future__ import annotations

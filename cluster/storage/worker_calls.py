@@ -1,4 +1,4 @@
-"""Asks `worker.py` for one act, and reads its answer."""
+"""Starts worker processes, and calls `worker.py`."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def environment() -> dict[str, str]:
 
 
 async def ask(apart: Subprocesses, storage: Storage, name: str, given: Mapping[str, Any], timeout_s: float) -> Any:
-    """Raises what the act does, and Unavailable where the storage does not answer in time."""
+    """Raises the operation's errors, and Unavailable if the storage does not respond in time."""
     request = json.dumps({"storage": asdict(storage), "act": name, "given": given}).encode()
     ran = await apart.ask(
         *command("cluster.storage.worker"), timeout_s=timeout_s, line=request, environment=environment()

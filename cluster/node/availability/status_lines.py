@@ -1,4 +1,4 @@
-"""The rows of `ha-manager status`, in the order and with the words that programs read."""
+"""The rows of `ha-manager status`, in the order and wording that API clients expect."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from cluster.availability.situation import Situation
 
 
 def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Iterator[dict[str, str | int]]:
-    """`words` are the resources' states. Status is written only when it changes, so a node that is there has the
-    time of now: programs take an old one for dead."""
+    """`words` are the resources' states. Status files are written only on changes, and clients take an old timestamp
+    for a dead node, so an online node gets the current time."""
     here, status = now.master, now.status
     quorum = "OK" if quorate else f"No quorum on node '{here}'!"
     yield {"id": "quorum", "type": "quorum", "node": here, "status": quorum, "quorate": int(quorate)}

@@ -1,1 +1,1 @@
-"""Lines from a node to servers outside that a user named: where they may go, and files that come over them."""
+"""Connections from a node to servers that a user names: which addresses are allowed, and downloads."""

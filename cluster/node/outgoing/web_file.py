@@ -1,8 +1,7 @@
-"""A file by its address: what the server says of it, and the file itself, however large it is and however often the
-line breaks.
+"""Queries and downloads a URL, resuming after interruptions. It blocks, so run it in a thread.
 
-Every line goes through `connection.py`, those of redirects too, so nobody is led to a service of this host or to the
-addresses where clouds keep their secrets. Size and time have bounds. It blocks: run it in a thread.
+Every connection, including redirects, goes through `connection.py`, which refuses this host's services and cloud
+metadata addresses. Size and time are limited.
 """
 
 from __future__ import annotations
@@ -70,9 +69,9 @@ class WebFiles:
             return _about(answer)
 
     def fetch(
-        self, url: str, file: BinaryIO, bytes_max: int, verify: bool, say: Callable[[int, int | None], None]
+        self, url: str, file: BinaryIO, bytes_max: int, verify: bool, on_progress: Callable[[int, int | None], None]
     ) -> int:
-        """→ the file's size. `say` hears how much has come and how much there is, and ends it by raising. Raises what
+        """→ the file's size. `on_progress` hears how much has come and how much there is, and ends it by raising. Raises what
         `look` does."""
         opener, ends_s = self._opener(verify), time.monotonic() + FILE_S
         done, breaks, mark = 0, 0, ""
@@ -95,7 +94,7 @@ class WebFiles:
                             raise _too_large(done, bytes_max)
                         if time.monotonic() > ends_s:
                             raise Unavailable(f"The download timed out after {FILE_S / 3600:g} hours.")
-                        say(done, size)
+                        on_progress(done, size)
                     if size is None or done >= size:
                         return done
             except (OSError, http.client.HTTPException) as error:
@@ -195,17 +194,17 @@ def _opened(opener: OpenerDirector, url: str, method: str, start: int = 0, mark:
 
 def _about(answer: Any) -> About:
     """The name is the server's, or the last part of the address that answered."""
-    said = Headers()
-    said["Content-Disposition"] = answer.headers.get("Content-Disposition", "attachment")
-    name = said.get_filename() or unquote(urlsplit(answer.url).path)
+    headers = Headers()
+    headers["Content-Disposition"] = answer.headers.get("Content-Disposition", "attachment")
+    name = headers.get_filename() or unquote(urlsplit(answer.url).path)
     media_type = answer.headers.get_content_type() if "Content-Type" in answer.headers else "application/octet-stream"
     return About(re.split(r"[/\\]", name)[-1], media_type, _length(answer, 0))
 
 
 def _length(answer: Any, before: int) -> int | None:
     """Of the whole file, of which `before` bytes are here already."""
-    told = answer.headers.get("Content-Length", "")
-    return before + int(told) if told.isdecimal() else None
+    length = answer.headers.get("Content-Length", "")
+    return before + int(length) if length.isdecimal() else None
 
 
 def _goes_on(answer: Any, start: int) -> bool:

@@ -1,1 +1,1 @@
-"""The daemon's part in storages: which this node has, how full they are, and what is done with what lies on them."""
+"""Storages on a node: their status, their volumes, uploads, downloads and resource pools."""

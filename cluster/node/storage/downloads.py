@@ -1,6 +1,6 @@
-"""Files from the web on their way into a storage: fetched beside it first, and taken in once they are whole.
+"""Downloads a file to a temporary directory, and moves it into a storage once it is complete.
 
-What arrives is bounded by the room on both. The address may hold a secret behind its `?`, which no log gets.
+The free space of both limits its size. A URL's query may contain a secret, so it is never logged.
 """
 
 from __future__ import annotations
@@ -37,8 +37,7 @@ class Volumes(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class WebImage:
-    """A file to have: `file` is what it is called here, `algorithm` that of the checksum, and with `compression`
-    it is stored decompressed."""
+    """`file` is the local name, and `algorithm` that of the checksum. With `compression` it is stored decompressed."""
 
     url: str
     content: str
@@ -67,7 +66,7 @@ class WebImage:
 
 
 class Downloads:
-    """`room` says how many bytes a storage has left; None where nobody knows."""
+    """`room` returns a storage's free bytes, or None if they are unknown."""
 
     def __init__(self, web: WebFiles, uploads: Uploads, volumes: Volumes, room: Callable[[str], int | None]) -> None:
         self._web, self._uploads, self._volumes, self._room = web, uploads, volumes, room
@@ -77,7 +76,7 @@ class Downloads:
         return await asyncio.to_thread(self._web.look, url, verify)
 
     async def bring(self, task: Task, storage: str, image: WebImage, existing: str = "replace") -> str:
-        """→ the volume's name. `existing` as in `take`. Raises InvalidInput, Unavailable, Busy, Conflict."""
+        """Returns the volume's name. `existing` is as in `take`. Raises InvalidInput, Unavailable, Busy, Conflict."""
         image.check()
         path = self._uploads.place()
         try:
@@ -104,7 +103,7 @@ class Downloads:
         loop, ended, reported = asyncio.get_running_loop(), threading.Event(), 0.0
 
         def on_progress(done: int, size: int | None) -> None:
-            """In the thread: pages hear of each hundredth."""
+            """Runs in the thread, and reports each percent."""
             nonlocal reported
             if ended.is_set():
                 raise Unavailable("The download was cancelled.")
@@ -132,7 +131,7 @@ def without_secrets(url: str) -> str:
 async def store(
     task: Task, volumes: Volumes, storage: str, content: str, existing: str = "replace", **given: Any
 ) -> str:
-    """The storage's `take`, with its result in the task log; → the volume's name."""
+    """Calls the storage's `take`, logs the result, and returns the volume's name."""
     before = {each["name"] for each in await volumes.work(storage, "list", content=content)}
     name = str(await volumes.work(storage, "take", content=content, existing=existing, **given))
     if name in before and existing == "replace":

@@ -1,6 +1,6 @@
-"""The library of images is the cluster's: a disc or cloud image that lies on another node is copied to this one.
+"""Copies an ISO image, container template or cloud image from another node that has it.
 
-On the line: the file's size in eight bytes, then the file. The receiver closes it.
+The stream is the file's size in eight bytes, then the file. The receiver closes it.
 """
 
 from __future__ import annotations

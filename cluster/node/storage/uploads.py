@@ -1,6 +1,6 @@
-"""Files from outside on their way into a storage: where the site may put them, and who takes them from there.
+"""Temporary files for uploads and downloads.
 
-The site as a service of its own can write into the folder and list nothing in it. What nobody took is removed after a
+The site, which runs as its own user, can write to the directory but not list it. Abandoned files are removed after a
 day.
 """
 
@@ -54,7 +54,7 @@ class Uploads:
         return self._folder / name
 
     def gather(self, name: str, key: str, offset: int, total: int) -> int:
-        """As `UploadPart` says. Blocking."""
+        """Implements `UploadPart`. Blocking."""
         part, whole = self.one(name), self._unfinished / hashlib.sha256(key.encode()).hexdigest()
         with self._gathering, os.fdopen(os.open(part, os.O_RDONLY | os.O_NOFOLLOW), "rb") as new:
             part.unlink()
@@ -87,14 +87,14 @@ class Uploads:
         return received
 
     def _drop_unfinished(self) -> None:
-        """The oldest make room: whoever gave up on a file keeps nobody from sending one."""
+        """Drops the oldest, so that abandoned uploads never block new ones."""
         by_age = sorted((-path.stat().st_mtime, path) for path in self._unfinished.iterdir())
         for number, (negative_s, path) in enumerate(by_age):
             if number >= AT_ONCE_MAX or -negative_s < time.time() - LEFT_S:
                 path.unlink()
 
     def _clean(self) -> int:
-        """→ how many are left."""
+        """Returns the number of remaining files."""
         count = 0
         for path in self._folder.iterdir():
             with contextlib.suppress(FileNotFoundError):

@@ -1,7 +1,7 @@
-"""What is asked of a storage's volumes on this node: by processes of their own, bounded in time and number.
+"""Runs volume operations in worker processes, with limits on their time and number.
 
-Looking and working have places of their own, so that a long copy keeps nobody from seeing what there is. A storage that
-is known not to answer is not asked.
+Short and long operations have separate limits, so that a long copy does not block listings. A storage that is known to
+be unresponsive is not accessed.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class _Lanes:
 
 
 class NodeVolumes(NodeService):
-    """With `pretend` nothing on this host is touched: the cluster is a simulated one."""
+    """With `pretend` the cluster is simulated, and nothing on this host is changed."""
 
     def __init__(
         self, storages: StorageWatch, read_file: Callable[[str], bytes | None], *, pretend: bool = False
@@ -41,15 +41,15 @@ class NodeVolumes(NodeService):
         self._read_file = read_file  # from the store
 
     async def look(self, storage: str, name: str, /, **given: Any) -> Any:
-        """Raises what the act does (`cluster/storage/volumes.py`), NotFound and Unavailable for the storage."""
+        """Runs a short operation of `cluster/storage/volumes.py`. Raises its errors, NotFound and Unavailable."""
         return await self._ask(storage, name, given, LOOK_S)
 
     async def work(self, storage: str, name: str, /, **given: Any) -> Any:
-        """The same, for what may take hours."""
+        """The same, for an operation that may take hours."""
         return await self._ask(storage, name, given, WORK_S)
 
     def with_secrets(self, storage: Storage) -> Storage:
-        """For a process that works on it."""
+        """For a worker process."""
         if REPOSITORY not in storage.properties:
             return storage
         files = {key: self._read_file(path.format(storage.name)) or b"" for key, path in SECRETS.items()}
@@ -57,7 +57,7 @@ class NodeVolumes(NodeService):
         return replace(storage, properties={**storage.properties, **secrets})
 
     def pretended(self, storage: Storage) -> SimulatedVolumes | None:
-        """What a storage of a simulated cluster remembers."""
+        """The volumes of a storage in a simulated cluster."""
         return self._pretended.setdefault(storage.name, SimulatedVolumes(storage)) if self._pretend else None
 
     async def close(self) -> None:

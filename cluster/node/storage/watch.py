@@ -1,7 +1,7 @@
-"""Which storages this node has, and how full they are: measured with every beat, and told to all nodes at once.
+"""Tracks this node's storages, measures their usage periodically, and publishes it to all nodes.
 
-Nobody who asks for a size ever waits for a storage: it is the last one measured that is told. A storage that does not
-answer is asked by one process at a time (`cluster/storage/subprocesses.py`), and the others are measured as before.
+Readers get the last measurement and never wait for a storage. An unresponsive storage ties up at most one process
+(`cluster/storage/subprocesses.py`) and does not delay the others.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ class StorageWatch(NodeService):
         return found
 
     def here(self, name: str) -> Storage:
-        """One whose volumes can be looked at on this node now. Raises NotFound, Unavailable with the reason."""
+        """A storage that is usable on this node now. Raises NotFound, or Unavailable with the reason."""
         found = self.one(name)
         if found.disabled:
             raise Unavailable(f"storage '{name}' is disabled")
@@ -90,24 +90,24 @@ class StorageWatch(NodeService):
         return found
 
     def room(self, name: str) -> int | None:
-        """How many bytes it has left here, as last measured."""
+        """The free bytes at the last measurement."""
         state = self._states.get(name)
         return state.available if state is not None and state.active else None
 
     def size(self, name: str) -> int | None:
-        """How many bytes it holds in all, as last measured here."""
+        """The total bytes at the last measurement."""
         state = self._states.get(name)
         return state.total if state is not None and state.active else None
 
     # --- measuring --------------------------------------------------------------------------------------------------
 
     def committed(self) -> None:
-        """A changed file is acted on at once."""
+        """Applies a changed `storage.cfg` immediately."""
         if self._data() is not self._read:
             self._changed.set()
 
     def tell(self) -> None:
-        """All of it, with what else changes in this turn of the loop."""
+        """Publishes all states, once for all changes in this iteration of the event loop."""
         if not self._is_to_be_told:
             self._is_to_be_told = True
             asyncio.get_running_loop().call_soon(self._tell)
