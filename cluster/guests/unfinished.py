@@ -1,7 +1,6 @@
-"""What a piece of work on a guest has begun, noted in the guest's file for as long as the work lasts.
+"""The record of a pending operation, kept in the guest's config for as long as the operation runs. Pure.
 
-Whoever finds such a note and nobody at work knows whose task it was, which images are in nobody's use, and to which
-snapshot the guest was on its way back. Pure.
+Recovery reads from it the task, the volumes that are not yet or no longer in use, and the snapshot concerned.
 """
 
 from __future__ import annotations
@@ -12,17 +11,17 @@ from cluster.guests.config import GuestConfig, Values
 
 SECTION = "unfinished"
 IMAGES, TASK, SNAPSHOT = "unfinished-images", "unfinished-task", "unfinished-snapshot"
-SOURCE, PAUSE = "unfinished-source", "unfinished-pause"  # of a clone: the machine that is copied, and was paused
-# Of a migration: the node it may still go to, what its images are called there, and how it ran when it set out.
-# On the target, SOURCE is the node that it came from. Of a container, PAUSE is until when it may be shutting down.
+SOURCE, PAUSE = "unfinished-source", "unfinished-pause"  # clone: the source VM, and whether it was paused
+# Migration: the target node, the volumes' names there, and the guest's run state at the start.
+# On the target, SOURCE is the source node. For a container, PAUSE is the deadline of its shutdown.
 TARGET, COPIES, RUN = "unfinished-target", "unfinished-copies", "unfinished-run"
-# Of work with a backup: which, the storage or folder that has it, and the folder of the node that is used meanwhile.
-# RUN and PAUSE say what the guest goes back to.
+# Backup or restore: the kind of operation, the archive's storage or directory, and the node's temporary directory.
+# RUN and PAUSE give the run state to return to.
 BACKUP, ARCHIVE, BUFFER = "unfinished-backup", "unfinished-archive", "unfinished-buffer"
 
 
 def begin(config: GuestConfig, lock: str, images: Iterable[str] = (), task: str = "", snapshot: str = "") -> None:
-    """`images` are volumes that are made next, or that go when all is done."""
+    """`images` are volumes that are about to be created, or to be deleted at the end."""
     config.main["lock"] = lock
     before = config.special.get(SECTION, {})
     note = {IMAGES: ",".join(images), TASK: task or before.get(TASK, ""), SNAPSHOT: snapshot}
@@ -38,13 +37,13 @@ def said(config: GuestConfig, key: str) -> str:
 
 
 def copies(config: GuestConfig) -> dict[str, str]:
-    """Of a migration: what each image that travels is called on the target."""
+    """The target's name for each volume that a migration transfers."""
     here, there = (filter(None, said(config, key).split(",")) for key in (IMAGES, COPIES))
     return dict(zip(here, there, strict=False))
 
 
 def images(config: GuestConfig) -> list[str]:
-    """Those noted that the guest does not have as disks, now or in a snapshot."""
+    """The recorded volumes that neither the guest nor one of its snapshots uses."""
     volumes = (noted(config) or {}).get(IMAGES, "")
     used = [value for values in (config.main, config.pending, *config.snapshots.values()) for value in values.values()]
     return [volume for volume in volumes.split(",") if volume and not any(volume in value.split(",") for value in used)]
@@ -55,8 +54,8 @@ def forget_target(config: GuestConfig) -> None:
 
 
 def close(config: GuestConfig) -> list[str]:
-    """→ `images`. Where there are some the file changes, so that no change whose outcome is unknown can still give
-    them to the guest."""
+    """Returns `images`. If there are any, the config is changed, so that an earlier change with an unknown outcome can
+    no longer attach them."""
     if left := images(config):
         config.main["lock"] = "cleanup"
     return left

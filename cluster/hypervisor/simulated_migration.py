@@ -6,20 +6,27 @@ import asyncio
 import contextlib
 import socket
 from collections.abc import AsyncIterator, Mapping
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from cluster.control.line import Line, StreamLine
 from cluster.errors import TaskFailed
 from cluster.hypervisor.migrator import Carry, Channel, Progress
 
-if TYPE_CHECKING:
-    from cluster.hypervisor.simulated import SimulatedHypervisor
-
 END = b"\0"
 
 
+class Host(Protocol):
+    async def running(self) -> Mapping[int, object]: ...
+
+    async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None: ...
+
+    def description(self, guest_id: int) -> str: ...
+
+    def end(self, guest_id: int, reason: str) -> None: ...
+
+
 class SimulatedMigrator:
-    def __init__(self, hypervisor: SimulatedHypervisor) -> None:
+    def __init__(self, hypervisor: Host) -> None:
         self._hypervisor = hypervisor
         self._carry: dict[int, Carry] = {}
         self.marked: set[int] = set()
@@ -73,17 +80,17 @@ class SimulatedMigrator:
 
 
 class _Incoming:
-    def __init__(self, hypervisor: SimulatedHypervisor, guest_id: int) -> None:
+    def __init__(self, hypervisor: Host, guest_id: int) -> None:
         self._hypervisor, self._guest_id = hypervisor, guest_id
-        self._heard, self._answers = b"", asyncio.Queue[bytes](1)
+        self._received, self._answers = b"", asyncio.Queue[bytes](1)
 
     async def read(self) -> bytes:
         return await self._answers.get()
 
     async def write(self, data: bytes) -> None:
-        self._heard += data
-        if self._heard.endswith(END):
-            await self._hypervisor.start(self._guest_id, self._heard.removesuffix(END).decode(), paused=True)
+        self._received += data
+        if self._received.endswith(END):
+            await self._hypervisor.start(self._guest_id, self._received.removesuffix(END).decode(), paused=True)
             self._answers.put_nowait(END)
 
     def close(self) -> None:
