@@ -1,9 +1,7 @@
-"""Another node, as this one asks it: signing in and calling its API, or fetching what this node missed.
+"""The HTTPS client for another node: signs in and calls its API, or fetches missed history.
 
-Every exchange goes through `pinned.py`, which compares the certificate before a byte leaves; nothing is redirected,
-and an answer that is not the JSON of an API is no answer. The blocking work runs in a thread; cancelling the caller
-cuts the line. What is asked for, and in which order, is `cluster/membership/join/workflow.py` and `cluster/node/`.
-"""
+`pinned.py` verifies the certificate before anything is sent, and redirects are refused. Requests run in a thread, and
+cancelling the caller closes the connection."""
 
 from __future__ import annotations
 
@@ -48,7 +46,7 @@ PRINTABLE = re.compile(r"[\x21-\x7e]{1,4096}")
 
 
 class Peer:
-    """A node at an address, to be trusted if it shows the certificate with this fingerprint."""
+    """A node at an address, trusted if its certificate has this fingerprint."""
 
     def __init__(
         self,
@@ -60,14 +58,14 @@ class Peer:
         size_max: int = ANSWER_SIZE_MAX,
         connect_s: float = CONNECT_S,
     ) -> None:
-        """Raises `InvalidInput` when address or fingerprint are not of their form."""
+        """Raises InvalidInput."""
         self.address = checked_address(address)
         self.port = port
         self.fingerprint = checked_fingerprint(fingerprint)
         self.deadline_s = deadline_s
         self.size_max = size_max
         self.connect_s = connect_s
-        self.ahead_s: float | None = None  # how far its clock is ahead of this node's, as its last answer tells
+        self.ahead_s: float | None = None  # how far its clock is ahead, according to its last response
 
     def __repr__(self) -> str:
         return f"Peer({self.address!r}, {self.port})"
@@ -77,7 +75,7 @@ class Peer:
         return place(self.address, self.port)
 
     async def login(self, username: str, password: Secret) -> PeerSession:
-        """Sign in. Raises `PeerRefused` (wrong password, second factor needed), `FingerprintMismatch`, `PeerError`."""
+        """Raises PeerRefused (wrong password, second factor needed), FingerprintMismatch, PeerError."""
         data = await self.call("POST", "/access/ticket", {"username": username, "password": password.reveal()})
         if not isinstance(data, dict):
             raise PeerError(f"{self.where} answered the sign-in with something that is not a ticket.")
@@ -91,7 +89,7 @@ class Peer:
     async def call(
         self, method: str, path: str, params: Mapping[str, Any] | None = None, headers: Mapping[str, str] | None = None
     ) -> Any:
-        """One request to the node's API; → the envelope's `data`."""
+        """Returns the response's `data`."""
         if not PATH.fullmatch(path):
             raise InvalidInput(f"{path!r} is not a path of the API.")
         body = None if params is None else urllib.parse.urlencode(_as_form(params)).encode()
@@ -116,15 +114,15 @@ class Peer:
         return envelope["data"]
 
     def _envelope_of(self, answer: Answer) -> dict[str, Any]:
-        stranger = PeerError(f"{self.where} answered {answer.status} with something that is not an API's answer.")
+        malformed = PeerError(f"{self.where} answered {answer.status} with something that is not an API's answer.")
         if answer.content_type != "application/json":
-            raise stranger
+            raise malformed
         try:
             envelope = json.loads(answer.body, parse_constant=_refuse_constant)
         except (ValueError, RecursionError):
-            raise stranger from None
+            raise malformed from None
         if not isinstance(envelope, dict):
-            raise stranger
+            raise malformed
         return envelope
 
     def _refusal(self, answer: Answer, envelope: Mapping[str, Any]) -> PeerRefused:
@@ -139,7 +137,7 @@ class Peer:
 
 
 class PeerSession:
-    """A signed-in conversation with a peer. Holds a ticket, which appears in no repr."""
+    """A signed-in session. The ticket appears in no repr."""
 
     def __init__(self, peer: Peer, ticket: Secret, csrf: Secret) -> None:
         self.peer = peer
@@ -154,11 +152,11 @@ class PeerSession:
         return self.peer.ahead_s
 
     async def get(self, path: str) -> Any:
-        """→ the envelope's data. Raises `PeerRefused` with the peer's own words, `PeerError`, `FingerprintMismatch`."""
+        """Raises PeerRefused with the peer's message, PeerError, FingerprintMismatch."""
         return await self.peer.call("GET", path, headers={"Cookie": self._cookie.reveal()})
 
     async def post(self, path: str, /, **params: Any) -> Any:
-        """As `get`. Parameters that are None are left out; True and False travel as 1 and 0."""
+        """Omits parameters that are None, and sends booleans as 1 and 0."""
         headers = {"Cookie": self._cookie.reveal(), "CSRFPreventionToken": self._csrf.reveal()}
         return await self.peer.call("POST", path, params, headers)
 
@@ -176,7 +174,7 @@ async def fetch(
     size_max: int = HISTORY_SIZE_MAX,
     connect_s: float = CONNECT_S,
 ) -> bytes:
-    """Ask a member of the cluster, as node `node_id`, for what this node lacks. Raises `PeerError`, `PeerRefused`."""
+    """Fetches what node `node_id` lacks from a member. Raises PeerError, PeerRefused."""
     peer = Peer(address, port, fingerprint, deadline_s=deadline_s, size_max=size_max, connect_s=connect_s)
     headers = {
         "Content-Type": "application/octet-stream",
@@ -191,19 +189,23 @@ async def fetch(
 
 
 async def standing(
-    address: str, port: int, fingerprint: str, node_id: int, shown: str, body: bytes, deadline_s: float
+    address: str, port: int, fingerprint: str, node_id: int, signature: str, body: bytes, deadline_s: float
 ) -> Any:
-    """Ask a member whether this node still is one. Raises `PeerError`, `PeerRefused`."""
+    """Queries whether this node is still a member. Raises PeerError, PeerRefused."""
     peer = Peer(address, port, fingerprint, deadline_s=deadline_s)
-    headers = {"Content-Type": "application/json", NODE_HEADER: str(node_id), PROOF_HEADER: shown}
+    headers = {"Content-Type": "application/json", NODE_HEADER: str(node_id), PROOF_HEADER: signature}
     return peer._data_of(await _exchange(peer, "POST", STANDING_PATH, headers, body))
 
 
 async def _exchange(peer: Peer, method: str, path: str, headers: Mapping[str, str], body: bytes | None) -> Answer:
     exchange = Exchange(
-        peer.address, peer.port, peer.fingerprint,
-        deadline_s=peer.deadline_s, size_max=peer.size_max, connect_s=peer.connect_s,
-    )  # fmt: skip
+        peer.address,
+        peer.port,
+        peer.fingerprint,
+        deadline_s=peer.deadline_s,
+        size_max=peer.size_max,
+        connect_s=peer.connect_s,
+    )
     try:
         return await asyncio.to_thread(exchange.run, method, path, headers, body)
     except asyncio.CancelledError:
@@ -217,7 +219,7 @@ def _as_form(params: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _clean(text: str) -> str:
-    """A peer's words made fit for one line of a log: no control characters, not without end."""
+    """Limits a peer's text to one printable log line."""
     return "".join(char if char.isprintable() else " " for char in text.strip())[:SENTENCE_LENGTH_MAX]
 
 

@@ -1,7 +1,4 @@
-"""The program on the witness's host as a node asks it: over TLS pinned to the certificate it printed, with its token.
-
-What it does is `cluster/witness/agent.py`; here a key is made that leaves this node only in the bundle for the others.
-"""
+"""The client for the setup program on the witness (`cluster/witness/agent.py`), pinned to its certificate."""
 
 from __future__ import annotations
 
@@ -22,14 +19,12 @@ from cluster.errors import PeerError, PeerRefused
 
 ENROL_S, SHORT_S, CONNECT_S = 80.0, 10.0, 5.0
 KEY_BITS = 3072
-NICKNAME = b"Cluster Cert"  # by which corosync-qdevice looks for it
+NICKNAME = b"Cluster Cert"  # the name that corosync-qdevice looks for
 SENTENCE_LENGTH_MAX = 400
 
 
 @dataclass(frozen=True, slots=True)
 class Agent:
-    """Where it listens, the certificate it must show, and the token it gave."""
-
     address: str
     port: int
     fingerprint: str
@@ -37,29 +32,29 @@ class Agent:
 
 
 async def enrol(agent: Agent, cluster: str) -> tuple[bytes, bytes]:
-    """→ (the certificate of the witness's authority, the cluster's certificate with its key). Raises PeerError,
-    PeerRefused, FingerprintMismatch."""
+    """Generates a key, and returns the witness's CA certificate and the signed bundle. Raises PeerError."""
     key, request = await asyncio.to_thread(_key_and_request, cluster)
-    told = await _ask(agent, "/enrol", {"cluster": cluster, "request": base64.b64encode(request).decode()}, ENROL_S)
+    response = await _post(
+        agent, "/enrol", {"cluster": cluster, "request": base64.b64encode(request).decode()}, ENROL_S
+    )
     try:
-        ca = base64.b64decode(told["ca"], validate=True)
-        certificate = x509.load_der_x509_certificate(base64.b64decode(told["certificate"], validate=True))
+        ca = base64.b64decode(response["ca"], validate=True)
+        certificate = x509.load_der_x509_certificate(base64.b64decode(response["certificate"], validate=True))
         x509.load_pem_x509_certificate(ca[ca.index(b"-----BEGIN") :])
     except (KeyError, TypeError, ValueError, binascii.Error):
-        raise PeerError(f"{place(agent.address, agent.port)} answered with something that is no certificate.") from None
+        raise PeerError(f"{place(agent.address, agent.port)} returned an invalid certificate.") from None
     if certificate.public_key() != key.public_key():
-        raise PeerError(f"{place(agent.address, agent.port)} signed another key than was asked for.")
+        raise PeerError(f"{place(agent.address, agent.port)} signed a different key than the requested one.")
     return ca, pkcs12.serialize_key_and_certificates(NICKNAME, key, certificate, None, serialization.NoEncryption())
 
 
 async def withdraw(agent: Agent) -> None:
-    """The set-up was taken back: the token is free again. Raises PeerError, PeerRefused."""
-    await _ask(agent, "/withdraw", {}, SHORT_S)
+    """Releases the token after a rollback."""
+    await _post(agent, "/withdraw", {}, SHORT_S)
 
 
 async def done(agent: Agent) -> None:
-    """Raises PeerError, PeerRefused."""
-    await _ask(agent, "/done", {}, SHORT_S)
+    await _post(agent, "/done", {}, SHORT_S)
 
 
 def _key_and_request(cluster: str) -> tuple[rsa.RSAPrivateKey, bytes]:
@@ -69,9 +64,9 @@ def _key_and_request(cluster: str) -> tuple[rsa.RSAPrivateKey, bytes]:
     return key, request.public_bytes(serialization.Encoding.DER)
 
 
-async def _ask(agent: Agent, path: str, asked: dict[str, str], deadline_s: float) -> dict[str, Any]:
+async def _post(agent: Agent, path: str, params: dict[str, str], deadline_s: float) -> dict[str, Any]:
     exchange = Exchange(agent.address, agent.port, agent.fingerprint, deadline_s=deadline_s, connect_s=CONNECT_S)
-    body = json.dumps({**asked, "token": agent.token}).encode()
+    body = json.dumps({**params, "token": agent.token}).encode()
     try:
         answer = await asyncio.to_thread(exchange.run, "POST", path, {"Content-Type": "application/json"}, body)
     except asyncio.CancelledError:
@@ -85,6 +80,6 @@ async def _ask(agent: Agent, path: str, asked: dict[str, str], deadline_s: float
     if not isinstance(envelope, dict):
         raise PeerError(f"{where} is not the program of a witness.")
     if answer.status != 200 or not isinstance(envelope.get("data"), dict):
-        said = "".join(char if char.isprintable() else " " for char in str(envelope.get("message", "")))
-        raise PeerRefused(f"The witness refused: {said[:SENTENCE_LENGTH_MAX] or answer.status}")
+        reason = "".join(char if char.isprintable() else " " for char in str(envelope.get("message", "")))
+        raise PeerRefused(f"The witness refused: {reason[:SENTENCE_LENGTH_MAX] or answer.status}")
     return dict(envelope["data"])

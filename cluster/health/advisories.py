@@ -1,8 +1,6 @@
-"""Whether the corosync that is installed has the fixes of its security advisories, as far as its version tells.
+"""Checks by its version whether the installed corosync has the fixes for known security advisories. Pure.
 
-Pure. Distributions mend old versions, so the number alone says little: what is known of Debian 12 is said here, and
-of others that it cannot be told. Which version a node has is seen by `cluster/node/checks/surveyor.py`.
-"""
+Distributions backport fixes, so only Debian 12's revisions are known. Other old versions are reported as uncertain."""
 
 from __future__ import annotations
 
@@ -11,19 +9,19 @@ from collections.abc import Sequence
 
 from cluster.health.findings import Finding, finding
 from cluster.health.survey import NodeFacts
-from cluster.message import Message
+from cluster.message import Message, listed
 
 CODE = "engine-fixes"
 # Advisories, and the revision of Debian 12's 3.1.7-1 that is the first without each.
-MENDED = {"CVE-2025-30472": 1, "CVE-2026-35091": 2, "CVE-2026-35092": 2}
+FIXED_IN = {"CVE-2025-30472": 1, "CVE-2026-35091": 2, "CVE-2026-35092": 2}
 OLDEST, OLDEST_DEBIAN = (3, 1, 7), "3.1.7-1+deb12u2"
-LAST_UNMENDED = (3, 1, 10)  # the newest release that is older than the last of the three advisories
+LAST_UNFIXED = (3, 1, 10)  # the newest release that is older than the last of the three advisories
 NAMED_MAX = 4
 DEBIAN_12 = re.compile(r"3\.1\.7-1(?:\+deb12u(\d+))?")
 
 
 def about_engine_fixes(nodes: Sequence[NodeFacts]) -> list[Finding]:
-    """One row for each version that lacks them or does not tell, one for all nodes where there is none."""
+    """One finding for each affected or uncertain version, or one for all nodes if there is none."""
     running: dict[tuple[str, str], list[str]] = {}
     for node in nodes:
         if node.corosync:
@@ -31,18 +29,17 @@ def about_engine_fixes(nodes: Sequence[NodeFacts]) -> list[Finding]:
     found = [each for versions, names in sorted(running.items()) for each in _about(*versions, names)]
     if not running or found:
         return found
-    where = "on all nodes" if len(nodes) > 1 else "on this node"
-    return [finding(CODE, "ok", f"corosync has the required security fixes {where}.")]
+    if len(nodes) > 1:
+        return [finding(CODE, "ok", Message("corosync has the required security fixes on all nodes."))]
+    return [finding(CODE, "ok", Message("corosync has the required security fixes on this node."))]
 
 
 def _about(version: str, package: str, names: Sequence[str]) -> list[Finding]:
     upstream = tuple(int(part) for part in re.findall(r"\d+", version)[:3])
     shown, debian = package or version, DEBIAN_12.fullmatch(package)
-    who = ", ".join(names[:NAMED_MAX]) + (
-        Message(" and {count} more", count=len(names) - NAMED_MAX) if len(names) > NAMED_MAX else ""
-    )
-    mended = int(debian[1] or 0) if debian else 0
-    lacking = [each for each, revision in MENDED.items() if mended < revision]
+    who = listed(names, NAMED_MAX) if len(names) > NAMED_MAX else ", ".join(names)
+    own_revision = int(debian[1] or 0) if debian else 0
+    lacking = [each for each, revision in FIXED_IN.items() if own_revision < revision]
     if upstream < OLDEST or (debian and lacking):
         sentence = Message(
             "corosync {shown} on {who} lacks security fixes ({names}).", shown=shown, who=who, names=", ".join(lacking)
@@ -52,15 +49,8 @@ def _about(version: str, package: str, names: Sequence[str]) -> list[Finding]:
             oldest_debian=OLDEST_DEBIAN,
         )
         return [finding(CODE, "warning", sentence, names[0], advice)]
-    if debian or upstream > LAST_UNMENDED:
+    if debian or upstream > LAST_UNFIXED:
         return []
     sentence = Message("corosync {shown} on {who} may lack security fixes.", shown=shown, who=who)
-    return [
-        finding(
-            CODE,
-            "info",
-            sentence,
-            names[0],
-            Message("Check that the package changelog lists {names}.", names=", ".join(MENDED)),
-        )
-    ]
+    advice = Message("Check that the package changelog lists {names}.", names=", ".join(FIXED_IN))
+    return [finding(CODE, "info", sentence, names[0], advice)]

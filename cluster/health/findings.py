@@ -1,8 +1,4 @@
-"""What was found when something was looked at: a code, a severity, a sentence, why it matters, and what mends it.
-
-Said alike by `pvecm check`, `pvecm verify`, the pre-flight of create and join, the API and the pages. Values only; what
-is found in which case is decided in `preflight.py` and by whoever looks.
-"""
+"""The result of a check, as `pvecm check`, `pvecm verify`, the preflight checks and the API report it."""
 
 from __future__ import annotations
 
@@ -42,8 +38,8 @@ WHY = {
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing in the way (`error`), worth knowing (`warning`, `info`) or found in order (`ok`). `node` is empty where
-    it concerns this node or all. A `firm` error stands against `force` too. `fix` names what a program can do."""
+    """`node` is empty if the finding concerns this node or all. `force` does not override a `firm` error. `fix`
+    identifies a fix that a client can apply."""
 
     code: str
     severity: Severity

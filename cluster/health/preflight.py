@@ -1,37 +1,30 @@
-"""What observations mean for nodes that are to become, or are, one cluster; a look that finds all well says so too.
-
-Pure: facts and ways (`survey.py`) in, findings out, each with why it matters. Who observes is not known here; what
-stands against create and join in this node's own state (membership, store, key) is
-`cluster/membership/preflight/local.py`.
-"""
+"""Evaluates the facts and connection tests of `survey.py`, including the checks that pass. Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from cluster.formats.networks import is_in_network
 from cluster.health.advisories import about_engine_fixes
-from cluster.health.findings import WHY, Finding, Severity, finding
+from cluster.health.findings import Finding, Severity, finding
 from cluster.health.survey import UDP_PORT, UDP_PORTS, UNKNOWN, Listed, NodeFacts, Wanted, Way
-from cluster.message import Message
+from cluster.message import Message, joined
 
 ROUND_TRIP_WARNING_MS, ROUND_TRIP_ERROR_MS = 5.0, 20.0
 LOSS_ERROR = 0.2
-CLOCK_WARNING_S, CLOCK_ERROR_S = 2.0, 30.0  # tickets forgive five minutes, people and logs do not
+CLOCK_WARNING_S, CLOCK_ERROR_S = 2.0, 30.0  # tickets tolerate five minutes, but logs become misleading
 MTU_LEAST = 1280
 SPACE_WARNING_BYTES, SPACE_ERROR_BYTES = 1 << 30, 64 << 20
 NAMED_MAX = 4
-# A bond of these sends one conversation over several cards, or moves it when it likes: packets come out of order.
+# These bond modes spread or move one flow across NICs, which reorders packets.
 BONDS_UNFIT = ("balance-rr", "broadcast", "balance-tlb", "balance-alb")
 
 
-# --- the ways between nodes -------------------------------------------------------------------------------------------
-
-
 def about_ways(ways: Sequence[Way]) -> list[Finding]:
-    """UDP and TCP both ways, round-trip time, loss, and the size of packets."""
+    """Reachability, latency, loss and packet size."""
     return [
-        *_passing(ways, "udp", f"UDP {UDP_PORT} to {UDP_PORT + UDP_PORTS - 1}"),
+        *_passing(ways, "udp", Message("UDP {first} to {last}", first=UDP_PORT, last=UDP_PORT + UDP_PORTS - 1)),
         *_passing(ways, "tcp", "TCP"),
         *_round_trips(ways),
         *_losses(ways),
@@ -39,36 +32,33 @@ def about_ways(ways: Sequence[Way]) -> list[Finding]:
     ]
 
 
-def _passing(ways: Iterable[Way], protocol: str, what: str) -> list[Finding]:
-    looked_at = [way for way in ways if way.protocol == protocol]
-    known = [way for way in looked_at if way.passed is not None]
-    if looked_at and not known:
-        return [finding(protocol, "info", f"{what} could not be tested.")]
+def _passing(ways: Iterable[Way], protocol: str, ports: str) -> Iterator[Finding]:
+    tried = [way for way in ways if way.protocol == protocol]
+    tested = [way for way in tried if way.passed is not None]
+    blocked = [way for way in tested if not way.passed]
     advice = Message("Open the port in all firewalls on the path, and check the addresses of both nodes.")
-    blocked = [way for way in known if not way.passed]
-    found = [
-        finding(protocol, "error", f"{protocol.upper()} port {way.port} of {way.target} cannot be reached from "
-                f"{way.source}{_where(way)}.", way.target, advice)
-        for way in blocked[:NAMED_MAX]
-    ]  # fmt: skip
-    if len(blocked) > NAMED_MAX:
-        found.append(
-            finding(
-                protocol,
-                "error",
-                Message("{count} more connections are blocked.", count=len(blocked) - NAMED_MAX),
-                "",
-                advice,
-            )
+    for way in blocked[:NAMED_MAX]:
+        port = Message("{protocol} port {port} of {node}", protocol=protocol.upper(), port=way.port, node=way.target)
+        sentence = Message(
+            "{port} cannot be reached from {source} {where}.", port=port, source=way.source, where=_where(way)
         )
-    if known and not blocked:
-        where = "on every link" if protocol == "udp" else "between all nodes"
-        found.append(finding(protocol, "ok", f"{what} is open in both directions {where}."))
-    return found
+        yield finding(protocol, "error", sentence, way.target, advice)
+    if len(blocked) > NAMED_MAX:
+        sentence = Message("{count} more connections are blocked.", count=len(blocked) - NAMED_MAX)
+        yield finding(protocol, "error", sentence, advice=advice)
+    elif tested and not blocked:
+        where = Message("on every link") if protocol == "udp" else Message("between all nodes")
+        yield finding(protocol, "ok", Message("{ports} is open in both directions {where}.", ports=ports, where=where))
+    elif tried and not tested:
+        yield finding(protocol, "info", Message("{ports} could not be tested.", ports=ports))
 
 
 def _where(way: Way) -> str:
-    return f" at {way.address}" if way.address else f" on link {way.link}"
+    return Message("at {address}", address=way.address) if way.address else Message("on link {link}", link=way.link)
+
+
+def _path(way: Way) -> str:
+    return Message("between {source} and {target} {where}", source=way.source, target=way.target, where=_where(way))
 
 
 def _round_trips(ways: Iterable[Way]) -> list[Finding]:
@@ -77,19 +67,14 @@ def _round_trips(ways: Iterable[Way]) -> list[Finding]:
     if not measured:
         return []
     longest_ms, way = max(measured, key=lambda one: one[0])
-    between = f"{longest_ms:.1f} ms between {way.source} and {way.target}{_where(way)}"
+    path = _path(way)
+    ms, limit = f"{longest_ms:.1f}", f"{ROUND_TRIP_WARNING_MS:g}"
     if longest_ms <= ROUND_TRIP_WARNING_MS:
-        return [finding("round-trip", "ok", f"The highest latency is {between}.")]
+        return [finding("round-trip", "ok", Message("The highest latency is {ms} ms {path}.", ms=ms, path=path))]
     severity: Severity = "error" if longest_ms > ROUND_TRIP_ERROR_MS else "warning"
-    return [
-        finding(
-            "round-trip",
-            severity,
-            f"Latency is {between}; corosync needs less than {ROUND_TRIP_WARNING_MS:g} ms.",
-            way.target,
-            Message("Use a faster or less busy network for this link."),
-        )
-    ]
+    sentence = Message("Latency is {ms} ms {path}; corosync needs less than {limit} ms.", ms=ms, path=path, limit=limit)
+    advice = Message("Use a faster or less busy network for this link.")
+    return [finding("round-trip", severity, sentence, way.target, advice)]
 
 
 def _losses(ways: Iterable[Way]) -> list[Finding]:
@@ -99,7 +84,13 @@ def _losses(ways: Iterable[Way]) -> list[Finding]:
     most, way = max(measured, key=lambda one: one[0])
     if most <= 0:
         return [finding("loss", "ok", Message("No packet loss."))]
-    sentence = f"{most:.0%} of the packets between {way.source} and {way.target} were lost on link {way.link}."
+    sentence = Message(
+        "{share} of the packets between {source} and {target} were lost on link {link}.",
+        share=f"{most:.0%}",
+        source=way.source,
+        target=way.target,
+        link=way.link,
+    )
     severity: Severity = "error" if most >= LOSS_ERROR else "warning"
     return [finding("loss", severity, sentence, way.target, Message("Check the cables, switches and network load."))]
 
@@ -110,127 +101,92 @@ def _sizes(ways: Iterable[Way]) -> list[Finding]:
     if measured and not stuck:
         least = min(way.size for way in measured)
         return [finding("mtu", "ok", Message("Packets of {least} bytes pass unfragmented on every link.", least=least))]
-    return [
-        finding(
-            "mtu",
-            "error",
-            Message(
-                "Packets of {size} bytes are dropped between {source} and {target} on link {link}, but smaller ones "
-                "pass.",
-                size=way.size,
-                source=way.source,
-                target=way.target,
-                link=way.link,
-            ),
-            way.target,
-            Message("Set the same MTU on both nodes and all switches between them."),
+    found, advice = [], Message("Set the same MTU on both nodes and all switches between them.")
+    for way in stuck[:NAMED_MAX]:
+        sentence = Message(
+            "Packets of {size} bytes are dropped {path}, but smaller ones pass.", size=way.size, path=_path(way)
         )
-        for way in stuck[:NAMED_MAX]
-    ]
-
-
-# --- nodes compared ---------------------------------------------------------------------------------------------------
+        found.append(finding("mtu", "error", sentence, way.target, advice))
+    return found
 
 
 def about_mtus(nodes: Sequence[NodeFacts]) -> list[Finding]:
-    """What the interfaces are set to, link by link; `about_ways` says what passes."""
+    """Compares the interface settings. `about_ways` reports what actually passes."""
     found = []
     for number in sorted({link.number for node in nodes for link in node.links}):
-        said = {node.name: link.mtu for node in nodes for link in node.links if link.number == number and link.mtu}
-        small = [name for name, mtu in said.items() if mtu < MTU_LEAST]
-        if small:
+        mtus = {node.name: link.mtu for node in nodes for link in node.links if link.number == number and link.mtu}
+        if name := next((name for name, mtu in mtus.items() if mtu < MTU_LEAST), ""):
             sentence = Message(
-                "The MTU of {small} on link {number} is {said}; corosync needs {mtu_least}.",
-                small=small[0],
+                "The MTU of {name} on link {number} is {mtu}; corosync needs {least}.",
+                name=name,
                 number=number,
-                said=said[small[0]],
-                mtu_least=MTU_LEAST,
+                mtu=mtus[name],
+                least=MTU_LEAST,
             )
-            found.append(finding("mtu", "error", sentence, small[0], Message("Increase the MTU.")))
-        elif len(set(said.values())) > 1:
-            listed = ", ".join(f"{name} {mtu}" for name, mtu in sorted(said.items()))
+            found.append(finding("mtu", "error", sentence, name, Message("Increase the MTU.")))
+        elif len(set(mtus.values())) > 1:
+            listed = ", ".join(f"{name} {mtu}" for name, mtu in sorted(mtus.items()))
+            sentence = Message("The MTU on link {number} differs: {listed}.", number=number, listed=listed)
             advice = Message("Set the same MTU on all nodes; the smallest value applies.")
-            found.append(
-                finding(
-                    "mtu",
-                    "warning",
-                    Message("The MTU on link {number} differs: {listed}.", number=number, listed=listed),
-                    "",
-                    advice,
-                )
-            )
+            found.append(finding("mtu", "warning", sentence, advice=advice))
     return found
 
 
 def about_clocks(apart_s: Sequence[tuple[str, float]]) -> list[Finding]:
-    """Nodes and how far ahead of this node's clock theirs are."""
+    """`apart_s` has node names, and how far their clocks are ahead of this node's."""
     if not apart_s:
         return []
-    found = [
-        finding(
-            "clock",
-            "error" if abs(seconds) > CLOCK_ERROR_S else "warning",
-            f"The clock of {name} is {abs(seconds):.1f} s {'ahead of' if seconds > 0 else 'behind'} this node's.",
-            name,
-            Message("Use the same NTP servers on both nodes."),
-        )
-        for name, seconds in apart_s
-        if abs(seconds) > CLOCK_WARNING_S
-    ]
+    found, advice = [], Message("Use the same NTP servers on both nodes.")
+    for name, ahead_s in apart_s:
+        if abs(ahead_s) > CLOCK_WARNING_S:
+            seconds = f"{abs(ahead_s):.1f}"
+            ahead = Message("The clock of {name} is {seconds} s ahead of this node's.", name=name, seconds=seconds)
+            behind = Message("The clock of {name} is {seconds} s behind this node's.", name=name, seconds=seconds)
+            severity: Severity = "error" if abs(ahead_s) > CLOCK_ERROR_S else "warning"
+            found.append(finding("clock", severity, ahead if ahead_s > 0 else behind, name, advice))
     most = max(abs(seconds) for _, seconds in apart_s)
     return found or [finding("clock", "ok", Message("The clocks agree within {most} s.", most=f"{max(most, 0.1):.1f}"))]
 
 
 def about_time_source(node: NodeFacts) -> list[Finding]:
-    if node.synchronised:
-        by = f" by {node.time_source}" if node.time_source else ""
-        return [finding("time-source", "ok", f"The clock of {node.name} is synchronized{by}.", node.name)]
-    if node.time_source:
+    name, service, advice = node.name, node.time_source, ""
+    if node.synchronised and service:
+        sentence = Message("The clock of {name} is synchronized by {service}.", name=name, service=service)
+    elif node.synchronised:
+        sentence = Message("The clock of {name} is synchronized.", name=name)
+    elif service:
         sentence = Message(
-            "{time_source} is running on {name}, but the clock is not synchronized yet.",
-            time_source=node.time_source,
-            name=node.name,
+            "{service} is running on {name}, but the clock is not synchronized yet.", service=service, name=name
         )
-        return [
-            finding("time-source", "warning", sentence, node.name, Message("Check that the NTP servers are reachable."))
-        ]
-    sentence = Message("No time service is running on {name}.", name=node.name)
-    return [
-        finding("time-source", "warning", sentence, node.name, Message("Install chrony or enable systemd-timesyncd."))
-    ]
+        advice = Message("Check that the NTP servers are reachable.")
+    else:
+        sentence = Message("No time service is running on {name}.", name=name)
+        advice = Message("Install chrony or enable systemd-timesyncd.")
+    return [finding("time-source", "ok" if node.synchronised else "warning", sentence, name, advice)]
 
 
 def about_names(nodes: Sequence[NodeFacts]) -> list[Finding]:
-    """Every name that anybody asked for, as all resolve it. Who does not know a name contradicts nobody."""
+    """A node that cannot resolve a name does not count as a conflict."""
     found, names = [], {name for node in nodes for name in node.resolves}
     for name in sorted(names):
-        said = {node.name: frozenset(node.resolves.get(name, ())) for node in nodes}
-        known = {who: addresses for who, addresses in said.items() if addresses}
+        resolved = {node.name: frozenset(node.resolves.get(name, ())) for node in nodes}
+        known = {who: addresses for who, addresses in resolved.items() if addresses}
         loops = [who for who, addresses in known.items() if who != name and all(map(_is_loopback, addresses))]
         if known and not frozenset.intersection(*known.values()):
-            listed = "; ".join(f"{', '.join(sorted(addresses))} on {who}" for who, addresses in sorted(known.items()))
-            found.append(
-                finding(
-                    "names",
-                    "warning",
-                    Message("{name} resolves to {listed}.", name=name, listed=listed),
-                    name,
-                    Message("Use the same address in /etc/hosts on all nodes, or in DNS."),
-                )
-            )
+            listed = _by_node({who: ", ".join(sorted(addresses)) for who, addresses in known.items()}, "; ")
+            sentence = Message("{name} resolves to {listed}.", name=name, listed=listed)
+            advice = Message("Use the same address in /etc/hosts on all nodes, or in DNS.")
+            found.append(finding("names", "warning", sentence, name, advice))
         elif loops and len(known) > len(loops):
-            found.append(
-                finding(
-                    "names",
-                    "warning",
-                    Message("{name} resolves to a loopback address on {loops}.", name=name, loops=loops[0]),
-                    loops[0],
-                    Message("Remove that line from /etc/hosts."),
-                )
-            )
-    return found or (
-        [finding("names", "ok", Message("Host names resolve consistently on all nodes."))] if names else []
-    )
+            sentence = Message("{name} resolves to a loopback address on {node}.", name=name, node=loops[0])
+            found.append(finding("names", "warning", sentence, loops[0], Message("Remove that line from /etc/hosts.")))
+    consistent = finding("names", "ok", Message("Host names resolve consistently on all nodes."))
+    return found or ([consistent] if names else [])
+
+
+def _by_node(values: Mapping[str, str], separator: str = ", ") -> str:
+    pairs = sorted(values.items())
+    return joined((Message("{value} on {node}", value=value or "none", node=node) for node, value in pairs), separator)
 
 
 def _is_loopback(address: str) -> bool:
@@ -238,8 +194,7 @@ def _is_loopback(address: str) -> bool:
 
 
 def about_networks(own: Mapping[int, str], networks: Mapping[str, str], members: Sequence[Listed]) -> list[Finding]:
-    """This node's address on each link, in its network (`networks`: address → 10.0.0.1/24), and the members' there.
-    Host names are passed over."""
+    """Whether the members' link addresses are in this node's networks. Host names are skipped."""
     found = []
     for number, address in sorted(own.items()):
         network = networks.get(address, "")
@@ -253,204 +208,134 @@ def about_networks(own: Mapping[int, str], networks: Mapping[str, str], members:
                 name=away[0].name,
             )
             advice = Message("Choose an address in the same subnet.")
-            found.append(Finding("networks", "warning", sentence, why=WHY["networks"], advice=advice,
-                                 fix="choose-address"))  # fmt: skip
+            found.append(replace(finding("networks", "warning", sentence, advice=advice), fix="choose-address"))
     return found or [finding("networks", "ok", Message("All links are in the same subnets as the cluster's."))]
 
 
 def about_uniqueness(wanted: Wanted, members: Sequence[Listed]) -> list[Finding]:
-    same_name = next((member.name for member in members if member.name.lower() == wanted.name.lower()), "")
     others = [member for member in members if member.name != wanted.name]
-    taken = [
-        (address, member.name)
-        for address in wanted.addresses.values() for member in others if address in member.addresses.values()
-    ]  # fmt: skip
-    same_id = [member.name for member in others if wanted.node_id is not None and member.node_id == wanted.node_id]
-    found = [
-        finding(
-            "unique-name",
-            "error",
-            Message("The cluster already has a node named {same_name}.", same_name=same_name),
-            wanted.name,
-            Message("If this host was reinstalled, remove the old node first; otherwise rename this node."),
-        )
-        if same_name
-        else finding("unique-name", "ok", Message("No other node is named {name}.", name=wanted.name))
-    ]
-    found += [
-        Finding(
-            "unique-address",
-            "error",
-            Message("{address} is already used by {name}.", address=address, name=name),
-            True,
-            name,
-            WHY["unique-address"],
-            Message("Choose another address."),
-            "choose-address",
-        )
-        for address, name in taken
-    ] or [finding("unique-address", "ok", Message("No other node has these addresses."))]
-    if same_id:
-        return [
-            *found,
-            finding(
-                "unique-id",
-                "error",
-                Message("Node ID {node_id} is already used by {same_id}.", node_id=wanted.node_id, same_id=same_id[0]),
-                same_id[0],
-                Message("Omit the ID to use the next free one."),
-            ),
-        ]
-    sentence = (
-        Message("Node ID {node_id} is free.", node_id=wanted.node_id)
-        if wanted.node_id
-        else Message("The node ID is assigned automatically.")
-    )
-    return [*found, finding("unique-id", "ok", sentence)]
+    return [_unique_name(wanted.name, members), *_unique_addresses(wanted, others), _unique_id(wanted.node_id, others)]
+
+
+def _unique_name(name: str, members: Sequence[Listed]) -> Finding:
+    if same := next((member.name for member in members if member.name.lower() == name.lower()), ""):
+        sentence = Message("The cluster already has a node named {name}.", name=same)
+        advice = Message("If this host was reinstalled, remove the old node first; otherwise rename this node.")
+        return finding("unique-name", "error", sentence, name, advice)
+    return finding("unique-name", "ok", Message("No other node is named {name}.", name=name))
+
+
+def _unique_addresses(wanted: Wanted, others: Sequence[Listed]) -> list[Finding]:
+    found = []
+    for address in wanted.addresses.values():
+        for name in (member.name for member in others if address in member.addresses.values()):
+            sentence = Message("{address} is already used by {name}.", address=address, name=name)
+            error = finding("unique-address", "error", sentence, name, Message("Choose another address."))
+            found.append(replace(error, firm=True, fix="choose-address"))
+    return found or [finding("unique-address", "ok", Message("No other node has these addresses."))]
+
+
+def _unique_id(node_id: int | None, others: Sequence[Listed]) -> Finding:
+    if not node_id:
+        return finding("unique-id", "ok", Message("The node ID is assigned automatically."))
+    if name := next((member.name for member in others if member.node_id == node_id), ""):
+        sentence = Message("Node ID {node_id} is already used by {name}.", node_id=node_id, name=name)
+        return finding("unique-id", "error", sentence, name, Message("Omit the ID to use the next free one."))
+    return finding("unique-id", "ok", Message("Node ID {node_id} is free.", node_id=node_id))
 
 
 def about_versions(nodes: Sequence[NodeFacts]) -> list[Finding]:
-    found = _one_value("version", "Quire", {node.name: node.version for node in nodes}, "warning")
+    found = _same_version("version", "Quire", {node.name: node.version for node in nodes}, "warning")
     engines = {node.name: node.corosync for node in nodes if node.corosync}
     if not engines:
         return found
     families = {version.partition(".")[0] for version in engines.values()}
-    found += _one_value("engine-version", "corosync", engines, "error" if len(families) > 1 else "info")
+    found += _same_version("engine-version", "corosync", engines, "error" if len(families) > 1 else "info")
     return found + about_engine_fixes(nodes)
 
 
-def _one_value(code: str, what: str, said: dict[str, str], severity: Severity) -> list[Finding]:
-    values = sorted(set(said.values()))
-    if len(values) == 1:
-        return [finding(code, "ok", f"{what} {values[0]} {'on all nodes' if len(said) > 1 else 'on this node'}.")]
-    listed = ", ".join(f"{value or 'none'} on {name}" for name, value in sorted(said.items()))
-    return [
-        finding(
-            code,
-            severity,
-            Message("Mixed {what} versions: {listed}.", what=what, listed=listed),
-            "",
-            Message("Upgrade the older nodes."),
-        )
-    ]
+def _same_version(code: str, program: str, versions: dict[str, str], severity: Severity) -> list[Finding]:
+    if len(set(versions.values())) != 1:
+        sentence = Message("Mixed {program} versions: {listed}.", program=program, listed=_by_node(versions))
+        return [finding(code, severity, sentence, advice=Message("Upgrade the older nodes."))]
+    release = f"{program} {min(versions.values())}"
+    if len(versions) > 1:
+        return [finding(code, "ok", Message("{release} on all nodes.", release=release))]
+    return [finding(code, "ok", Message("{release} on this node.", release=release))]
 
 
 def about_processors(nodes: Sequence[NodeFacts]) -> list[Finding]:
     vendors = {node.name: node.cpu_vendor for node in nodes if node.cpu_vendor != UNKNOWN}
     models = {node.name: node.cpu_model for node in nodes if node.cpu_model != UNKNOWN}
     if len(set(vendors.values())) > 1:
-        listed = ", ".join(f"{vendor} on {name}" for name, vendor in sorted(vendors.items()))
-        return [
-            finding(
-                "cpu",
-                "warning",
-                Message("Mixed CPU vendors: {listed}.", listed=listed),
-                "",
-                Message("Do not live-migrate VMs between these nodes."),
-            )
-        ]
+        sentence = Message("Mixed CPU vendors: {listed}.", listed=_by_node(vendors))
+        return [finding("cpu", "warning", sentence, advice=Message("Do not live-migrate VMs between these nodes."))]
     if len(set(models.values())) > 1:
-        listed = ", ".join(f"{model} on {name}" for name, model in sorted(models.items()))
-        return [
-            finding(
-                "cpu",
-                "info",
-                Message("Mixed CPU models: {listed}.", listed=listed),
-                "",
-                Message("For live migration, use a CPU type that all nodes support."),
-            )
-        ]
+        advice = Message("For live migration, use a CPU type that all nodes support.")
+        return [finding("cpu", "info", Message("Mixed CPU models: {listed}.", listed=_by_node(models)), advice=advice)]
     model = next(iter(models.values()), "unknown")
-    said = (
-        Message("All nodes have the CPU model {model}.", model=model)
-        if len(models) > 1
-        else Message("The CPU model is {model}.", model=model)
-    )
-    return [finding("cpu", "ok", said)]
+    if len(models) > 1:
+        return [finding("cpu", "ok", Message("All nodes have the CPU model {model}.", model=model))]
+    return [finding("cpu", "ok", Message("The CPU model is {model}.", model=model))]
 
 
-# --- a node by itself -------------------------------------------------------------------------------------------------
+def about_node(node: NodeFacts) -> list[Finding]:
+    """The checks that need only one node's facts."""
+    found = [*about_time_source(node), *about_space(node), *about_shared_networks(node)]
+    return [*found, *about_bonds(node), *about_mtus([node]), *about_ssh(node)]
 
 
 def about_space(node: NodeFacts) -> list[Finding]:
-    free = Message(
-        "{name} has {free_bytes} MiB free for the configuration store", name=node.name, free_bytes=node.free_bytes >> 20
-    )
+    name, mib = node.name, node.free_bytes >> 20
+    free = Message("{name} has {mib} MiB free for the configuration store.", name=name, mib=mib)
     if node.free_bytes < SPACE_ERROR_BYTES:
-        return [finding("space", "error", f"{free}.", node.name, Message("Free up disk space first."))]
+        return [finding("space", "error", free, name, Message("Free up disk space first."))]
     if node.free_bytes < SPACE_WARNING_BYTES:
-        return [finding("space", "warning", f"{free}, which is low.", node.name, Message("Free up disk space soon."))]
-    return [finding("space", "ok", f"{free}.", node.name)]
+        low = Message("{name} has {mib} MiB free for the configuration store, which is low.", name=name, mib=mib)
+        return [finding("space", "warning", low, name, Message("Free up disk space soon."))]
+    return [finding("space", "ok", free, name)]
 
 
 def about_ssh(node: NodeFacts) -> list[Finding]:
-    said = "is reachable" if node.ssh else "is not reachable"
-    return [finding("ssh", "info", f"SSH {said} on {node.name}, port 22.", node.name)]
+    if node.ssh:
+        return [finding("ssh", "info", Message("SSH is reachable on {name}, port 22.", name=node.name), node.name)]
+    return [finding("ssh", "info", Message("SSH is not reachable on {name}, port 22.", name=node.name), node.name)]
 
 
 def about_shared_networks(node: NodeFacts) -> list[Finding]:
-    advice = Message("Use a dedicated cluster network, or add a second link on another network.")
-    found = [
-        finding("shared-network", "warning", Message("Link {number} of {name}: {shared}", number=link.number, name=node.name, shared=link.shared), node.name, advice)
-        for link in node.links if link.shared
-    ]  # fmt: skip
-    return found or [
-        finding("shared-network", "ok", Message("No heavy traffic was found on the cluster networks."), node.name)
-    ]
+    found, advice = [], Message("Use a dedicated cluster network, or add a second link on another network.")
+    for link in (link for link in node.links if link.shared):
+        sentence = Message("Link {number} of {name}: {shared}", number=link.number, name=node.name, shared=link.shared)
+        found.append(finding("shared-network", "warning", sentence, node.name, advice))
+    quiet = Message("No heavy traffic was found on the cluster networks.")
+    return found or [finding("shared-network", "ok", quiet, node.name)]
 
 
 def about_bonds(node: NodeFacts) -> list[Finding]:
     found = []
     for link in node.links:
+        subject = Message("Link {number} of {name}", number=link.number, name=node.name)
         if link.bond in BONDS_UNFIT:
-            found.append(
-                finding(
-                    "bond",
-                    "error",
-                    Message(
-                        "Link {number} of {name} uses a bond in mode {bond}, which corosync does not support.",
-                        number=link.number,
-                        name=node.name,
-                        bond=link.bond,
-                    ),
-                    node.name,
-                    Message("Use active-backup, or 802.3ad with a fast LACP rate."),
-                )
+            sentence = Message(
+                "{link} uses a bond in mode {bond}, which corosync does not support.", link=subject, bond=link.bond
             )
+            advice = Message("Use active-backup, or 802.3ad with a fast LACP rate.")
+            found.append(finding("bond", "error", sentence, node.name, advice))
         elif link.bond == "802.3ad" and link.lacp == "slow":
-            found.append(
-                finding(
-                    "bond",
-                    "warning",
-                    Message(
-                        "Link {number} of {name} uses an 802.3ad bond with a slow LACP rate, so a port failure takes "
-                        "90 s to detect.",
-                        number=link.number,
-                        name=node.name,
-                    ),
-                    node.name,
-                    Message("Set bond-lacp-rate to fast on the node and the switch."),
-                )
+            sentence = Message(
+                "{link} uses an 802.3ad bond with a slow LACP rate, so a port failure takes 90 s to detect.",
+                link=subject,
             )
-    bonded = sorted({link.bond for link in node.links if link.bond})
-    fit = (
-        Message("The bond mode is supported ({names}).", names=", ".join(bonded))
-        if bonded
-        else Message("No link uses a bond.")
-    )
-    return found or [finding("bond", "ok", fit, node.name)]
+            advice = Message("Set bond-lacp-rate to fast on the node and the switch.")
+            found.append(finding("bond", "warning", sentence, node.name, advice))
+    modes = ", ".join(sorted({link.bond for link in node.links if link.bond}))
+    ok = Message("The bond mode is supported ({names}).", names=modes) if modes else Message("No link uses a bond.")
+    return found or [finding("bond", "ok", ok, node.name)]
 
 
 def about_leftovers(paths: Sequence[str]) -> list[Finding]:
     if not paths:
         return [finding("leftovers", "ok", Message("No files from a previous cluster were found."))]
-    return [
-        Finding(
-            "leftovers",
-            "warning",
-            Message("Files from a previous cluster were found: {names}.", names=", ".join(paths)),
-            why=WHY["leftovers"],
-            advice=Message("The cleanup moves them to a backup directory."),
-            fix="remove-leftovers",
-        )
-    ]
+    sentence = Message("Files from a previous cluster were found: {names}.", names=", ".join(paths))
+    advice = Message("The cleanup moves them to a backup directory.")
+    return [replace(finding("leftovers", "warning", sentence, advice=advice), fix="remove-leftovers")]

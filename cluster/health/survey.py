@@ -1,7 +1,4 @@
-"""What is observed before nodes come together: each node's own facts, and the ways between them. Values only.
-
-Who observes is behind doors (`cluster/membership/preflight/surveyor.py`); what the observations mean is `preflight.py`.
-"""
+"""The observations that preflight checks evaluate. Nodes send these to each other, so the fields are fixed."""
 
 from __future__ import annotations
 
@@ -14,9 +11,8 @@ UNKNOWN = "unknown"
 
 @dataclass(frozen=True, slots=True)
 class LinkFacts:
-    """A link's address on one node and the interface that carries it. `mtu` 0: not known. `bond` is the mode of a bond
-    below it, `lacp` how often a bond of that kind asks its switch (slow or fast); both else empty. `shared` says what
-    else travels there, where that is heavy."""
+    """`mtu` is 0 if unknown. `bond` and `lacp` are the mode and LACP rate of a bond below the interface. `shared`
+    describes heavy traffic on the same network."""
 
     number: int
     address: str
@@ -29,9 +25,8 @@ class LinkFacts:
 
 @dataclass(frozen=True, slots=True)
 class NodeFacts:
-    """What a node says of itself. `resolves`: names → their addresses there, none where it does not know them.
-    `time_source` is the program that keeps its clock, `synchronised` what the kernel says, None where it does not;
-    `corosync_package` is Debian's version of the installed engine, empty where it is of no Debian package."""
+    """`resolves` maps host names to their addresses on this node. `synchronised` is None if the kernel does not report
+    it. `corosync_package` is the Debian package version, if there is one."""
 
     name: str
     time_s: float = 0.0
@@ -50,9 +45,8 @@ class NodeFacts:
 
 @dataclass(frozen=True, slots=True)
 class Way:
-    """The way from one node to another on a link, by one protocol and port. `passed` is None where nobody could look.
-    Round trip, loss and the size of the largest packet tried come with a way that was measured there and back. The
-    site has one address, on no link in particular: `address` says which."""
+    """A connection test between two nodes. `passed` is None if it could not run. Round trip, loss and packet size are
+    set only if packets were echoed. `address` is set for the web server, which is on no particular link."""
 
     source: str
     target: str
@@ -69,7 +63,7 @@ class Way:
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """What a node wants to be in a cluster: its name, addresses by link, and perhaps its id."""
+    """The name, link addresses and node ID that a joining node requests."""
 
     name: str
     addresses: Mapping[int, str]
@@ -78,7 +72,7 @@ class Wanted:
 
 @dataclass(frozen=True, slots=True)
 class Listed:
-    """A member as its cluster lists it."""
+    """A member's entry in the nodelist."""
 
     name: str
     node_id: int

@@ -1,8 +1,5 @@
-"""Create a cluster of which this node is the first: key, configuration, store, engine, quorum.
-
-`plan_create` refuses malformed input at the door; `create` does the rest in undoable steps. The node's store keeps its
-content and becomes the cluster's. How steps run and fail is `steps.py`; what the node does is `host.py`.
-"""
+"""Creates a cluster with this node as its first member. The node's store keeps its content and becomes the
+cluster's."""
 
 from __future__ import annotations
 
@@ -16,11 +13,12 @@ from cluster.corosync.conf.edits import TOKEN_COEFFICIENT_MS
 from cluster.errors import InvalidInput
 from cluster.membership import waiting
 from cluster.membership.host import Host
+from cluster.membership.keys import KEY_BYTES_MAX, KEY_BYTES_MIN
 from cluster.membership.preflight import local as preflight
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.dry_run import preview
 from cluster.membership.workflow.journal import Journal
-from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
+from cluster.membership.workflow.steps import Run, Step, TaskLog, UndoStep, Workflow, run
 from cluster.message import Message
 from cluster.model import Link, Node
 
@@ -29,8 +27,6 @@ QUORATE_S = 120.0
 
 @dataclass(frozen=True, slots=True)
 class CreatePlan:
-    """What is going to be created; every value is checked."""
-
     cluster_name: str
     links: tuple[Link, ...]
     node_id: int = 1
@@ -46,16 +42,10 @@ def plan_create(
     votes: int | None = None,
     token_coefficient: int = TOKEN_COEFFICIENT_MS,
 ) -> CreatePlan:
-    """Raises InvalidInput naming the field. Without links, link 0 is the address this node's name resolves to."""
-    checked_name = names.cluster_name(clustername)
-    allow_loopback = host.engine_name != "corosync"
-    if links:
-        chosen = names.links(links, allow_loopback=allow_loopback)
-    else:
-        chosen = (default_link(host),)
+    """Validates the input. Link 0 defaults to the address of this node's name."""
     return CreatePlan(
-        checked_name,
-        chosen,
+        names.cluster_name(clustername),
+        names.links(links, allow_loopback=host.engine_name != "corosync") if links else (default_link(host),),
         1 if nodeid is None else names.node_id(nodeid),
         1 if votes is None else names.votes(votes, minimum=1),
         names.token_coefficient(token_coefficient),
@@ -63,18 +53,20 @@ def plan_create(
 
 
 def default_link(host: Host) -> Link:
-    """Link 0 at this node's own address. Raises InvalidInput when that is of no use to other nodes."""
+    """Raises InvalidInput if other nodes cannot use this node's address."""
     try:
         address = names.link_address(host.address, "link0", allow_loopback=host.engine_name != "corosync")
     except InvalidInput as error:
-        sentence = f"This node's name resolves to {host.address}, which cannot be a link. Choose an address."
-        raise InvalidInput(sentence, fields={"link0": sentence}) from error
+        message = Message(
+            "This node's name resolves to {address}, which cannot be a link. Choose an address.", address=host.address
+        )
+        raise InvalidInput(message, fields={"link0": message}) from error
     return Link(0, address)
 
 
-async def create(host: Host, plan: CreatePlan, journal: Journal, account: Account, clock: Clock) -> None:
-    """Raises TaskFailed; then the node is stand-alone as before, its store and files byte for byte."""
-    await run(_Creation(host, plan, clock).workflow(), journal, account)
+async def create(host: Host, plan: CreatePlan, journal: Journal, task: TaskLog, clock: Clock) -> None:
+    """On failure, restores the store and the files byte for byte and raises TaskFailed."""
+    await run(_Creation(host, plan, clock).workflow(), journal, task)
 
 
 async def preview_create(host: Host, plan: CreatePlan, user: str, clock: Clock) -> Preview:
@@ -82,12 +74,7 @@ async def preview_create(host: Host, plan: CreatePlan, user: str, clock: Clock) 
 
 
 def undo_steps(host: Host) -> dict[str, UndoStep]:
-    """How each step of creating is taken back, from the journal's facts."""
-    return local_undo_steps(host)
-
-
-def local_undo_steps(host: Host) -> dict[str, UndoStep]:
-    """What create and join have in common: the way back to the node as it was."""
+    """Also used by join and leave."""
 
     async def restore_store(facts: Mapping[str, str]) -> None:
         if "backup" in facts:
@@ -102,18 +89,15 @@ def local_undo_steps(host: Host) -> dict[str, UndoStep]:
     return {
         "backup": UndoStep(Message("Restore this node's configuration"), restore_store),
         "configuration": UndoStep(Message("Restore the previous key and corosync.conf"), restore_configuration),
-        "engine": UndoStep(Message("Stop {host}", host=engine_word(host)), stop_engine),
+        "engine": UndoStep(Message("Stop {engine}", engine=engine_word(host)), stop_engine),
     }
 
 
 def engine_word(host: Host) -> str:
-    """How a line of the log names the engine."""
-    return "corosync" if host.engine_name == "corosync" else "the engine"
+    return "corosync" if host.engine_name == "corosync" else Message("the engine")
 
 
 class _Creation:
-    """One creation under way; what one step makes and a later one needs."""
-
     def __init__(self, host: Host, plan: CreatePlan, clock: Clock) -> None:
         self._host, self._plan, self._clock = host, plan, clock
         self._node = Node(host.name, plan.node_id, plan.votes, plan.links)
@@ -123,12 +107,18 @@ class _Creation:
         return Workflow(
             "create",
             [
-                Step("check", Message("Check this node"), self._check, 30.0, looks=True),
-                Step("prepare", Message("Generate the cluster key and corosync.conf"), self._prepare, 30.0, looks=True),
+                Step("check", Message("Check this node"), self._check, 30.0, read_only=True),
+                Step(
+                    "prepare",
+                    Message("Generate the cluster key and corosync.conf"),
+                    self._prepare,
+                    30.0,
+                    read_only=True,
+                ),
                 Step("backup", Message("Back up the configuration"), self._backup, 60.0),
                 Step("configuration", Message("Write the cluster key and corosync.conf"), self._install, 15.0),
                 Step("store", Message("Initialize the cluster configuration"), self._found, 30.0),
-                Step("engine", Message("Start {host}", host=engine_word(self._host)), self._start, 45.0),
+                Step("engine", Message("Start {engine}", engine=engine_word(self._host)), self._start, 45.0),
                 Step("quorum", Message("Wait for quorum"), self._quorate, QUORATE_S + 5),
             ],
             [Step("settle", Message("Clean up"), self._settle, 15.0)],
@@ -148,7 +138,7 @@ class _Creation:
         self._conf = conf.render(document).encode()
         await self._host.check_configuration(self._conf)
         present = await self._host.read_local_key()
-        if present is not None and preflight.KEY_BYTES_MIN <= len(present) <= preflight.KEY_BYTES_MAX:
+        if present is not None and KEY_BYTES_MIN <= len(present) <= KEY_BYTES_MAX:
             self._key = present
             return "OK, using the existing key"
         self._key = await self._host.generate_key()

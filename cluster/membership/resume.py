@@ -1,8 +1,7 @@
-"""After the daemon died in the middle of a workflow: take back what was begun, or confirm what was complete.
+"""Rolls back or completes a workflow that was interrupted by the daemon's death.
 
-To be called when the daemon starts, before the store is opened to anyone and before the engine runs; and later again
-while only another node still has to be told. Uses the journal's facts and nothing else.
-"""
+Runs at startup, before the store is opened and the engine is started, and again later while a peer still has to be
+notified."""
 
 from __future__ import annotations
 
@@ -16,12 +15,13 @@ from cluster.membership.join.peer import Peers
 from cluster.membership.removal import leave
 from cluster.membership.rename import workflow as rename
 from cluster.membership.workflow.journal import Journal, Record
-from cluster.membership.workflow.steps import UndoStep, take_back
+from cluster.membership.workflow.steps import INTERRUPTED, UndoStep, roll_back
+from cluster.message import joined
 
 
 @dataclass(frozen=True, slots=True)
 class Resumed:
-    """What became of an interrupted workflow, for its task: some lines and its status (`OK` or a sentence)."""
+    """The log lines and the final status of the interrupted task."""
 
     upid: str
     lines: tuple[str, ...]
@@ -29,21 +29,20 @@ class Resumed:
 
 
 async def resume_or_undo(journal: Journal, host: Host, peers: Peers) -> Resumed | None:
-    """None when nothing was interrupted. Raises Unavailable only when the journal itself cannot be read."""
+    """None if nothing was interrupted. Raises Unavailable if the journal cannot be read."""
     record = journal.read()
     if record is None:
         return None
     if record.state == "complete":
         return await _complete(journal, host, record)
-    told_before = record.state == "remainder"
-    taken_back = await take_back(_undo_steps(record, host, peers), record, journal)
-    began = "" if told_before else "The daemon stopped during this task. "
-    return Resumed(record.upid, taken_back.lines, began + taken_back.outcome)
+    interrupted = "" if record.state == "remainder" else INTERRUPTED
+    rollback = await roll_back(_undo_steps(record, host, peers), record, journal)
+    return Resumed(record.upid, rollback.lines, joined([interrupted, rollback.outcome]))
 
 
 async def _complete(journal: Journal, host: Host, record: Record) -> Resumed:
-    """Only finishing steps were left. The daemon issues a missing certificate by itself once the store is writable."""
-    lines = ["The daemon ended when this was complete; only tidying up was left."]
+    """Only finishing steps were left. The daemon issues a missing certificate once the store is writable."""
+    lines = ["The daemon stopped after the operation had completed; only the cleanup was left."]
     try:
         await host.settle()
         journal.clear()

@@ -1,7 +1,4 @@
-"""Waiting for the engine to be quorate and for the store to be synchronised: bounded, and saying what is missing.
-
-The reason is looked for in what the engine measures of each link; when it changes, the task's log says so.
-"""
+"""Bounded waits for quorum and for the store, which log what is still missing."""
 
 from __future__ import annotations
 
@@ -10,15 +7,14 @@ from collections.abc import Awaitable, Callable, Sequence
 from cluster.engine.base import EngineStatus
 from cluster.errors import Unavailable
 from cluster.membership.host import Host
-from cluster.membership.removal.tombstone import KEY, KEY_ACTIVE, KEY_DUE
+from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.steps import Run
-from cluster.message import Message
 from cluster.model import Node, StoreState
 from cluster.replica.operations import digest_of
 
 POLL_S = 0.1
-SAY_EVERY_S = 2.0  # a reason that flickers is not repeated faster than this
+LOG_EVERY_S = 2.0  # limits the log lines of a flapping reason
 LINKS_NAMED_MAX = 3
 SETTLED_S = 3.0
 KEY_S = 5.0
@@ -34,26 +30,25 @@ async def until_quorate(host: Host, nodes: Sequence[Node], run: Run, clock: Cloc
 
 
 async def until_synchronised(host: Host, run: Run, clock: Clock, timeout_s: float) -> None:
-    """Until this node's store has what the cluster has and can be written. Raises Unavailable after `timeout_s`."""
+    """Waits until the store is writable. Raises Unavailable after `timeout_s`."""
 
     async def missing() -> str:
         state = await host.store_state()
-        return "" if state.writable else state.reason or "the store is not synchronised yet"
+        return "" if state.writable else state.reason or "the store is not synchronized yet"
 
     await _until("the store", missing, run, clock, timeout_s)
 
 
 async def settled(host: Host, clock: Clock, timeout_s: float = SETTLED_S) -> StoreState:
-    """The store's state once it can be written, or after a moment: members that come and go make it pause shortly."""
+    """Waits briefly for the store to be writable, because every membership change pauses it."""
     end_s = clock.monotonic_s() + timeout_s
     while not (state := await host.store_state()).writable and clock.monotonic_s() < end_s:
         await clock.sleep(POLL_S)
     return state
 
 
-async def key_at_rest(host: Host, nodes: Sequence[Node], clock: Clock, timeout_s: float = KEY_S) -> None:
-    """Until no new corosync key is on its way, or for a moment: one that waits for a node that is away waits for long.
-    Who came with the key of before would be shut out by those who use the new one."""
+async def until_key_rotated(host: Host, nodes: Sequence[Node], clock: Clock, timeout_s: float = KEY_S) -> None:
+    """Waits briefly for a key rotation to finish, because a node that joined with the old key would be locked out."""
     end_s = clock.monotonic_s() + timeout_s
     while await _key_changes(host, nodes) and clock.monotonic_s() < end_s:
         await clock.sleep(POLL_S)
@@ -67,25 +62,25 @@ async def _key_changes(host: Host, nodes: Sequence[Node]) -> bool:
 
 
 def why_not_quorate(status: EngineStatus, nodes: Sequence[Node], own_name: str) -> str:
-    """What quorum is waiting for, in words; empty when it is there."""
+    """Empty if there is quorum."""
     if not status.running:
-        return status.unanswered or "the engine does not run"
+        return status.unanswered or "the engine is not running"
     if status.quorum is not None and status.quorum.quorate:
         return ""
     silent = _silent_links(status, nodes, own_name)
     if silent:
         named = [f"no answer from {address} on link {link} yet" for address, link in silent[:LINKS_NAMED_MAX]]
         more = len(silent) - LINKS_NAMED_MAX
-        return "; ".join([*named, *([Message("and {more} more", more=more)] if more > 0 else [])])
+        return "; ".join([*named, *([f"and {more} more"] if more > 0 else [])])
     if status.quorum is None:
         return "the engine has not agreed on a membership yet"
     absent = ", ".join(node.name for node in nodes if node.node_id not in status.nodes)
     votes = f"{status.quorum.total_votes} of {status.quorum.quorum} needed votes present"
-    return f"{votes}; not here: {absent}" if absent else votes
+    return f"{votes}; offline: {absent}" if absent else votes
 
 
 def _silent_links(status: EngineStatus, nodes: Sequence[Node], own_name: str) -> list[tuple[str, int]]:
-    """(address, link) of every link to another node that the engine knows and has no answer on."""
+    """The address and number of every link that is down."""
     addresses = {(node.node_id, link.number): link.address for node in nodes for link in node.links}
     own = {node.node_id for node in nodes if node.name == own_name}
     return [
@@ -97,12 +92,12 @@ def _silent_links(status: EngineStatus, nodes: Sequence[Node], own_name: str) ->
 
 async def _until(what: str, missing: Callable[[], Awaitable[str]], run: Run, clock: Clock, timeout_s: float) -> None:
     end_s = clock.monotonic_s() + timeout_s
-    said, say_again_s = "", clock.monotonic_s() + SAY_EVERY_S
+    logged, log_again_s = "", clock.monotonic_s() + LOG_EVERY_S
     while reason := await missing():
         now_s = clock.monotonic_s()
         if now_s >= end_s:
             raise Unavailable(f"waited {timeout_s:g} s for {what}: {reason}")
-        if reason != said and now_s >= say_again_s:
-            run.say(f"Waiting for {what}: {reason}")
-            said, say_again_s = reason, now_s + SAY_EVERY_S
+        if reason != logged and now_s >= log_again_s:
+            run.log(f"Waiting for {what}: {reason}")
+            logged, log_again_s = reason, now_s + LOG_EVERY_S
         await clock.sleep(POLL_S)

@@ -1,7 +1,4 @@
-"""/cluster/config/check, verify, leftovers and preflight: looking before a node creates or joins, and at any time.
-
-A pre-flight is begun and then followed by its id; what members do for a node that would join is asked by that node.
-"""
+"""/cluster/config/check, verify, leftovers and preflight. A preflight check is started, then polled by its ID."""
 
 from __future__ import annotations
 
@@ -33,7 +30,7 @@ from datacenter.api.nodes import NodeParameters
 from datacenter.api.permission import AUDIT, NODE_AUDIT, PUBLIC, ROOT
 from datacenter.api.types import Address, Count, Filter, Fingerprint, Host, NodeId, NodeName, Password, Time, Token
 
-TIMEOUT_S = 25.0  # members answer within 12 s, or are told of as silent
+TIMEOUT_S = 25.0  # members have 12 s to respond
 INVITATION_FORM = "Give the join information, or the peer's hostname with its fingerprint."
 
 
@@ -194,7 +191,7 @@ ENDPOINTS = (
         MemberParameters,
         SurveyResult,
     ),
-    # Public: who joins with a token has nothing else to show.
+    # Public: the token is the only credential.
     Endpoint(
         "POST",
         f"{CONFIG}/tokens/preflight",

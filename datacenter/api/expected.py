@@ -1,4 +1,4 @@
-"""/cluster/config/expected: expecting fewer votes for a while, and what that would mean."""
+"""/cluster/config/expected: preview and temporarily lower the expected votes."""
 
 from __future__ import annotations
 

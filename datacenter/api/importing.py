@@ -1,4 +1,4 @@
-"""/cluster/config/join: what a node brings along when it joins, and what a cluster has already. Additions of ours."""
+"""/cluster/config/join: what a joining node would import, and what it could conflict with. Not in Proxmox VE."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""/cluster/config/tokens: join tokens are made, listed and revoked here; a joining node asks the two that show one, and
-is itself asked to join with one at /cluster/config/join/token."""
+"""/cluster/config/tokens: manage join tokens, and join with one."""
 
 from __future__ import annotations
 
@@ -23,7 +22,7 @@ from datacenter.api.membership import ADD_TIMEOUT_S, AddParameters, JoinInformat
 from datacenter.api.permission import AUDIT, PUBLIC, ROOT
 from datacenter.api.types import Count, Filter, LongText, Time, Token
 
-NO_TOKEN = "There is no join token in it. Make one with POST /cluster/config/tokens, or join with the peer's password."
+NO_TOKEN = "There is no join token in it. Create one with POST /cluster/config/tokens, or use the peer's password."
 
 
 class NewToken(Parameters, kw_only=True):
@@ -37,7 +36,7 @@ class NamedToken(Parameters, kw_only=True):
 
 
 class ShownToken(Parameters, kw_only=True):
-    """What a joining node shows: its token, the cluster it means (empty: any), and its clock."""
+    """A joining node's token, the UUID of the cluster (empty for any), and the node's clock."""
 
     token: Token
     cluster: Token | None = None
@@ -51,7 +50,7 @@ class AddWithToken(AddParameters, kw_only=True):
 
 
 class InvitedParameters(JoiningParameters, kw_only=True):
-    """`invitation` is join information with a join token in it: no password is needed."""
+    """`invitation` is join information that contains a join token."""
 
     invitation: LongText
 
@@ -116,7 +115,7 @@ ENDPOINTS = (
         "Join this node to an existing cluster, using join information that contains a token.", join, ROOT,
         InvitedParameters, str,
     ),
-    # Public, both: who joins with a token has nothing else to show.
+    # These two are public: the token is the only credential.
     Endpoint(
         "POST", f"{TOKENS}/open", "Get the cluster's join information, authenticated by a join token.", opened, PUBLIC,
         ShownToken, Opened,

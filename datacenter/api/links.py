@@ -1,4 +1,4 @@
-"""/cluster/config/links: what every node measures on its links, and changing them on trial."""
+"""/cluster/config/links: link measurements and link changes."""
 
 from __future__ import annotations
 

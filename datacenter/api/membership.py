@@ -1,7 +1,4 @@
-"""/cluster/config: creating a cluster, joining one, adding a node, and what corosync.conf says.
-
-Values that come from corosync.conf stay strings, as clients expect. Beyond its form a value is the daemon's to check.
-"""
+"""/cluster/config: create or join a cluster, add a node, and read corosync.conf, whose values stay strings."""
 
 from __future__ import annotations
 
@@ -70,7 +67,7 @@ class CreateParameters(LinkParameters, kw_only=True):
 
 
 class JoiningParameters(LinkParameters, kw_only=True):
-    """What both ways of joining may be asked for beside the peer."""
+    """The parameters that both ways of joining share."""
 
     nodeid: NodeId | None = None
     votes: Votes | None = None
@@ -147,7 +144,7 @@ async def join(call: Call, params: JoinParameters) -> str:
 
 
 async def join_at(peer: JoinCluster, call: Call, params: JoiningParameters) -> str:
-    """→ the task's upid. `peer` says where to join, and by what it lets this node in."""
+    """`peer` has the address and the credentials. Returns the task's UPID."""
     request = msgspec.structs.replace(
         peer,
         links=params.links(),
@@ -237,7 +234,7 @@ ENDPOINTS = (
         AddedNode,
         secret=True,
     ),
-    # Public: who joins may have lost its ticket's worth with its store. The token is good for this one addition.
+    # Public: the joining node's ticket may no longer be valid. The undo token works for this one addition.
     Endpoint(
         "POST",
         "/cluster/config/nodes/{node}/undo",

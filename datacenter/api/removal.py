@@ -1,7 +1,4 @@
-"""/cluster/config: taking a node out, letting this one leave, and taking a removal back.
-
-What Proxmox VE has answers as there; the plan, the task and the list of those who are gone are additions.
-"""
+"""/cluster/config: remove a node, leave the cluster, and undo a removal or a join."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""/cluster/config: another name for a node or for the cluster, as a task, and the plan of it. Additions of ours."""
+"""/cluster/config: rename a node or the cluster. Not in Proxmox VE."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""/cluster/config/qdevice: the cluster's witness set up, looked at and taken away. Its GET is Proxmox VE's and stays in
-`membership.py`."""
+"""/cluster/config/qdevice: set up, inspect and remove the witness. Proxmox VE's GET is in `membership.py`."""
 
 from __future__ import annotations
 

@@ -155,7 +155,7 @@ class FakeHost:
             reason = "too few votes are present"
         return StoreState(not reason, reason, Revision(1, 1), "")
 
-    async def told_removed(self) -> bool:
+    async def reported_removed(self) -> bool:
         return self.was_told
 
     async def online_nodes(self) -> frozenset[str]:

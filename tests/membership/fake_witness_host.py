@@ -71,7 +71,7 @@ class FakeWitnessHost:
         self.token_used = True
         return b"authority", b"bundle"
 
-    async def give_token_back(self, invitation: WitnessInvitation) -> None:
+    async def release_token(self, invitation: WitnessInvitation) -> None:
         self.token_used = False
 
     async def enrolment_done(self, invitation: WitnessInvitation) -> None:

@@ -7,7 +7,7 @@ import pytest
 from cluster.corosync import conf
 from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, NoQuorum, NotInCluster, OutcomeUnknown, QuireError
 from cluster.membership.join import add_node
-from cluster.membership.removal.tombstone import KEY, KEY_ACTIVE, KEY_DUE
+from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE
 from cluster.model import Link, Node, Revision, StoreState
 from tests.membership.fake_host import Killed
 
@@ -197,7 +197,7 @@ async def test_the_token_takes_the_addition_back_and_the_version_still_rises(wor
     await alpha.withdraw("beta", added.undo_token)
     assert world.without_version(world.alpha) == before and alpha.pending == ()
     assert document(world).config_version == 3
-    assert any("taken out of the cluster again" in line for line in world.alpha.logged)
+    assert any("withdrawn from the cluster" in line for line in world.alpha.logged)
     await alpha.withdraw("beta", added.undo_token)  # once more does no harm
 
 
@@ -219,7 +219,7 @@ async def test_the_token_dies_when_the_node_has_come_through(world, alpha):
 
     world.before_answer = keep
     await world.join(world.beta, world.alpha)
-    with pytest.raises(Conflict, match="member of the cluster by now"):
+    with pytest.raises(Conflict, match="already become a member of the cluster"):
         await alpha.withdraw("beta", tokens[0])
     assert alpha.pending == () and document(world).node("beta") is not None
 

@@ -14,9 +14,9 @@ from cluster.membership.links import trial as link_trial
 from cluster.membership.links.change import CONFIGURATION, change_links
 from cluster.membership.links.plan import LinkPlan, plan_links
 from cluster.membership.links.trial import Trial
-from cluster.membership.workflow.clock import JumpingClock
 from cluster.membership.workflow.journal import Journal
 from cluster.model import LinkState, Revision, StoreState
+from tests.membership.fake_clock import JumpingClock
 from tests.membership.test_link_plan import cluster, moved
 from tests.membership.world import Story
 

@@ -8,7 +8,7 @@ from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.membership.links import trial as link_trial
 from cluster.membership.links.change import unheard
-from cluster.membership.links.plan import LinkWish, plan_links, read_wish, way_back
+from cluster.membership.links.plan import LinkSpec, parse_link_spec, plan_links, way_back
 from cluster.model import Link, LinkState, Node
 
 
@@ -19,8 +19,8 @@ def cluster(links: int = 2) -> conf.Document:
     return conf.add_node(conf.new("office", node("alpha", 1)), node("beta", 2))
 
 
-def moved(number: int, network: int) -> LinkWish:
-    return LinkWish(number, {"alpha": f"10.{network}.0.1", "beta": f"10.{network}.0.2"})
+def moved(number: int, network: int) -> LinkSpec:
+    return LinkSpec(number, {"alpha": f"10.{network}.0.1", "beta": f"10.{network}.0.2"})
 
 
 def test_all_links_move_one_after_the_other_and_the_way_back_is_above_them_all() -> None:
@@ -39,13 +39,13 @@ def test_all_links_move_one_after_the_other_and_the_way_back_is_above_them_all()
 
 
 def test_adding_comes_first_and_removing_last() -> None:
-    plan = plan_links(cluster(1), [LinkWish(0, {}, remove=True), moved(3, 23)])
+    plan = plan_links(cluster(1), [LinkSpec(0, {}, remove=True), moved(3, 23)])
     assert [step.title for step in plan.steps] == ["Add link 3", "Remove link 0"]
     assert plan.steps[-1].document.link_numbers() == (3,)
 
 
 def test_a_priority_alone_is_a_change_and_addresses_stay() -> None:
-    (step,) = plan_links(cluster(), [read_wish(1, "priority=20", allow_loopback=False)]).steps
+    (step,) = plan_links(cluster(), [parse_link_spec(1, "priority=20", allow_loopback=False)]).steps
     assert [(link.number, link.address, link.priority) for link in step.document.nodes()[1].links] == [
         (0, "10.0.0.2", None), (1, "10.1.0.2", 20),
     ]  # fmt: skip
@@ -75,34 +75,34 @@ def test_from_wherever_a_change_stands_there_is_a_way_back_to_one_and_the_same_f
 @pytest.mark.parametrize(
     "wish, error, words",
     [
-        (LinkWish(4, {"alpha": "10.4.0.1"}), InvalidInput, "beta needs an address on link 4"),
-        (LinkWish(0, {"gamma": "10.4.0.1"}), InvalidInput, "gamma is not a node"),
-        (LinkWish(0, {"alpha": "10.1.0.2"}), Conflict, "10.1.0.2 is given to"),
-        (LinkWish(5, {}, remove=True), NotFound, "no link 5"),
-        (LinkWish(0, {"alpha": "10.0.0.1"}), InvalidInput, "already have these settings"),
-        (LinkWish(0, {}, priority=300), InvalidInput, "from 0 to 255"),
+        (LinkSpec(4, {"alpha": "10.4.0.1"}), InvalidInput, "beta needs an address on link 4"),
+        (LinkSpec(0, {"gamma": "10.4.0.1"}), InvalidInput, "gamma is not a node"),
+        (LinkSpec(0, {"alpha": "10.1.0.2"}), Conflict, "10.1.0.2 is given to"),
+        (LinkSpec(5, {}, remove=True), NotFound, "no link 5"),
+        (LinkSpec(0, {"alpha": "10.0.0.1"}), InvalidInput, "already have these settings"),
+        (LinkSpec(0, {}, priority=300), InvalidInput, "from 0 to 255"),
     ],
 )
-def test_what_cannot_be_is_refused_with_its_reason(wish: LinkWish, error: type[Exception], words: str) -> None:
+def test_what_cannot_be_is_refused_with_its_reason(wish: LinkSpec, error: type[Exception], words: str) -> None:
     with pytest.raises(error, match=words):
         plan_links(cluster(), [wish])
 
 
 def test_the_last_link_stays() -> None:
     with pytest.raises(Conflict, match="only one"):
-        plan_links(cluster(1), [LinkWish(0, {}, remove=True)])
+        plan_links(cluster(1), [LinkSpec(0, {}, remove=True)])
 
 
 def test_wishes_are_read_from_text() -> None:
-    wish = read_wish(0, "alpha=10.0.0.1, beta=fd00::2,priority=7", allow_loopback=False)
-    assert wish == LinkWish(0, {"alpha": "10.0.0.1", "beta": "fd00::2"}, 7)
+    wish = parse_link_spec(0, "alpha=10.0.0.1, beta=fd00::2,priority=7", allow_loopback=False)
+    assert wish == LinkSpec(0, {"alpha": "10.0.0.1", "beta": "fd00::2"}, 7)
     for text in ("", "10.0.0.1", "alpha=10.0.0.1,alpha=10.0.0.2", "alpha=127.0.0.1", "priority=x"):
         with pytest.raises(InvalidInput):
-            read_wish(0, text, allow_loopback=False)
+            parse_link_spec(0, text, allow_loopback=False)
 
 
 def test_a_link_counts_when_both_ends_hear_each_other_at_the_new_address() -> None:
-    plan = plan_links(cluster(2), [moved(0, 20), LinkWish(1, {}, remove=True)])
+    plan = plan_links(cluster(2), [moved(0, 20), LinkSpec(1, {}, remove=True)])
     document = plan.steps[-1].document
 
     def hears(peer: int, address: str, up: bool = True, link: int = 0) -> LinkState:

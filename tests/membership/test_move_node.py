@@ -9,13 +9,13 @@ import pytest
 from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum, Unavailable
 from cluster.membership.links.move_node import Move, move_node, plan_move
-from cluster.membership.links.plan import LinkWish, plan_links
+from cluster.membership.links.plan import LinkSpec, plan_links
 from cluster.membership.preflight.own_addresses import lost_addresses
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.undo import removed_nodes, undo_removal
 from cluster.model import Link, Node
 
-ELSEWHERE = LinkWish(0, {"gamma": "10.0.0.33"})
+ELSEWHERE = LinkSpec(0, {"gamma": "10.0.0.33"})
 
 
 def cluster(*names: str, links: int = 1) -> conf.Document:
@@ -59,26 +59,26 @@ def test_a_machine_that_has_its_addresses_says_nothing() -> None:
 def test_the_address_of_an_absent_node_alone_is_a_move() -> None:
     move = plan_move(THREE, [ELSEWHERE], {"alpha", "beta"})
     assert move == Move(Node("gamma", 3, 1, (Link(0, "10.0.0.33"),)))
-    assert move.steps == ("Take gamma out of the list while it is away", "Put it back at 10.0.0.33")
+    assert move.steps == ("Remove the entry of the offline node gamma", "Add it again at 10.0.0.33")
 
 
 @pytest.mark.parametrize(
     ("wish", "online"),
     [
         (ELSEWHERE, {"alpha", "beta", "gamma"}),
-        (LinkWish(0, {"gamma": "10.0.0.33", "beta": "10.0.0.22"}), {"alpha"}),
-        (LinkWish(0, {"gamma": "10.0.0.33"}, priority=9), {"alpha", "beta"}),
-        (LinkWish(1, {"gamma": "10.1.0.33"}), {"alpha", "beta"}),
-        (LinkWish(0, {"gamma": "10.0.0.3"}), {"alpha", "beta"}),
+        (LinkSpec(0, {"gamma": "10.0.0.33", "beta": "10.0.0.22"}), {"alpha"}),
+        (LinkSpec(0, {"gamma": "10.0.0.33"}, priority=9), {"alpha", "beta"}),
+        (LinkSpec(1, {"gamma": "10.1.0.33"}), {"alpha", "beta"}),
+        (LinkSpec(0, {"gamma": "10.0.0.3"}), {"alpha", "beta"}),
     ],
 )
-def test_anything_else_is_a_change_of_links(wish: LinkWish, online: set[str]) -> None:
+def test_anything_else_is_a_change_of_links(wish: LinkSpec, online: set[str]) -> None:
     assert plan_move(THREE, [wish], online) is None
 
 
 def test_an_address_that_another_node_has_is_refused() -> None:
     with pytest.raises(Conflict, match=r"10\.0\.0\.2 is already the address of beta"):
-        plan_move(THREE, [LinkWish(0, {"gamma": "10.0.0.2"})], {"alpha", "beta"})
+        plan_move(THREE, [LinkSpec(0, {"gamma": "10.0.0.2"})], {"alpha", "beta"})
 
 
 def test_a_node_that_is_here_is_told_to_be_away_first_where_it_has_one_link() -> None:
@@ -134,5 +134,5 @@ async def test_one_that_is_interrupted_is_taken_back_as_a_removal_is(three: Any)
 
 async def test_without_quorum_the_machine_needs_its_former_address(three: Any) -> None:
     three.beta.engine_runs = False
-    with pytest.raises(NoQuorum, match="Give it its former address again"):
+    with pytest.raises(NoQuorum, match="Restore its previous address"):
         await moved(three, [])

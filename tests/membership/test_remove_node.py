@@ -59,7 +59,7 @@ async def test_a_node_that_is_being_added_may_be_removed_and_its_record_goes(wor
 
 
 async def test_the_asked_node_an_unknown_one_and_nonsense_are_refused(three):
-    with pytest.raises(Conflict, match="the node you are asking"):
+    with pytest.raises(Conflict, match="the local node"):
         await remove(three, "alpha")
     with pytest.raises(NotFound, match="delta"):
         await remove(three, "delta")
@@ -82,7 +82,7 @@ async def test_without_quorum_nobody_is_removed(three):
 
 async def test_what_fails_after_the_removal_is_told_and_does_not_fail_it(three):
     three.alpha.fail["end_member"] = Unavailable("corosync does not answer")
-    assert await remove(three, "gamma") == ("gamma could not be ended: corosync does not answer",)
+    assert await remove(three, "gamma") == ("gamma could not be killed: corosync does not answer",)
     assert names_listed(three.beta) == ["alpha", "beta"]
 
 
@@ -263,7 +263,7 @@ async def test_after_a_day_or_with_its_id_taken_a_removal_stays(three):
 
 async def test_removing_twice_is_told_in_plain_words(three):
     await remove(three, "gamma")
-    with pytest.raises(NotFound, match="gone already"):
+    with pytest.raises(NotFound, match="already been removed"):
         await remove(three, "gamma")
 
 

@@ -95,8 +95,8 @@ async def test_the_cluster_gets_another_name_and_keeps_its_key_and_lineage(three
         ("gamma", "gamma", "already"),
         ("gamma", "BETA", "capital letters"),
         ("epsilon", "delta", "No node named epsilon"),
-        ("gamma", "ghost", "was removed and may come back"),
-        ("gamma", "haunted", "has a folder nodes/haunted"),
+        ("gamma", "ghost", "can still be undone"),
+        ("gamma", "haunted", "nodes/haunted already exists"),
     ],
 )
 async def test_a_name_that_is_not_free_is_refused_before_anything_changes(
@@ -110,7 +110,7 @@ async def test_a_name_that_is_not_free_is_refused_before_anything_changes(
 
 
 def removed(name: str, three: Any, *, ago_s: int = 0, reinstated: bool = False) -> dict[str, bytes]:
-    stone = tombstone.Stone(name, 9, 1, {}, int(three.clock.unix_s()) - ago_s, "root@pam", reinstated=reinstated)
+    stone = tombstone.Tombstone(name, 9, 1, {}, int(three.clock.unix_s()) - ago_s, "root@pam", reinstated=reinstated)
     return {tombstone.stone_path(name): tombstone.write(stone)}
 
 

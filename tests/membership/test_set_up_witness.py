@@ -11,11 +11,11 @@ from cluster.corosync.conf.device_edits import device_of
 from cluster.errors import InvalidInput, PeerError, TaskFailed, Unavailable
 from cluster.membership.votes.witness_rule import PATH, decode
 from cluster.membership.votes.witness_setup import remove_witness, set_up_witness, undo_steps
-from cluster.membership.workflow.clock import JumpingClock
 from cluster.membership.workflow.journal import Journal
-from cluster.membership.workflow.steps import take_back
+from cluster.membership.workflow.steps import roll_back
 from cluster.model import Link, Node
 from cluster.witness.agent import line_to_paste
+from tests.membership.fake_clock import JumpingClock
 from tests.membership.fake_host import Killed
 from tests.membership.fake_witness_host import CONFIGURATION, FakeWitnessHost
 from tests.membership.world import Story
@@ -59,7 +59,7 @@ class Stage:
         self.host.fail, self.host.fail_after = {}, {}
         record = self.journal.read()
         if record is not None:
-            await take_back(undo_steps(self.host), record, self.journal)
+            await roll_back(undo_steps(self.host), record, self.journal)
 
     @property
     def document(self) -> conf.Document:
@@ -96,7 +96,7 @@ async def test_removing_it_leaves_the_configuration_as_it_was_before(tmp_path):
 
 async def test_an_odd_number_is_refused_and_by_force_gets_all_but_one_votes(tmp_path):
     stage = Stage(tmp_path, 3)
-    assert "With 3 nodes, an odd number, a witness gains nothing" in await stage.refusal(stage.set_up())
+    assert "odd number of nodes (3), a QDevice does not improve" in await stage.refusal(stage.set_up())
     assert stage.is_untouched()
     await stage.set_up(force=True)
     device = device_of(stage.document)
@@ -162,7 +162,7 @@ async def test_a_witness_that_no_node_reaches_is_taken_out_again_and_its_token_g
     assert "alpha is not connected to the QDevice yet (Connecting)" in said
     assert "All changes were rolled back" in said and "Is port 5403/tcp of 10.0.0.9 open" in said
     assert stage.is_untouched()
-    assert any("taken out again" in line for line in stage.host.logged)
+    assert any("removed again" in line for line in stage.host.logged)
 
 
 @pytest.mark.parametrize("effect", EFFECTS)
@@ -205,7 +205,7 @@ async def test_a_daemon_killed_in_the_removal_has_removed_it_or_not(tmp_path):
 async def test_taking_back_says_when_the_witness_could_not_be_told(tmp_path, little_patience):
     stage = Stage(tmp_path)
     stage.host.silent = True
-    stage.host.fail["give_token_back"] = PeerError("It cannot be reached.")
+    stage.host.fail["release_token"] = PeerError("It cannot be reached.")
     said = await stage.refusal(stage.set_up())
     assert "The QDevice could not be notified: It cannot be reached. Run script/witness there again" in said
     assert PATH not in stage.host.files and device_of(stage.document) is None

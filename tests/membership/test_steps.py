@@ -74,7 +74,7 @@ async def test_a_failing_step_undoes_itself_and_all_before_it_in_reverse(bench):
 
 async def test_a_step_that_takes_too_long_is_ended_with_what_it_last_said(bench):
     async def endless(this):
-        this.say("waiting for the moon")
+        this.log("waiting for the moon")
         await asyncio.sleep(60)
 
     sentence = await bench.failure(bench.step("two", endless, deadline_s=0.05))

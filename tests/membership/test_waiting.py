@@ -25,9 +25,9 @@ def test_quorum_that_is_there_needs_no_reason():
 @pytest.mark.parametrize(
     ("status", "words"),
     [
-        (EngineStatus(False), "the engine does not run"),
+        (EngineStatus(False), "the engine is not running"),
         (EngineStatus(True), "the engine has not agreed on a membership yet"),
-        (EngineStatus(True, 1, nodes=(1,), quorum=quorum(1)), "1 of 2 needed votes present; not here: beta, gamma"),
+        (EngineStatus(True, 1, nodes=(1,), quorum=quorum(1)), "1 of 2 needed votes present; offline: beta, gamma"),
         (EngineStatus(True, 1, nodes=(1, 2, 3), quorum=quorum(1)), "1 of 2 needed votes present"),
         (EngineStatus(True, 1, links=(LinkStatus(2, 0, False),)), "no answer from 10.0.0.2 on link 0 yet"),
         (

@@ -118,7 +118,7 @@ async def test_a_join_that_is_given_up_puts_it_back(world):
 async def test_a_node_with_more_votes_than_one_does_not_come_beside_a_witness(world):
     await world.create(world.alpha)
     await world.alpha.store_write_all({PATH: witness_rule.encode(RECORD)})
-    with pytest.raises(Conflict, match="every node has exactly one vote") as refusal:
+    with pytest.raises(Conflict, match="every node must have exactly one vote") as refusal:
         await world.additions["alpha"].add("beta", {0: "10.0.0.2"}, votes=2)
     assert list(refusal.value.fields) == ["votes"] and document(world).node("beta") is None
 

@@ -17,9 +17,9 @@ from cluster.membership.join.plan import plan_join
 from cluster.membership.join.undo import JoinMemory
 from cluster.membership.join.workflow import join
 from cluster.membership.resume import Resumed, resume_or_undo
-from cluster.membership.workflow.clock import JumpingClock
 from cluster.membership.workflow.journal import Journal
 from cluster.secret import Secret
+from tests.membership.fake_clock import JumpingClock
 from tests.membership.fake_host import FakeHost, FakeNetwork, Killed
 
 PASSWORD = "correct horse battery"
@@ -178,7 +178,7 @@ class FakePeer:
         if path == "/cluster/config/apiversion":
             return 1
         if path == "/cluster/config/join/taken":
-            return codec.to_builtins(await import_content.what_is_taken(host))
+            return codec.to_builtins(await import_content.content_in_use(host))
         if path == "/cluster/config/join":
             return _join_information(host)
         additions = self._world.additions[host.name]

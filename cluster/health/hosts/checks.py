@@ -15,16 +15,10 @@ EXAMPLE_ADDRESS = "192.0.2.1"
 
 
 def check_host(facts: HostFacts) -> list[HostFinding]:
-    if facts.guests is None:
-        found = [
-            note(
-                "host-checks",
-                facts.name,
-                Message("{name} runs no guests, so the guest checks were skipped.", name=facts.name),
-            )
-        ]
-    else:
-        found = check_guest_support(facts.name, facts.guests)
+    skipped = Message("{name} runs no guests, so the guest checks were skipped.", name=facts.name)
+    found = (
+        check_guest_support(facts.name, facts.guests) if facts.guests else [note("host-checks", facts.name, skipped)]
+    )
     return [*found, _clock(facts), _host_name(facts)]
 
 
@@ -38,41 +32,25 @@ def compare_hosts(platforms: Mapping[str, Platform]) -> list[HostFinding]:
     found = []
     vendors = {name: each.cpu_vendor for name, each in platforms.items() if each.cpu_vendor}
     if len(set(vendors.values())) > 1:
-        found.append(
-            warning(
-                "cpu",
-                "",
-                Message("The cluster has mixed CPU vendors: {vendors}.", vendors=_by_node(vendors)),
-                why=Message("Live migration between CPU vendors can crash the VM."),
-                advice=Message(
-                    "Shut VMs down before migrating them between vendors, and keep HA guests on one vendor's nodes."
-                ),
-            )
+        sentence = Message("The cluster has mixed CPU vendors: {vendors}.", vendors=_by_node(vendors))
+        why = Message("Live migration between CPU vendors can crash the VM.")
+        advice = Message(
+            "Shut VMs down before migrating them between vendors, and keep HA guests on one vendor's nodes."
         )
+        found.append(warning("cpu", "", sentence, why=why, advice=advice))
     elif len(vendors) > 1:
-        found.append(
-            passed(
-                "cpu", "", Message("All checked nodes have the CPU vendor {vendors}.", vendors=min(vendors.values()))
-            )
-        )
+        sentence = Message("All checked nodes have the CPU vendor {vendor}.", vendor=min(vendors.values()))
+        found.append(passed("cpu", "", sentence))
     # Point releases have the same machine types, so they migrate in both directions.
     versions = {name: ".".join(each.qemu.split(".")[:2]) for name, each in platforms.items() if each.qemu}
     if len(set(versions.values())) > 1:
-        found.append(
-            warning(
-                "qemu-version",
-                "",
-                Message("The cluster has mixed QEMU versions: {versions}.", versions=_by_node(versions)),
-                why=Message("A running VM may not be able to migrate to a node with an older QEMU."),
-                advice=Message("Upgrade the older nodes to the same Debian release and reboot them, one at a time."),
-            )
-        )
+        sentence = Message("The cluster has mixed QEMU versions: {versions}.", versions=_by_node(versions))
+        why = Message("A running VM may not be able to migrate to a node with an older QEMU.")
+        advice = Message("Upgrade the older nodes to the same Debian release and reboot them, one at a time.")
+        found.append(warning("qemu-version", "", sentence, why=why, advice=advice))
     elif len(versions) > 1:
-        found.append(
-            passed(
-                "qemu-version", "", Message("All checked nodes have QEMU {versions}.", versions=min(versions.values()))
-            )
-        )
+        sentence = Message("All checked nodes have QEMU {version}.", version=min(versions.values()))
+        found.append(passed("qemu-version", "", sentence))
     return found
 
 
@@ -88,11 +66,8 @@ def _clock(facts: HostFacts) -> HostFinding:
     if facts.synchronized:
         return passed("time-source", name, Message("The clock of {name} is synchronized.", name=name))
     if facts.synchronized is None:
-        return note(
-            "time-source",
-            name,
-            Message("The kernel of {name} does not report whether its clock is synchronized.", name=name),
-        )
+        sentence = Message("The kernel of {name} does not report whether its clock is synchronized.", name=name)
+        return note("time-source", name, sentence)
     if service:
         sentence = Message(
             "The clock of {name} is not synchronized, although {service} is running.", name=name, service=service

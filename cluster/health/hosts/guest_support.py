@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from cluster.health.hosts.facts import FilterTable, GuestSupport, Kvm, Watchdog
 from cluster.health.hosts.findings import HostFinding, note, passed, warning
 from cluster.health.hosts.iptables import ForwardChain
-from cluster.message import Message
+from cluster.message import Message, listed
 
 NO_VMS = Message("VMs cannot start on this node.")
 EMULATED = Message("VMs run in software emulation, which is many times slower.")
@@ -40,32 +40,17 @@ def check_guest_support(name: str, facts: GuestSupport) -> list[HostFinding]:
 def _software(name: str, facts: GuestSupport) -> Iterator[HostFinding]:
     for code, title, packages, why in SOFTWARE:
         if missing := [each for each in packages if each in facts.missing_packages]:
-            yield warning(
-                code,
-                name,
-                Message("{title} is missing or incomplete on {name}.", title=title, name=name),
-                why=why,
-                advice=Message("Install {names} with apt.", names=" and ".join(missing)),
-                command=f"apt install {' '.join(missing)}",
-            )
+            sentence = Message("{title} is missing or incomplete on {name}.", title=title, name=name)
+            advice = Message("Install {names} with apt.", names=listed(missing))
+            yield warning(code, name, sentence, why=why, advice=advice, command=f"apt install {' '.join(missing)}")
         elif code == "libvirt" and not facts.libvirt_responds and "qemu-system-x86" not in facts.missing_packages:
-            yield warning(
-                code,
-                name,
-                Message("libvirt does not respond on {name}.", name=name),
-                why=why,
-                advice=Message("Restart libvirtd. If that fails, see journalctl -u libvirtd."),
-                command="systemctl restart libvirtd",
-            )
+            sentence = Message("libvirt does not respond on {name}.", name=name)
+            advice = Message("Restart libvirtd. If that fails, see journalctl -u libvirtd.")
+            yield warning(code, name, sentence, why=why, advice=advice, command="systemctl restart libvirtd")
         elif code == "lxcfs" and not facts.lxcfs_mounted:
-            yield warning(
-                code,
-                name,
-                Message("lxcfs is not running on {name}.", name=name),
-                why=why,
-                advice=Message("Start lxcfs, then restart the running containers."),
-                command="systemctl enable --now lxcfs",
-            )
+            sentence = Message("lxcfs is not running on {name}.", name=name)
+            advice = Message("Start lxcfs, then restart the running containers.")
+            yield warning(code, name, sentence, why=why, advice=advice, command="systemctl enable --now lxcfs")
         else:
             yield passed(code, name, Message("{title} is installed on {name}.", title=title, name=name))
 
@@ -115,10 +100,8 @@ def _watchdog(name: str, watchdog: Watchdog) -> HostFinding:
         sentence = Message("The IPMI watchdog on {name} would not reset the host.", name=name)
         advice = Message("Load ipmi_watchdog with action=reset.")
     elif watchdog.problem:
-        sentence, advice = (
-            Message("HA could not open the watchdog on {name}: {problem}", name=name, problem=watchdog.problem),
-            choose,
-        )
+        sentence = Message("HA could not open the watchdog on {name}: {problem}", name=name, problem=watchdog.problem)
+        advice = choose
     elif watchdog.device == "softdog":
         return passed("watchdog", name, Message("HA will use the software watchdog (softdog) on {name}.", name=name))
     else:
@@ -163,10 +146,10 @@ def _filter_table(name: str, table: FilterTable) -> Iterator[HostFinding]:
             "forward",
             name,
             Message(
-                "The FORWARD chain of {program} on {name} drops the traffic of {dropped}.",
+                "The FORWARD chain of {program} on {name} drops the traffic of {bridges}.",
                 program=program,
                 name=name,
-                dropped=_listed(dropped),
+                bridges=_listed(dropped),
             ),
             why=Message("Guests on these bridges cannot reach the network. Docker sets this policy when it starts."),
             advice=Message("Add a rule that accepts bridged traffic, and add it again at every boot."),
@@ -174,14 +157,13 @@ def _filter_table(name: str, table: FilterTable) -> Iterator[HostFinding]:
         )
     if restricted := [bridge for bridge, verdict in verdicts.items() if verdict == "restricted"]:
         sentence = Message(
-            "The FORWARD chain of {program} on {name} accepts only some traffic of {restricted}.",
+            "The FORWARD chain of {program} on {name} accepts only some traffic of {bridges}.",
             program=program,
             name=name,
-            restricted=_listed(restricted),
+            bridges=_listed(restricted),
         )
         yield note("forward", name, sentence)
 
 
 def _listed(bridges: Sequence[str]) -> str:
-    more = len(bridges) - BRIDGES_NAMED_MAX
-    return ", ".join(bridges[:BRIDGES_NAMED_MAX]) + (Message(" and {more} more", more=more) if more > 0 else "")
+    return listed(bridges, BRIDGES_NAMED_MAX) if len(bridges) > BRIDGES_NAMED_MAX else ", ".join(bridges)

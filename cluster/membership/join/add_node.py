@@ -1,9 +1,7 @@
-"""The member's side of a join: add a node to corosync.conf, and take it out again if its join never comes through.
+"""The member's side of a join: adds a node to corosync.conf, and withdraws it if the join does not complete.
 
-An addition is pending until the new node has written its certificate to the store: the joiner's word that it is a
-member for good. Until then the joiner may take it back with the token it was given, and a node that was never seen
-online by its deadline is withdrawn by this node itself. Additions happen one at a time. The joiner is `join.py`.
-"""
+An addition is pending until the new node has written its certificate to the store. Until then the joining node can
+withdraw it with its undo token. A node that is not seen online by its deadline is withdrawn automatically."""
 
 from __future__ import annotations
 
@@ -26,20 +24,19 @@ from cluster.membership.join.tokens import JoinToken, JoinTokens
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
 from cluster.model import Link, Node
+from cluster.replica.machine import CONFIGURATION
 
-CONFIGURATION = "corosync.conf"
 API_VERSION = 1  # of the join interface; a joiner may be one older
 PENDING_S = 240.0  # from the addition until the new node must have been seen online
-TURN_S = 20.0  # how long one addition waits for another
-STARTING_S = 8.0  # and for this node's store; both together within a peer's patience
-UNWRITTEN_S = 20.0  # until an addition that is not in corosync.conf is taken for one that will not come
-GONE_S = 15.0  # how long a withdrawal waits until the withdrawn node is seen to have left
+TURN_S = 20.0  # waiting for another addition
+STARTING_S = 8.0  # waiting for the store; the sum stays below the joining node's timeout
+UNWRITTEN_S = 20.0  # until an addition that is missing from corosync.conf is dropped
+GONE_S = 15.0  # waiting for a withdrawn node to go offline
 POLL_S = 0.2
 
 
 class Additions:
-    """The additions this node has made. `check` is to be called at every change of membership or of the store, and
-    every few seconds while anything is pending."""
+    """Call `check` every few seconds."""
 
     def __init__(self, host: Host, path: Path, clock: Clock) -> None:
         self._host, self._clock = host, clock
@@ -50,7 +47,6 @@ class Additions:
 
     @property
     def pending(self) -> tuple[str, ...]:
-        """The nodes whose join has not come through yet."""
         return tuple(member.node for member in self._pending.all())
 
     async def add(
@@ -66,8 +62,7 @@ class Additions:
         token: JoinToken | None = None,
         dry_run: bool = False,
     ) -> AddedNode:
-        """With `token` one of its uses becomes this node's; with `dry_run` nothing is committed or given.
-        Raises InvalidInput, Conflict, NoQuorum, Busy (Queued while others come first), NotInCluster, TokenRefused,
+        """Reserves a use of `token`. Raises InvalidInput, Conflict, NoQuorum, Busy, Queued, NotInCluster, TokenRefused,
         OutcomeUnknown, Unavailable."""
         name = names.node_name(node)
         node_id = None if nodeid is None else names.node_id(nodeid)
@@ -96,7 +91,7 @@ class Additions:
             await self._host.check_configuration(changed)
             if dry_run:
                 return AddedNode("", changed.decode(), "", "", warnings)
-            await waiting.key_at_rest(self._host, document.nodes(), self._clock)
+            await waiting.until_key_rotated(self._host, document.nodes(), self._clock)
             key = await self._host.read_local_key()
             if key is None:
                 raise Unavailable("This node's corosync key cannot be read.")
@@ -108,21 +103,21 @@ class Additions:
             return AddedNode(key.decode("latin-1"), changed.decode(), uuid, undo_token, warnings)
 
     async def withdraw(self, node: str, undo_token: str) -> None:
-        """The joiner gave up. Nothing pending of that name: nothing to do. Raises Forbidden, Conflict, NoQuorum …"""
+        """Idempotent. Raises Forbidden, Conflict, NoQuorum."""
         async with self.in_turn():
             await self._settle_pending()
             member = self._pending.get(node)
             if member is None:
                 if (await self._document())[0].node(node) is not None:
-                    raise Conflict(f"{node} is a member of the cluster by now; remove it instead.")
+                    raise Conflict(f"{node} has already become a member of the cluster; remove it instead.")
                 return
             if not member.opens_with(undo_token):
-                raise Forbidden(f"This is not the token that takes the addition of {node} back.")
+                raise Forbidden(f"The undo token for {node} is invalid.")
             await self._wait_until_gone(node)
-            await self._take_out(member, "its join was given up")
+            await self._withdraw(member, "its join was aborted")
 
     async def check(self) -> None:
-        """See who came through, who is online, and whose time is over. Never raises; what fails is tried again."""
+        """Updates the pending additions and withdraws the expired ones. Failures are retried at the next call."""
         if not self._pending.all() or self._turn.locked():
             return
         with contextlib.suppress(QuireError):
@@ -130,20 +125,19 @@ class Additions:
                 await self._settle_pending()
                 for member in self._pending.all():
                     if not member.seen_online and self._clock.unix_s() > await self._deadline_s(member):
-                        await self._take_out(member, "it never came online")
+                        await self._withdraw(member, "it never came online")
 
     async def _deadline_s(self, member: PendingMember) -> float:
-        """Earlier for a node that was never written: this daemon ended, or lost its quorum, in the middle of that."""
+        """Earlier if the node is not in corosync.conf, because the write was interrupted."""
         listed = (await self._document())[0].node(member.node) is not None
         return member.deadline_s if listed else member.deadline_s - PENDING_S + UNWRITTEN_S
 
     def forget(self, node: str) -> None:
-        """The node was removed: whether its join comes through matters no more."""
         self._pending.drop(node)
 
     @contextlib.asynccontextmanager
     async def in_turn(self) -> AsyncIterator[None]:
-        """One change of the members at a time. Raises Busy."""
+        """Serializes membership changes. Raises Busy."""
         try:
             async with time_limit(TURN_S):
                 await self._turn.acquire()
@@ -154,14 +148,11 @@ class Additions:
         finally:
             self._turn.release()
 
-    # --- inside -------------------------------------------------------------------------------------------------------
-
     @property
     def _allow_loopback(self) -> bool:
         return self._host.engine_name != "corosync"
 
     async def _settle_pending(self) -> None:
-        """Bring the records up to date with what the store and the membership say."""
         online = await self._host.online_nodes()
         for member in self._pending.all():
             if await self._certificate_digest(member.node) != member.certificate_digest:
@@ -173,11 +164,11 @@ class Additions:
     async def _check_quorum(self) -> None:
         state = await self._host.store_state()
         if not state.writable:
-            raise NoQuorum(f"The cluster cannot take a new node now: {state.reason or 'it has no quorum'}")
+            raise NoQuorum(f"The cluster cannot add a node now: {state.reason or 'it has no quorum'}")
 
     async def _check_free(self, name: str, document: conf.Document) -> None:
         if name == self._host.name:
-            raise Conflict(f"{name} is the node you are asking.", fields={"node": "This is the asked node's own name."})
+            raise Conflict(f"{name} is the name of the peer itself.", fields={"node": "This is the peer's own name."})
         names.check_distinct(name, (one.name for one in document.nodes()))
         if name in await self._host.online_nodes():
             sentence = f"A node named {name} is part of the cluster and online."
@@ -202,15 +193,15 @@ class Additions:
             resolved[name] = next(iter(await self._host.resolve(name)), None)
         verification = conf.verify(document, resolved=resolved)
         if not verification.ok:
-            numbered = {f"error{place}": sentence for place, sentence in enumerate(verification.errors)}
-            numbered |= {f"warning{place}": sentence for place, sentence in enumerate(verification.warnings)}
-            raise Conflict("The cluster's corosync.conf is not sound; mend it first.", fields=numbered)
+            numbered = {f"error{index}": sentence for index, sentence in enumerate(verification.errors)}
+            numbered |= {f"warning{index}": sentence for index, sentence in enumerate(verification.warnings)}
+            raise Conflict("The cluster's corosync.conf is invalid; correct it first.", fields=numbered)
         return verification.warnings
 
     async def _commit_pending(
         self, name: str, token: str, former: Node | None, changed: bytes, expected_digest: str
     ) -> None:
-        """The record first: a node that is listed without one could never be taken back."""
+        """Writes the record first, because a listed node without one could never be withdrawn."""
         earlier = self._pending.get(name)
         member = PendingMember(
             name,
@@ -222,20 +213,20 @@ class Additions:
         self._pending.put(member)
         try:
             await self._host.write_configuration(changed, expected_digest)
-        except (Conflict, NoQuorum, InvalidInput, Busy):  # certainly not written; after anything else the record stays
+        except (Conflict, NoQuorum, InvalidInput, Busy):  # not written; other errors leave that uncertain
             if earlier is not None:
                 self._pending.put(earlier)
             else:
                 self._pending.drop(name)
             raise
 
-    async def _take_out(self, member: PendingMember, reason: str) -> None:
+    async def _withdraw(self, member: PendingMember, reason: str) -> None:
         document, digest = await self._document()
         if document.node(member.node) is not None:
             without = await witness_rule.fit(self._host, _without(document, member))
             withdrawn = member.node if member.former is None else ""
             await self._host.write_configuration(conf.render(without).encode(), digest, withdrawn)
-            await self._host.cluster_log(f"node {member.node} taken out of the cluster again: {reason}")
+            await self._host.cluster_log(f"node {member.node} withdrawn from the cluster: {reason}")
         self._pending.drop(member.node)
         await self.tokens.release(member.node)
 
@@ -243,7 +234,7 @@ class Additions:
         end_s = self._clock.monotonic_s() + GONE_S
         while node in await self._host.online_nodes():
             if self._clock.monotonic_s() >= end_s:
-                raise Conflict(f"{node} is still online; it must leave before its addition is taken back.")
+                raise Conflict(f"{node} is still online; it must leave before its addition can be undone.")
             await self._clock.sleep(POLL_S)
 
     async def _certificate_digest(self, node: str) -> str:

@@ -1,9 +1,7 @@
-"""What becomes of a node's own configuration when the node joins: kept, renamed, re-numbered or dropped. Pure.
+"""Decides which of a joining node's files are kept, renamed, renumbered or dropped. Pure.
 
-What belongs to the node or stands beside what the cluster has comes along; what is one for the whole cluster (who may
-do what, options, jobs) is the cluster's. Nothing is lost either way: the node's former store stays as a copy. Who reads
-and writes is `import_content.py`.
-"""
+Files of the node, and files that can coexist with the cluster's, are imported. For cluster-wide files (permissions,
+options, jobs), the cluster's version wins."""
 
 from __future__ import annotations
 
@@ -18,15 +16,15 @@ from cluster.replica.operations import digest_of
 
 STORAGE = "storage.cfg"
 GUEST_MIN, GUEST_MAX = 100, 999_999_999
-SMALL_BYTES = 128 << 10  # what is larger is no configuration that anybody wrote
+SMALL_BYTES = 128 << 10  # larger files are not configuration
 FILES_MAX = 1000
 _FIREWALL = re.compile(r"firewall/([0-9]+)\.fw")
 _VOLUME = re.compile(rb"([a-z]+[0-9]*:[ \t]*)([A-Za-z][A-Za-z0-9._-]*)(:.*)", re.S)
-_THE_CLUSTERS = frozenset({
+_CLUSTER_WIDE = frozenset({
     "corosync.conf", "corosync.conf.new", "user.cfg", "domains.cfg", "datacenter.cfg", "alerts.cfg", "jobs.cfg",
     "replication.cfg", "vzdump.cron", "notifications.cfg",
 })  # fmt: skip
-_MADE_BY_ITSELF = re.compile(
+_GENERATED = re.compile(
     r"nodes/[^/]+/(?:pve-ssl\.(?:pem|key)|lrm_status|ssh_known_hosts)"
     r"|(?:priv/)?(?:authkey\.(?:pub|pub\.old|key)|pve-www\.key|pve-root-ca\.(?:pem|key)|sessions\.cfg)"
 )
@@ -34,7 +32,7 @@ _MADE_BY_ITSELF = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Taken:
-    """What the cluster has: digests of its files and of its storages' sections by their heads, and guests' numbers."""
+    """The cluster's file digests (by path), storage digests (by section header) and guest IDs."""
 
     files: Mapping[str, str] = field(default_factory=dict)
     storages: Mapping[str, str] = field(default_factory=dict)
@@ -43,7 +41,7 @@ class Taken:
 
 @dataclass(frozen=True, slots=True)
 class ImportPlan:
-    """`files` are to be made; `storages` are sections to add to storage.cfg."""
+    """`files` are created, and `storages` are sections to append to storage.cfg."""
 
     rows: tuple[ImportItem, ...] = ()
     files: Mapping[str, bytes] = field(default_factory=dict)
@@ -56,7 +54,7 @@ def taken(files: Mapping[str, bytes]) -> Taken:
 
 
 def plan_import(own: Mapping[str, bytes], node: str, theirs: Taken) -> ImportPlan:
-    """`own` is the node's store; what every new node makes for itself is no content and not told of."""
+    """`own` is the node's store. Files that every node generates are ignored."""
     return _Planning(node, theirs, own).plan()
 
 
@@ -71,12 +69,12 @@ class _Planning:
     def plan(self) -> ImportPlan:
         storages = tuple(self._storages())
         for path, data in sorted(self._own.items()):
-            if path != STORAGE and not _MADE_BY_ITSELF.fullmatch(path):
+            if path != STORAGE and not _GENERATED.fullmatch(path):
                 self._file(path, data)
         return ImportPlan(tuple(self._rows), self._files, storages)
 
     def _numbered(self) -> dict[int, int]:
-        """Guests by their numbers here → their numbers in the cluster."""
+        """Maps each local guest ID to its ID in the cluster."""
         mine = references.guests_in(path for path in self._own if path.startswith(f"nodes/{self._node}/"))
         used, numbers = set(self._theirs.guests | mine), {}
         for number in sorted(mine):
@@ -91,31 +89,36 @@ class _Planning:
         for head, lines in _storages(self._own.get(STORAGE, b"")):
             kind, name = (part.strip() for part in head.split(":", 1))
             if self._theirs.storages.get(head) == digest_of(b"".join(lines)):
-                self._tell(STORAGE, head, "kept", Message("Identical in the cluster."))
+                self._report(STORAGE, head, "kept", Message("Identical in the cluster."))
                 continue
             fresh = _free(name, self._node, names)
             names.add(fresh)
             if fresh != name:
                 self._storage_names[name.encode()] = fresh.encode()
-                self._tell(STORAGE, head, "renamed", f"{fresh}, on this node only: the cluster has another {name}.")
+                self._report(
+                    STORAGE,
+                    head,
+                    "renamed",
+                    Message("{new}, on this node only: the cluster has another {name}.", new=fresh, name=name),
+                )
             else:
-                self._tell(STORAGE, head, "kept", Message("On this node only."))
+                self._report(STORAGE, head, "kept", Message("On this node only."))
             yield _section(kind, fresh, lines, self._node)
 
     def _file(self, path: str, data: bytes) -> None:
-        if why := self._not_wanted(path, data):
-            self._tell(path, "", "dropped", why)
+        if why := self._reason_to_drop(path, data):
+            self._report(path, "", "dropped", why)
         elif guest := references.GUEST.fullmatch(path):
             self._guest(path, int(guest[2]), data)
         elif (rules := _FIREWALL.fullmatch(path)) and int(rules[1]) in self._numbers:
             self._put(path, f"firewall/{self._numbers[int(rules[1])]}.fw", data, "re-numbered")
         elif self._theirs.files.get(path) == digest_of(data):
-            self._tell(path, "", "kept", Message("Identical in the cluster."))
+            self._report(path, "", "kept", Message("Identical in the cluster."))
         else:
             self._put(path, _free_path(path, self._node, self._theirs.files), data, "renamed")
 
-    def _not_wanted(self, path: str, data: bytes) -> str:
-        if path in _THE_CLUSTERS or path.startswith(("priv/", "ha/", "sdn/")) or path == "firewall/cluster.fw":
+    def _reason_to_drop(self, path: str, data: bytes) -> str:
+        if path in _CLUSTER_WIDE or path.startswith(("priv/", "ha/", "sdn/")) or path == "firewall/cluster.fw":
             return Message("Not imported: the cluster's version is used.")
         if path.startswith("nodes/") and not path.startswith(f"nodes/{self._node}/"):
             return Message("Not imported: belongs to another node.")
@@ -128,12 +131,12 @@ class _Planning:
         target = f"{path.rsplit('/', 1)[0]}/{fresh}.conf"
         self._files[target] = b"".join(self._volume(line) for line in data.splitlines(keepends=True))
         if fresh == number:
-            self._tell(path, f"guest {number}", "kept", Message("Keeps ID {number}.", number=number))
+            self._report(path, f"guest {number}", "kept", Message("Keeps ID {number}.", number=number))
         else:
-            said = Message(
-                "Gets ID {fresh}, because {number} is in use. Its volumes keep their names.", fresh=fresh, number=number
+            message = Message(
+                "Gets ID {new}, because {number} is in use. Its volumes keep their names.", new=fresh, number=number
             )
-            self._tell(path, f"guest {number}", "re-numbered", said)
+            self._report(path, f"guest {number}", "re-numbered", message)
 
     def _volume(self, line: bytes) -> bytes:
         found = _VOLUME.fullmatch(line)
@@ -142,16 +145,16 @@ class _Planning:
     def _put(self, path: str, target: str, data: bytes, changed: ImportOutcome) -> None:
         self._files[target] = data
         if target == path:
-            self._tell(path, "", "kept", Message("Imported unchanged."))
+            self._report(path, "", "kept", Message("Imported unchanged."))
         else:
-            self._tell(path, "", changed, Message("Imported as {target}.", target=target))
+            self._report(path, "", changed, Message("Imported as {target}.", target=target))
 
-    def _tell(self, path: str, what: str, becomes: ImportOutcome, sentence: str) -> None:
+    def _report(self, path: str, what: str, becomes: ImportOutcome, sentence: str) -> None:
         self._rows.append(ImportItem(path, what, becomes, sentence))
 
 
 def _storages(data: bytes) -> list[tuple[str, list[bytes]]]:
-    """(`kind: name`, its lines) of each section."""
+    """The header (`kind: name`) and the lines of each section."""
     found = []
     for section in references.sections(data):
         kind, colon, name = section[0].decode("utf-8", "replace").partition(":")
@@ -161,7 +164,7 @@ def _storages(data: bytes) -> list[tuple[str, list[bytes]]]:
 
 
 def _section(kind: str, name: str, lines: list[bytes], node: str) -> bytes:
-    """For this node alone, whatever nodes it was for."""
+    """Restricts the storage to this node."""
     kept = [line.rstrip() for line in lines[1:] if not re.match(rb"\s+nodes\s", line)]
     return b"\n".join([f"{kind}: {name}".encode(), *kept, f"\tnodes {node}".encode()]) + b"\n"
 

@@ -1,10 +1,7 @@
-"""The join string: what a member shows and a new node pastes, in Proxmox VE's form (base64 of a small JSON object).
+"""The join string, in Proxmox VE's format: a small JSON object in base64, optionally with a join token.
 
-It carries topology and a fingerprint, perhaps a join token, and is signed by nobody: everything in it is checked
-here before anything is done with it. What mail and chat add to it is dropped first (`cluster/formats/pasted.py`). Size
-is capped before decoding, JSON is read strictly, unknown keys are passed over. Errors carry the field `invitation`,
-because that is where the string was pasted. Next: `join.py`.
-"""
+It is unsigned, so every value is validated. Text that mail and chat programs add is dropped, the size is limited before
+decoding, and unknown keys are ignored. Errors name the field `invitation`."""
 
 from __future__ import annotations
 
@@ -23,21 +20,23 @@ from cluster.corosync.conf.document import link_number
 from cluster.errors import InvalidInput, NotFound, Unavailable
 from cluster.formats.pasted import STANDARD, is_twice, read_code, without_surroundings
 from cluster.membership.join.tokens import TOKEN
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import LINKS_MAX
 
 FIELD = "invitation"
 SIZE_MAX = 4096  # characters of base64
-PASTED_MAX = 4 * SIZE_MAX  # characters, with what came along
+PASTED_MAX = 4 * SIZE_MAX  # characters, including surrounding text
 DEPTH_MAX = 8
-AGAIN = "Copy it again from Join Information on a member of the cluster."
+AGAIN = Message("Copy it again from Join Information on a member of the cluster.")
+NOT_A_JOIN_STRING = joined([Message("This is not a join string."), AGAIN])
+INCOMPLETE = joined([Message("The join string is incomplete or was changed."), AGAIN])
 _UUID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _NUMBER = re.compile(r"[0-7]")
 
 
 @dataclass(frozen=True, slots=True)
 class Invitation:
-    """`links`: each link of the cluster with the inviting peer's address on it, None where the string does not say."""
+    """`links` are the link numbers with the peer's address, which is None if the string lacks it."""
 
     address: str
     fingerprint: str
@@ -50,11 +49,11 @@ class Invitation:
     def warnings(self) -> tuple[str, ...]:
         if all(peer_address is not None for _, peer_address in self.links):
             return ()
-        return ("This string does not name the peer's address on every link; choose the networks with care.",)
+        return (Message("The join information lacks the peer's address on some links. Choose the networks carefully."),)
 
 
 def describe(invitation: Invitation, likely: Mapping[int, str]) -> DecodedInvitation:
-    """As the site shows it. `likely` is this node's own address on each link (`link_choice.py`)."""
+    """`likely` is this node's default address on each link."""
     return {
         "address": invitation.address,
         "fingerprint": invitation.fingerprint,
@@ -70,13 +69,11 @@ def describe(invitation: Invitation, likely: Mapping[int, str]) -> DecodedInvita
 
 
 def encode(join_info: JoinInformation, token: str = "", cluster_uuid: str = "") -> str:
-    """The join string for what `GET /cluster/config/join` answers, with a join token if there is one.
-
-    Raises `NotFound`, `Unavailable`."""
+    """Raises NotFound, Unavailable."""
     preferred = join_info["preferred_node"]
     node = next((node for node in join_info["nodelist"] if node.get("name") == preferred), None)
     if node is None:
-        raise NotFound(Message("No node named {preferred} is part of the cluster.", preferred=preferred))
+        raise NotFound(Message("No node named {name} is part of the cluster.", name=preferred))
     if not node.get("pve_fp") or not node.get("pve_addr"):
         raise Unavailable(f"The address or the certificate's fingerprint of {preferred} is not known yet.")
     numbered = sorted((number, address) for key, address in node.items() if (number := link_number(key)) is not None)
@@ -90,15 +87,15 @@ def encode(join_info: JoinInformation, token: str = "", cluster_uuid: str = "") 
     if token:
         content |= {"quireToken": token, "quireCluster": cluster_uuid}
     text = base64.b64encode(json.dumps(content, separators=(",", ":"), allow_nan=False).encode()).decode()
-    decode(text)  # what this node shows, every node can read
+    decode(text)  # never show a string that cannot be decoded
     return text
 
 
 def decode(text: object) -> Invitation:
-    """Read a pasted string. Raises `InvalidInput` with one sentence."""
+    """Raises InvalidInput."""
     content = _read_json(_read_base64(text))
     if not isinstance(content, dict) or "totem" not in content:
-        _refuse(f"This is not a join string. {AGAIN}")
+        _refuse(NOT_A_JOIN_STRING)
     totem = _typed(content, "totem", dict, {})
     links = _read_links(content, totem)
     try:
@@ -111,34 +108,34 @@ def decode(text: object) -> Invitation:
             cluster_uuid=_matching(content, "quireCluster", _UUID),
         )
     except InvalidInput as error:
-        _refuse(f"The join string is damaged: {error.message}")
+        _damaged(error.message)
 
 
 def _read_base64(text: object) -> str:
     if not isinstance(text, str) or not text:
-        _refuse(f"A join string is needed. {AGAIN}")
+        _refuse(joined([Message("A join string is needed."), AGAIN]))
     code = read_code(without_surroundings(text[:PASTED_MAX]), STANDARD)
     if len(text) <= PASTED_MAX and is_twice(code):
         _refuse(Message("The join information was pasted twice. Remove the duplicate."))
     if len(text) > PASTED_MAX or len(code) > SIZE_MAX:
-        _refuse(f"A join string has at most {SIZE_MAX} characters; this one has more.")
+        _refuse(Message("A join string has at most {limit} characters; this one has more.", limit=SIZE_MAX))
     try:
         return base64.b64decode(code + "=" * (-len(code) % 4), validate=True).decode()
     except (binascii.Error, UnicodeDecodeError):
-        _refuse(f"The join string is incomplete or was changed. {AGAIN}")
+        _refuse(INCOMPLETE)
 
 
 def _read_json(text: str) -> object:
     if _depth(text) > DEPTH_MAX:
-        _refuse(f"This is not a join string. {AGAIN}")
+        _refuse(NOT_A_JOIN_STRING)
     try:
-        return json.loads(text, object_pairs_hook=_once_each, parse_constant=_no_number, parse_float=_finite)
+        return json.loads(text, object_pairs_hook=_unique_keys, parse_constant=_no_number, parse_float=_finite)
     except ValueError:
-        _refuse(f"The join string is incomplete or was changed. {AGAIN}")
+        _refuse(INCOMPLETE)
 
 
 def _depth(text: str) -> int:
-    """How deep brackets nest, strings left out; counted beforehand, because the parser recurses."""
+    """The nesting depth outside strings. It is checked first because the JSON parser recurses."""
     deepest = depth = 0
     for bracket in re.findall(r"[\[\]{}]", re.sub(r'"(?:[^"\\]|\\.)*"', "", text)):
         depth += 1 if bracket in "[{" else -1
@@ -146,7 +143,7 @@ def _depth(text: str) -> int:
     return deepest
 
 
-def _once_each(pairs: list[tuple[str, object]]) -> dict[str, object]:
+def _unique_keys(pairs: list[tuple[str, object]]) -> dict[str, object]:
     found = dict(pairs)
     if len(found) != len(pairs):
         raise ValueError("a key appears twice")
@@ -178,10 +175,10 @@ def _link_numbers(interfaces: dict[str, object]) -> set[int]:
     numbers = []
     for key, interface in interfaces.items():
         if not isinstance(interface, dict):
-            _refuse("The join string is damaged: totem.interface has an entry of the wrong type.")
+            _damaged("totem.interface has an entry of the wrong type.")
         numbers.append(_link(interface.get("linknumber", key), "totem.interface"))
     if len(set(numbers)) != len(numbers):
-        _refuse("The join string is damaged: totem.interface has a link twice.")
+        _damaged("totem.interface has a link twice.")
     return set(numbers)
 
 
@@ -193,13 +190,13 @@ def _read_peer_links(content: dict[str, object]) -> dict[int, str]:
 def _read_ring_addresses(content: dict[str, object]) -> list[str]:
     given = _typed(content, "ring_addr", list, [])
     if len(given) > LINKS_MAX:
-        _refuse(f"The join string is damaged: ring_addr has more than {LINKS_MAX} addresses.")
+        _damaged(f"ring_addr has more than {LINKS_MAX} addresses.")
     return [_address(value, "ring_addr") for value in given]
 
 
 def _link(value: object, key: str) -> int:
     if not isinstance(value, str) or not _NUMBER.fullmatch(value):
-        _refuse(f"The join string is damaged: {key} names a link that is not 0 to {LINKS_MAX - 1}.")
+        _damaged(f"{key} names a link that is not 0 to {LINKS_MAX - 1}.")
     return int(value)
 
 
@@ -207,23 +204,26 @@ def _address(value: object, key: str) -> str:
     try:
         return names.link_address(value, FIELD, allow_loopback=True)
     except InvalidInput as error:
-        _refuse(f"The join string is damaged: {key} has a bad address. {error.message}")
+        _damaged(f"{key} has a bad address. {error.message}")
 
 
 def _typed(content: Mapping[str, object], key: str, type_: type, default: Any) -> Any:
-    """The value of a key when it has the right type; `default` when the key is not there."""
     value = content.get(key, default)
     if not isinstance(value, type_):
-        _refuse(f"The join string is damaged: {key} has the wrong type.")
+        _damaged(f"{key} has the wrong type.")
     return value
 
 
 def _matching(content: Mapping[str, object], key: str, pattern: re.Pattern[str]) -> str:
     text = str(_typed(content, key, str, ""))
     if text and not pattern.fullmatch(text):
-        _refuse(f"The join string is damaged: {key} is not what it should be.")
+        _damaged(f"{key} is malformed.")
     return text
 
 
-def _refuse(sentence: str) -> NoReturn:
-    raise InvalidInput(sentence, fields={FIELD: sentence})
+def _damaged(detail: str) -> NoReturn:
+    _refuse(Message("The join string is damaged: {detail}", detail=detail))
+
+
+def _refuse(message: str) -> NoReturn:
+    raise InvalidInput(message, fields={FIELD: message})

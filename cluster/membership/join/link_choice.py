@@ -1,7 +1,4 @@
-"""Which of this node's addresses its links take when nobody says: those in the networks of the member that is asked.
-
-The join, the check before it and the dialog choose alike, by this.
-"""
+"""Chooses this node's default link addresses: those in the same networks as the peer's."""
 
 from __future__ import annotations
 
@@ -14,7 +11,7 @@ from cluster.model import Link
 
 
 async def chosen_links(host: Host, peers: Mapping[int, str]) -> tuple[Link, ...]:
-    """Raises InvalidInput where only this node's usual address is left, and it is of no use to others."""
+    """Raises InvalidInput if the only candidate is this node's own address and other nodes cannot use it."""
     found = await likely_addresses(host, peers)
     return tuple(
         Link(number, address if address != host.address else default_link(host).address)
@@ -23,6 +20,6 @@ async def chosen_links(host: Host, peers: Mapping[int, str]) -> tuple[Link, ...]
 
 
 async def likely_addresses(host: Host, peers: Mapping[int, str | None]) -> dict[int, str]:
-    """For each link of a cluster, by its member's address there. A link on which none is likely is left out."""
+    """`peers` maps link numbers to the peer's addresses. Links without a candidate are omitted."""
     resolved = {number: await host.resolve(address) if address else () for number, address in peers.items()}
     return in_their_networks(resolved, await host.local_addresses(), host.address)

@@ -1,7 +1,4 @@
-"""The member a joiner asks, as the join sees it, and an answer that is waited for although the task is stopped.
-
-The member is `cluster/control/peer.py`; what is asked in which order is `join.py`.
-"""
+"""The joining node's interface to the member that it contacts. `cluster/control/peer.py` implements it."""
 
 from __future__ import annotations
 
@@ -10,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
 from cluster.errors import PeerRefused
-from cluster.membership.join import peer_response as join_answer
+from cluster.membership.join import peer_response
 from cluster.membership.workflow.steps import Run
 from cluster.secret import Secret
 
@@ -18,8 +15,7 @@ ANSWER_S = 45.0
 
 
 class PeerSession(Protocol):
-    """A signed-in conversation with a member (`cluster/control/peer.py`). `ahead_s`: how far its clock is ahead of this
-    node's, as its last answer tells; None where none did."""
+    """A signed-in session. `ahead_s` is how far the peer's clock is ahead, according to its last response."""
 
     @property
     def ahead_s(self) -> float | None: ...
@@ -30,7 +26,7 @@ class PeerSession(Protocol):
 
 
 class Peer(Protocol):
-    """A member at an address, known by its certificate's fingerprint. Raises PeerError and its kinds."""
+    """A member, pinned by its certificate's fingerprint. Raises PeerError."""
 
     @property
     def ahead_s(self) -> float | None: ...
@@ -40,26 +36,26 @@ class Peer(Protocol):
     async def call(self, method: str, path: str, params: Mapping[str, Any] | None = None) -> Any: ...
 
 
-Peers = Callable[[str, str], Peer]  # (address, fingerprint) → the peer there
+Peers = Callable[[str, str], Peer]  # from an address and a fingerprint
 
 
-async def answered(asked: asyncio.Future[Any], run: Run) -> Any:
-    """The peer's answer, with its undo token noted first. Being stopped does not interrupt the question: an addition
-    whose token is never learned could not be taken back at once. The peer's own deadline bounds it."""
+async def await_addition(request: asyncio.Future[Any], run: Run) -> Any:
+    """Waits for the response and journals its undo token, even if the task is stopped meanwhile: without the token, the
+    addition could not be undone at once."""
     stopped: asyncio.CancelledError | None = None
     try:
-        await asyncio.wait({asked}, timeout=ANSWER_S)
+        await asyncio.wait({request}, timeout=ANSWER_S)
     except asyncio.CancelledError as error:
         stopped = error
-        await asyncio.wait({asked}, timeout=ANSWER_S)
-    if not asked.done():
-        asked.cancel()
-    elif not asked.cancelled() and isinstance(asked.exception(), PeerRefused):
+        await asyncio.wait({request}, timeout=ANSWER_S)
+    if not request.done():
+        request.cancel()
+    elif not request.cancelled() and isinstance(request.exception(), PeerRefused):
         run.note(refused="yes")
-    elif not asked.cancelled() and asked.exception() is None:
-        token = join_answer.read_undo_token(asked.result())
+    elif not request.cancelled() and request.exception() is None:
+        token = peer_response.read_undo_token(request.result())
         if token:
             run.note(undo_token=token, refused="")
     if stopped is not None:
         raise stopped
-    return await asked
+    return await request

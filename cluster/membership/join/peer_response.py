@@ -1,19 +1,17 @@
-"""What a peer says during a join, checked as a stranger's word: who it is, and what it sends when it adds a node.
-
-Nothing of it is installed before all of it was found sound. Pure; how it was asked is `join.py`.
-"""
+"""Validates the peer's responses during a join. They are untrusted, so nothing is installed until all checks pass."""
 
 from __future__ import annotations
 
 import re
 import uuid
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
 from cluster.corosync import conf, names
 from cluster.errors import InvalidInput, PeerError
-from cluster.membership.preflight.local import KEY_BYTES_MAX, KEY_BYTES_MIN
+from cluster.membership.keys import KEY_BYTES_MAX, KEY_BYTES_MIN
 from cluster.model import Link, Node
 
 LINE_LENGTH_MAX = 400
@@ -23,8 +21,7 @@ _TOKEN = re.compile(r"[A-Za-z0-9_-]{16,256}")
 
 @dataclass(frozen=True, slots=True)
 class PeerCluster:
-    """The cluster as its member describes it before anything is asked of it. `links`: each with that member's address
-    there."""
+    """`links` maps each link number to the peer's address."""
 
     name: str
     nodes: frozenset[str]
@@ -33,8 +30,6 @@ class PeerCluster:
 
 @dataclass(frozen=True, slots=True)
 class Addition:
-    """What the cluster gave the new node. The key shows itself nowhere."""
-
     conf: bytes
     key: bytes = field(repr=False)
     uuid: str = ""
@@ -44,28 +39,29 @@ class Addition:
 
 
 def read_join_information(data: Any, fingerprint: str) -> PeerCluster:
-    """GET /cluster/config/join. Raises PeerError when it is not a cluster's, or not this peer's."""
+    """Reads the response to GET /cluster/config/join. Raises PeerError."""
     try:
         totem, listed = _mapping(data["totem"]), data["nodelist"]
         preferred = data["preferred_node"]
         if not isinstance(listed, list) or not 0 < len(listed) <= NODES_MAX:
             raise PeerError("The peer lists no nodes, or too many.")
         entries = {names.node_name(_mapping(entry).get("name")): _mapping(entry) for entry in listed}
-        shown = entries[preferred].get("pve_fp")
+        reported = entries[preferred].get("pve_fp")
         name = names.cluster_name(totem.get("cluster_name"))
         links = {
             number: names.link_address(address, allow_loopback=True)
-            for key, address in entries[preferred].items() if (number := _link_number(key)) is not None
-        }  # fmt: skip
+            for key, address in entries[preferred].items()
+            if (number := _link_number(key)) is not None
+        }
     except (KeyError, TypeError, InvalidInput) as error:
-        raise PeerError("The peer did not describe its cluster in a way this node understands.") from error
-    if not isinstance(shown, str) or shown.upper() != fingerprint.upper():
-        raise PeerError(f"The peer says that its certificate is {str(shown)[:100]!r}, but shows another one.")
+        raise PeerError("The peer's join information is invalid.") from error
+    if not isinstance(reported, str) or reported.upper() != fingerprint.upper():
+        raise PeerError(f"The peer reports the certificate {str(reported)[:100]!r}, but presents a different one.")
     return PeerCluster(name, frozenset(entries), links)
 
 
 def read_api_version(data: Any) -> int:
-    """GET /cluster/config/apiversion, a whole number."""
+    """Reads the response to GET /cluster/config/apiversion."""
     if isinstance(data, str) and re.fullmatch(r"[0-9]{1,4}", data):
         data = int(data)
     if not isinstance(data, int) or isinstance(data, bool) or data < 0:
@@ -74,13 +70,13 @@ def read_api_version(data: Any) -> int:
 
 
 def read_undo_token(data: Any) -> str:
-    """The secret that takes the addition back; "" when the peer gave none."""
+    """Empty if the peer sent none."""
     token = data.get("undo_token") if isinstance(data, Mapping) else None
     return token if isinstance(token, str) and _TOKEN.fullmatch(token) else ""
 
 
 def read_addition(data: Any, peer: PeerCluster, name: str, links: tuple[Link, ...]) -> Addition:
-    """POST /cluster/config/nodes/{node}. Raises PeerError saying what is wrong with it."""
+    """Reads the response to POST /cluster/config/nodes/{node}. Raises PeerError."""
     given = _mapping(data)
     text, key_text = given.get("corosync_conf"), given.get("corosync_authkey")
     if not isinstance(text, str) or not isinstance(key_text, str):
@@ -110,7 +106,7 @@ def _document(text: str) -> conf.Document:
         raise PeerError(f"The configuration the peer sent cannot be read: {error.message}") from error
     verification = conf.verify(document)
     if not verification.ok:
-        raise PeerError("The configuration the peer sent is not sound: " + " ".join(verification.errors))
+        raise PeerError("The configuration the peer sent is invalid:  " + " ".join(verification.errors))
     return document
 
 
@@ -122,33 +118,29 @@ def _check_entry(entry: Node | None, name: str, links: tuple[Link, ...]) -> None
         for ours, theirs in zip(sorted(links), sorted(entry.links), strict=True)
     )
     if not same:
-        raise PeerError("The configuration the peer sent gives this node other addresses than it asked for.")
+        raise PeerError("The configuration the peer sent gives this node other addresses than it requested.")
 
 
 def _key(text: str) -> bytes:
     try:
         key = text.encode("latin-1")
     except UnicodeEncodeError:
-        raise PeerError("The corosync key the peer sent is not a key.") from None
+        raise PeerError("The corosync key the peer sent is malformed.") from None
     if not KEY_BYTES_MIN <= len(key) <= KEY_BYTES_MAX:
-        raise PeerError(f"The corosync key the peer sent has {len(key)} bytes, which is no key's length.")
+        raise PeerError(f"The corosync key the peer sent has an invalid length ({len(key)} bytes).")
     return key
 
 
-def _uuid(value: Any) -> str:
-    try:
-        return str(uuid.UUID(value)) if isinstance(value, str) and len(value) == 36 else _no_uuid()
-    except ValueError:
-        return _no_uuid()
-
-
-def _no_uuid() -> str:
+def _uuid(value: object) -> str:
+    with suppress(ValueError):
+        if isinstance(value, str) and len(value) == 36:
+            return str(uuid.UUID(value))
     raise PeerError("The peer's cluster has no identity (UUID); is it a Quire cluster?")
 
 
 def _mapping(data: Any) -> Mapping[str, Any]:
     if not isinstance(data, Mapping):
-        raise PeerError("The peer's answer has not the form it should have.")
+        raise PeerError("The peer's response is malformed.")
     return data
 
 

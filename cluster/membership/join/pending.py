@@ -1,7 +1,4 @@
-"""The additions whose joiners have not come through yet: kept on the adding node, durable, one small file.
-
-The token that takes an addition back is stored as its SHA-256 only. What is done with a record is `add_node.py`.
-"""
+"""The durable record of added nodes whose join has not completed. Only the SHA-256 of an undo token is stored."""
 
 from __future__ import annotations
 
@@ -12,12 +9,11 @@ from pathlib import Path
 import msgspec
 
 from cluster import codec
-from cluster.errors import Unavailable
-from cluster.membership.workflow.journal import replace_durably
+from cluster.membership.workflow.journal import read_record, replace_durably
 
 
 class FormerEntry(msgspec.Struct, forbid_unknown_fields=True):
-    """The nodelist entry an addition replaced (with force), to be put back."""
+    """The nodelist entry that a forced addition replaced."""
 
     node_id: int
     votes: int
@@ -25,7 +21,7 @@ class FormerEntry(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class PendingMember(msgspec.Struct, forbid_unknown_fields=True):
-    """One addition. `certificate_digest` is that of the node's certificate before; a new one says it came through."""
+    """The join is complete when the digest of the node's certificate differs from `certificate_digest`."""
 
     node: str
     token_sha256: str
@@ -39,11 +35,10 @@ class PendingMember(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class PendingMembers:
-    """The file `<state>/pending-members.json`. Raises Unavailable when it cannot be read or written."""
-
     def __init__(self, path: Path) -> None:
         self._path = path
-        self._members = {member.node: member for member in self._load()}
+        members = read_record(path, list[PendingMember], "nodes being added") or []
+        self._members = {member.node: member for member in members}
 
     def all(self) -> tuple[PendingMember, ...]:
         return tuple(self._members.values())
@@ -61,14 +56,6 @@ class PendingMembers:
     def _save(self, members: dict[str, PendingMember]) -> None:
         replace_durably(self._path, codec.to_json(list(members.values())))
         self._members = members
-
-    def _load(self) -> list[PendingMember]:
-        try:
-            return msgspec.json.decode(self._path.read_bytes(), type=list[PendingMember])
-        except FileNotFoundError:
-            return []
-        except (OSError, msgspec.DecodeError) as error:
-            raise Unavailable(f"The record of nodes being added, {self._path}, cannot be read.") from error
 
 
 def token_digest(token: str) -> str:

@@ -1,4 +1,4 @@
-"""What a join is asked for: whom to join and as what, checked at the door. How it is done is `join.py`."""
+"""Validates the parameters of a join."""
 
 from __future__ import annotations
 
@@ -16,12 +16,14 @@ from cluster.secret import Secret
 PEER_USER = "root@pam"
 PASSWORD_LENGTH_MAX = 128
 NO_TOKEN = Secret()
-PASSWORD_WANTED = f"The password of {PEER_USER} on the peer is needed (at most {PASSWORD_LENGTH_MAX} characters)."
+PASSWORD_REQUIRED = Message(
+    "The password of root@pam on the peer is needed (at most {limit} characters).", limit=PASSWORD_LENGTH_MAX
+)
 
 
 @dataclass(frozen=True, slots=True)
 class JoinPlan:
-    """Whom to join and as what; every value is checked. No `links`: they are chosen once the cluster's are known."""
+    """Without `links`, they are chosen once the cluster's links are known."""
 
     hostname: str
     fingerprint: str
@@ -32,7 +34,7 @@ class JoinPlan:
     force: bool = False
     token: Secret = NO_TOKEN
     cluster_uuid: str = ""
-    brings: bool = False  # what this node has of its own comes along
+    brings: bool = False  # import this node's configuration
 
 
 def plan_join(
@@ -48,20 +50,20 @@ def plan_join(
     cluster_uuid: str = "",
     brings: bool = False,
 ) -> JoinPlan:
-    """With a join token no password is needed. Raises InvalidInput naming the field."""
-    near = host.engine_name != "corosync"
-    address = names.link_address(hostname, "hostname", allow_loopback=near)
+    """A join token replaces the password. Raises InvalidInput."""
+    loopback = host.engine_name != "corosync"
+    address = names.link_address(hostname, "hostname", allow_loopback=loopback)
     if token and not TOKEN.fullmatch(token.reveal()):
         raise InvalidInput(Message("This is not a join token."), fields={"token": Message("This is not a join token.")})
     if token:
         password = Secret()
     elif not password or len(password.reveal()) > PASSWORD_LENGTH_MAX or "\0" in password.reveal():
-        raise InvalidInput(PASSWORD_WANTED, fields={"password": PASSWORD_WANTED})
+        raise InvalidInput(PASSWORD_REQUIRED, fields={"password": PASSWORD_REQUIRED})
     return JoinPlan(
         address,
         names.fingerprint(fingerprint),
         password,
-        names.links(links or {}, allow_loopback=near),
+        names.links(links or {}, allow_loopback=loopback),
         None if nodeid is None else names.node_id(nodeid),
         None if votes is None else names.votes(votes),
         force,

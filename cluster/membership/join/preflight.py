@@ -1,9 +1,6 @@
-"""Pre-flight from both sides: what a node finds before it creates or joins, with the members' help, told at once.
+"""Preflight checks that also observe the network, and for a join involve the cluster's members. Nothing is changed.
 
-Nothing is changed anywhere. A member helps only whom it would add: who signs in as root there, or shows a join token.
-This node's own state is `preflight.py`; what observations mean is `cluster/health/preflight.py`; how they are made is
-behind `surveyor.py`. The members' side is `cluster/node/checks/surveys.py`.
-"""
+Members take part only for root's password or a join token. Their side is `cluster/node/checks/surveys.py`."""
 
 from __future__ import annotations
 
@@ -17,11 +14,11 @@ import msgspec
 
 from cluster.corosync.conf.document import link_number
 from cluster.errors import PeerError, PeerRefused, QuireError
-from cluster.health import preflight as judge
+from cluster.health import preflight as checks
 from cluster.health.findings import Finding, finding
 from cluster.health.survey import UDP_PORT, Listed, MemberSurvey, NodeFacts, SurveyResult, Wanted, Way
 from cluster.membership.host import Host
-from cluster.membership.join import peer_response as join_answer
+from cluster.membership.join import peer_response
 from cluster.membership.join.link_choice import chosen_links
 from cluster.membership.join.peer import Peers, PeerSession
 from cluster.membership.join.plan import JoinPlan
@@ -33,12 +30,12 @@ from cluster.message import Message
 from cluster.model import Link
 
 ANSWERS_MAX = 256
-Tell = Callable[[Sequence[Finding]], None]
+Report = Callable[[Sequence[Finding]], None]
 
 
 @dataclass(frozen=True, slots=True)
 class Joiner:
-    """The joining node, as members are asked to look at it. `address` and `port` are its site's."""
+    """The joining node. `address` and `port` are those of its web server."""
 
     name: str
     links: Mapping[int, str]
@@ -47,117 +44,95 @@ class Joiner:
     nonce: bytes
 
 
-async def check_create(host: Host, surveyor: Surveyor, links: Sequence[Link], tell: Tell) -> None:
-    """Before this node founds a cluster."""
-    tell(await preflight.inspect_rows(host, links, joins=False))
-    tell(judge.about_leftovers(await surveyor.leftovers()))
+async def check_create(host: Host, surveyor: Surveyor, links: Sequence[Link], report: Report) -> None:
+    report(await preflight.inspect_rows(host, links, joins=False))
+    report(checks.about_leftovers(await surveyor.leftovers()))
     facts = await surveyor.facts({link.number: link.address for link in links}, [host.name])
-    tell(alone(facts))
-    tell([*judge.about_versions([facts]), *judge.about_processors([facts])])
-
-
-def alone(facts: NodeFacts) -> list[Finding]:
-    """What a node's own facts say without another's beside them."""
-    return [
-        *judge.about_time_source(facts), *judge.about_space(facts), *judge.about_shared_networks(facts),
-        *judge.about_bonds(facts), *judge.about_mtus([facts]), *judge.about_ssh(facts),
-    ]  # fmt: skip
+    report(checks.about_node(facts))
+    report([*checks.about_versions([facts]), *checks.about_processors([facts])])
 
 
 async def check_join(
-    host: Host, surveyor: Surveyor, port: int, plan: JoinPlan, peers: Peers, clock: Clock, tell: Tell
+    host: Host, surveyor: Surveyor, port: int, plan: JoinPlan, peers: Peers, clock: Clock, report: Report
 ) -> None:
-    """Before this node joins the plan's cluster. What cannot be asked is told as a finding."""
-    tell(await preflight.inspect_rows(host, plan.links, joins=True))
-    tell(judge.about_leftovers(await surveyor.leftovers()))
+    """Failures to reach the peer are reported as findings."""
+    report(await preflight.inspect_rows(host, plan.links, joins=True))
+    report(checks.about_leftovers(await surveyor.leftovers()))
     try:
         session = await signed_in(plan, peers, clock)
         information = await session.get("/cluster/config/join")
-        cluster = join_answer.read_join_information(information, plan.fingerprint)
+        cluster = peer_response.read_join_information(information, plan.fingerprint)
         links = plan.links or await chosen_links(host, cluster.links)
     except QuireError as error:
-        tell([finding("peer", "error", error.message, "", Message("The checks on the cluster's nodes were skipped."))])
-        tell(alone(await surveyor.facts({link.number: link.address for link in plan.links}, [host.name])))
+        report(
+            [finding("peer", "error", error.message, "", Message("The checks on the cluster's nodes were skipped."))]
+        )
+        report(checks.about_node(await surveyor.facts({link.number: link.address for link in plan.links}, [host.name])))
         return
     if not plan.links:
-        tell(await preflight.link_rows(host, links))
+        report(await preflight.link_rows(host, links))
     members, addresses = _listed(information), {link.number: link.address for link in links}
-    tell(
-        [
-            finding(
-                "peer",
-                "ok",
-                Message(
-                    "{hostname} is a member of {name} and accepted the credentials.",
-                    hostname=plan.hostname,
-                    name=cluster.name,
-                ),
-            )
-        ]
+    accepted = Message(
+        "{hostname} is a member of {name} and accepted the credentials.", hostname=plan.hostname, name=cluster.name
     )
-    tell(_link_numbers(cluster, links))
-    tell(judge.about_networks(addresses, await host.local_addresses(), members))
-    tell(judge.about_uniqueness(Wanted(host.name, addresses, plan.node_id), members))
+    report([finding("peer", "ok", accepted)])
+    report(_link_numbers(cluster, links))
+    report(checks.about_networks(addresses, await host.local_addresses(), members))
+    report(checks.about_uniqueness(Wanted(host.name, addresses, plan.node_id), members))
     joiner = Joiner(host.name, addresses, host.address, port, secrets.token_bytes(NONCE_BYTES))
-    await _together(surveyor, session, joiner, members, _sites(information), clock, tell)
+    await _check_connections(surveyor, session, joiner, members, _sites(information), clock, report)
 
 
-def _link_numbers(cluster: join_answer.PeerCluster, links: Sequence[Link]) -> list[Finding]:
+def _link_numbers(cluster: peer_response.PeerCluster, links: Sequence[Link]) -> list[Finding]:
     if {link.number for link in links} == cluster.links.keys():
         return [finding("link-numbers", "ok", Message("This node has an address for every link of the cluster."))]
     wanted = ", ".join(map(str, sorted(cluster.links)))
-    return [
-        Finding(
-            "link-numbers",
-            "error",
-            Message("The cluster {name} uses the links {wanted}.", name=cluster.name, wanted=wanted),
-            True,
-            advice=Message("Select an address for each link."),
-            fix="choose-address",
-        )
-    ]
+    sentence = Message("The cluster {name} uses the links {wanted}.", name=cluster.name, wanted=wanted)
+    advice = Message("Select an address for each link.")
+    return [Finding("link-numbers", "error", sentence, firm=True, advice=advice, fix="choose-address")]
 
 
-async def _together(
-    surveyor: Surveyor, session: PeerSession, joiner: Joiner, members: Sequence[Listed], sites: Mapping[str, str],
-    clock: Clock, tell: Tell,
-) -> None:  # fmt: skip
+async def _check_connections(
+    surveyor: Surveyor,
+    session: PeerSession,
+    joiner: Joiner,
+    members: Sequence[Listed],
+    sites: Mapping[str, str],
+    clock: Clock,
+    report: Report,
+) -> None:
     targets = [(n, member.addresses[n]) for member in members for n in joiner.links if n in member.addresses]
     names = [*(member.name for member in members), joiner.name][:NAMES_MAX]
     async with surveyor.exchange(joiner.nonce, joiner.links, targets) as exchange:
-        own, reached, said = await asyncio.gather(
-            surveyor.facts(joiner.links, names), ways_to_sites(surveyor, joiner.name, joiner.port, sites),
-            _asked(session, joiner, clock),
-        )  # fmt: skip
+        own, reached, result = await asyncio.gather(
+            surveyor.facts(joiner.links, names),
+            ways_to_sites(surveyor, joiner.name, joiner.port, sites),
+            _survey_members(session, joiner, clock),
+        )
         ways = [*reached, *_heard(exchange, joiner, members)]
-    tell(alone(own))
-    if isinstance(said, Finding):
-        tell([*judge.about_ways(reached), said])
+    report(checks.about_node(own))
+    if isinstance(result, Finding):
+        report([*checks.about_ways(reached), result])
         return
-    answers, apart_s = said
+    answers, apart_s = result
     everyone = [own, *(each.facts for each in answers)]
     measured = [way for each in answers for way in each.ways]
     silent = sorted({member.name for member in members} - {each.facts.name for each in answers})
-    tell(judge.about_ways([*measured, *ways]))
-    tell(
-        [
-            finding("member", "warning", Message("{name} did not respond to the peer node.", name=name), name)
-            for name in silent
-        ]
-    )
-    tell(judge.about_mtus(everyone))
-    tell(judge.about_clocks(apart_s))
-    tell([*judge.about_names(everyone), *judge.about_versions(everyone), *judge.about_processors(everyone)])
-    tell([each for answer_ in answers for each in _of_member(answer_.facts)])
+    report(checks.about_ways([*measured, *ways]))
+    for name in silent:
+        report([finding("member", "warning", Message("{name} did not respond to the peer node.", name=name), name)])
+    report(checks.about_mtus(everyone))
+    report(checks.about_clocks(apart_s))
+    report([*checks.about_names(everyone), *checks.about_versions(everyone), *checks.about_processors(everyone)])
+    report([each for member in answers for each in _of_member(member.facts)])
 
 
 def _of_member(facts: NodeFacts) -> list[Finding]:
-    """Of what a member says of itself, what is not in order."""
-    return [each for each in alone(facts) if each.severity in ("warning", "error") and each.code != "mtu"]
+    return [each for each in checks.about_node(facts) if each.severity in ("warning", "error") and each.code != "mtu"]
 
 
 async def ways_to_sites(surveyor: Surveyor, source: str, port: int, sites: Mapping[str, str]) -> list[Way]:
-    """By TCP from `source`, which is this node, to the sites of others: name → address."""
+    """Tests TCP connections from this node to other nodes' web servers. `sites` maps names to addresses."""
     passed = await asyncio.gather(*(surveyor.reach(address, port) for address in sites.values()))
     return [
         Way(source, name, 0, "tcp", port, one, address=address)
@@ -166,55 +141,51 @@ async def ways_to_sites(surveyor: Surveyor, source: str, port: int, sites: Mappi
 
 
 def _heard(exchange: Exchange, joiner: Joiner, members: Sequence[Listed]) -> list[Way]:
-    """From the members to this node; what is measured there and back comes from them, who began later."""
+    """Whether the members' packets arrived here. The members measure the round trips, because they start later."""
     return [
         Way(member.name, joiner.name, n, "udp", UDP_PORT + n, found.heard if found is not None else None)
-        for member in members for n in joiner.links if n in member.addresses
+        for member in members
+        for n in joiner.links
+        if n in member.addresses
         for found in (exchange.measured(n, member.addresses[n]),)
-    ]  # fmt: skip
+    ]
 
 
-async def _asked(
+async def _survey_members(
     session: PeerSession, joiner: Joiner, clock: Clock
 ) -> tuple[list[MemberSurvey], list[tuple[str, float]]] | Finding:
     links = {f"link{number}": address for number, address in joiner.links.items()}
     begun_s = clock.unix_s()
     try:
-        said = read_answer(
+        result = read_answer(
             await session.post(
                 PREFLIGHT, node=joiner.name, address=joiner.address, port=joiner.port, nonce=joiner.nonce.hex(), **links
             )
         )
-    except PeerRefused as error:
-        return finding(
-            "peer",
-            "warning",
-            Message("The checks on the cluster's nodes failed: {message}", message=error.message),
-            "",
-            Message("Upgrade the cluster's nodes to run these checks; you can still join."),
-        )
     except QuireError as error:
-        return finding(
-            "peer", "error", Message("The checks on the cluster's nodes failed: {message}", message=error.message)
-        )
+        failed = Message("The checks on the cluster's nodes failed: {message}", message=error.message)
+        if not isinstance(error, PeerRefused):
+            return finding("peer", "error", failed)
+        advice = Message("Upgrade the cluster's nodes to run these checks; you can still join.")
+        return finding("peer", "warning", failed, advice=advice)
     ended_s = clock.unix_s()
-    ahead_s = said.now_s - (ended_s - max(ended_s - begun_s - said.took_s, 0.0) / 2)
-    return list(said.nodes), [(each.facts.name, ahead_s + each.apart_s) for each in said.nodes]
+    ahead_s = result.now_s - (ended_s - max(ended_s - begun_s - result.took_s, 0.0) / 2)
+    return list(result.nodes), [(each.facts.name, ahead_s + each.apart_s) for each in result.nodes]
 
 
 def read_answer(data: Any) -> SurveyResult:
-    """A peer's word. Raises PeerError where it has not the form it should have."""
+    """Validates the peer's response. Raises PeerError."""
     try:
-        said = msgspec.convert(data, SurveyResult, strict=False)
+        result = msgspec.convert(data, SurveyResult, strict=False)
     except msgspec.ValidationError as error:
-        raise PeerError("The peer did not say what it found in a way this node understands.") from error
-    if len(said.nodes) > ANSWERS_MAX:
-        raise PeerError("The peer answers for too many nodes.")
-    return said
+        raise PeerError("The peer's preflight results are malformed.") from error
+    if len(result.nodes) > ANSWERS_MAX:
+        raise PeerError("The peer reported results for too many nodes.")
+    return result
 
 
 def _listed(information: Mapping[str, Any]) -> list[Listed]:
-    """Of join information whose form was checked."""
+    """`information` has been validated."""
     return [
         Listed(
             str(entry["name"]),

@@ -1,9 +1,7 @@
-"""Join tokens: whoever carries one may add a node, without a password, so many times and until then.
+"""Join tokens, which let a limited number of nodes join without a password until they expire.
 
-They lie in the tree with the SHA-256 of their secret, so that every member knows them and nobody can read one again.
-A use is reserved when a node is added and given back when its join does not come through: a failed try burns nothing.
-How a token travels is `invitation.py`; the adding itself `add_node.py`.
-"""
+The store holds only the SHA-256 of a token's secret. A use is reserved when a node is added, and released if its join
+fails."""
 
 from __future__ import annotations
 
@@ -14,6 +12,7 @@ import secrets
 from collections.abc import Callable
 
 import msgspec
+from msgspec.structs import replace
 
 from cluster import codec
 from cluster.errors import (
@@ -24,7 +23,6 @@ from cluster.errors import (
     TokenClock,
     TokenExpired,
     TokenForeign,
-    TokenRefused,
     TokenRevoked,
     TokenUsedUp,
     Unavailable,
@@ -37,7 +35,8 @@ from cluster.replica.operations import digest_of
 
 PATH = "priv/join-tokens.json"
 TOKENS_MAX, USES_MAX, HOURS_MAX = 64, 1000, 24 * 30
-KEPT_S = 24 * 3600  # how long a token that is good no more stays listed
+KEPT_S = 24 * 3600  # how long an expired or revoked token stays listed
+FOREIGN = Message("This join token belongs to another cluster. Copy it from a member of the cluster to join.")
 CLOCK_S = 300
 ATTEMPTS = 8
 NAME = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9 ._-]{0,62}[A-Za-z0-9])?")
@@ -45,7 +44,7 @@ TOKEN = re.compile(r"(?P<id>[0-9a-f]{12})\.(?P<secret>[A-Za-z0-9_-]{43})")
 
 
 class JoinToken(msgspec.Struct, frozen=True):
-    """`used_by` are the nodes that came, or are coming, with it."""
+    """`used_by` includes nodes whose join is in progress."""
 
     id: str
     name: str
@@ -67,8 +66,6 @@ class JoinToken(msgspec.Struct, frozen=True):
 
 
 class JoinTokens:
-    """The tokens in the tree of this host's cluster."""
-
     def __init__(self, host: Host, clock: Clock) -> None:
         self._host, self._clock = host, clock
 
@@ -76,56 +73,50 @@ class JoinTokens:
         return (await self._read())[0]
 
     async def create(self, name: str, uses: int, hours: float, user: str) -> tuple[JoinToken, str]:
-        """→ the token and its text, which is known only now. Raises InvalidInput, Conflict, NoQuorum."""
+        """Returns the token and its secret text. Raises InvalidInput, Conflict, NoQuorum."""
         _check(name, uses, hours)
         now_s, secret = int(self._clock.unix_s()), secrets.token_urlsafe(32)
-        made = JoinToken(secrets.token_hex(6), name, _hash(secret), uses, now_s, now_s + int(hours * 3600), user)
+        token = JoinToken(secrets.token_hex(6), name, _hash(secret), uses, now_s, now_s + int(hours * 3600), user)
 
         def add(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:
             if any(one.name == name and one.state(now_s) == "good" for one in tokens):
                 raise Conflict(
-                    Message("The join token {name} already exists.", name=name), fields={"name": "Choose another name."}
+                    Message("The join token {name} already exists.", name=name),
+                    fields={"name": Message("Choose another name.")},
                 )
             kept = tuple(one for one in tokens if max(one.expires_s, one.revoked_s) + KEPT_S > now_s)
             if len(kept) >= TOKENS_MAX:
-                raise Busy(f"There are {TOKENS_MAX} join tokens. Revoke some first.")
-            return (*kept, made)
+                raise Busy(Message("There are {limit} join tokens. Revoke some first.", limit=TOKENS_MAX))
+            return (*kept, token)
 
         await self._change(add)
-        await self._host.cluster_log(f"join token {name} made by {user}")
-        return made, f"{made.id}.{secret}"
+        await self._host.cluster_log(f"join token {name} created by {user}")
+        return token, f"{token.id}.{secret}"
 
     async def revoke(self, name: str, user: str) -> None:
-        """Nobody joins with it any more; who has joined stays. Raises NotFound."""
+        """Nodes that have already joined are not affected. Raises NotFound."""
         now_s = int(self._clock.unix_s())
 
         def revoked(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:
             if not any(one.name == name and not one.revoked_s for one in tokens):
                 raise NotFound(Message("There is no join token {name}.", name=name[:64]))
             return tuple(
-                msgspec.structs.replace(one, revoked_s=now_s) if one.name == name and not one.revoked_s else one
-                for one in tokens
+                replace(one, revoked_s=now_s) if one.name == name and not one.revoked_s else one for one in tokens
             )
 
         await self._change(revoked)
         await self._host.cluster_log(f"join token {name} revoked by {user}")
 
-    async def check(self, text: str, cluster_uuid: str, theirs_s: float, node: str = "") -> JoinToken:
-        """The token this text is, if it opens the door now; a node that has a use reserved may come again. Raises the
-        kinds of TokenRefused."""
+    async def check(self, text: str, cluster_uuid: str, peer_time_s: float, node: str = "") -> JoinToken:
+        """A `node` that has reserved a use may retry with a used-up token. Raises TokenRefused."""
         now_s = self._clock.unix_s()
         parts = TOKEN.fullmatch(text)
         found = next((one for one in await self.list() if parts and one.id == parts["id"]), None)
-        if cluster_uuid not in ("", await self._host.cluster_uuid()) or found is None or parts is None:
-            raise TokenForeign(
-                Message("This join token belongs to another cluster. Copy it from a member of the cluster to join.")
-            )
-        if not hmac.compare_digest(found.sha256, _hash(parts["secret"])):
-            raise TokenForeign(
-                Message("This join token belongs to another cluster. Copy it from a member of the cluster to join.")
-            )
-        if abs(theirs_s - now_s) > CLOCK_S:
-            minutes = round(abs(theirs_s - now_s) / 60)
+        valid = found and parts and hmac.compare_digest(found.sha256, _hash(parts["secret"]))
+        if found is None or not valid or cluster_uuid not in ("", await self._host.cluster_uuid()):
+            raise TokenForeign(FOREIGN)
+        if abs(peer_time_s - now_s) > CLOCK_S:
+            minutes = round(abs(peer_time_s - now_s) / 60)
             raise TokenClock(
                 Message(
                     "The clocks of the two nodes are {minutes} minutes apart. Synchronize them, then try again.",
@@ -136,27 +127,24 @@ class JoinTokens:
         return found
 
     async def reserve(self, token: JoinToken, node: str) -> None:
-        """One use is this node's. Raises the kinds of TokenRefused."""
+        """Raises TokenRefused."""
 
         def used(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:
             for one in tokens:
                 if one.id == token.id:
                     _raise_unless_good(one, self._clock.unix_s(), node)
             return tuple(
-                msgspec.structs.replace(one, used_by=tuple(dict.fromkeys((*one.used_by, node))))
-                if one.id == token.id else one
+                replace(one, used_by=tuple(dict.fromkeys((*one.used_by, node)))) if one.id == token.id else one
                 for one in tokens
-            )  # fmt: skip
+            )
 
         await self._change(used)
 
     async def release(self, node: str) -> None:
-        """The node's join did not come through: its use may be another's."""
         if any(node in one.used_by for one in await self.list()):
             await self._change(
                 lambda tokens: tuple(
-                    msgspec.structs.replace(one, used_by=tuple(each for each in one.used_by if each != node))
-                    for one in tokens
+                    replace(one, used_by=tuple(each for each in one.used_by if each != node)) for one in tokens
                 )
             )
 
@@ -170,7 +158,7 @@ class JoinTokens:
             raise Unavailable(f"The join tokens, {PATH}, cannot be read.") from error
 
     async def _change(self, edit: Callable[[tuple[JoinToken, ...]], tuple[JoinToken, ...]]) -> None:
-        """By compare-and-set: what another member did meanwhile is read again."""
+        """Retries when another member changes the file concurrently."""
         for attempt in range(ATTEMPTS):
             tokens, digest = await self._read()
             fresh = msgspec.json.format(codec.to_json(edit(tokens)), indent=1)
@@ -186,16 +174,13 @@ class JoinTokens:
 
 
 def _raise_unless_good(token: JoinToken, now_s: float, node: str) -> None:
-    state = token.state(now_s)
-    if state == "good" or (state == "used-up" and node in token.used_by):
-        return
-    refusals: dict[str, tuple[type[TokenRefused], str]] = {
-        "revoked": (TokenRevoked, f"The join token {token.name} was revoked. Ask for a new one."),
-        "expired": (TokenExpired, f"The join token {token.name} has expired. Make a new one on a member."),
-        "used-up": (TokenUsedUp, f"The join token {token.name} is used up ({token.uses} of {token.uses} uses)."),
-    }
-    kind, sentence = refusals[state]
-    raise kind(sentence)
+    state, name = token.state(now_s), token.name
+    if state == "revoked":
+        raise TokenRevoked(f"The join token {name} was revoked. Ask for a new one.")
+    if state == "expired":
+        raise TokenExpired(f"The join token {name} has expired. Create a new one on a member.")
+    if state == "used-up" and node not in token.used_by:
+        raise TokenUsedUp(f"The join token {name} is used up ({token.uses} of {token.uses} uses).")
 
 
 def _check(name: str, uses: int, hours: float) -> None:

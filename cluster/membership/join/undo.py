@@ -1,8 +1,6 @@
-"""What a node was before it joined, so that a join can be undone for a day: which copy of its own store that is.
+"""Records which backup holds this node's store from before a join, so that the join can be undone for a day.
 
-One small file on the joining node, durable. It counts while the store still is the joined cluster's and the copy is
-there; a join that failed leaves nothing that counts. Undoing is leaving (`leave.py`) with that copy in place of the
-cluster's content.
+The record is valid while the store belongs to the joined cluster and the backup exists. `removal/leave.py` restores it.
 """
 
 from __future__ import annotations
@@ -12,17 +10,17 @@ from pathlib import Path
 import msgspec
 
 from cluster import codec
-from cluster.errors import Conflict, NotFound, Unavailable
+from cluster.errors import Conflict, NotFound
 from cluster.membership.host import Host
-from cluster.membership.workflow.journal import replace_durably
+from cluster.membership.workflow.journal import read_record, replace_durably
 from cluster.message import Message
 
 UNDO_S = 24 * 3600
 
 
 class Joined(msgspec.Struct, frozen=True):
-    """`backup` is the copy's name among this node's backups. `guests` have the same ID in that copy, so they may run
-    while the join is undone; release 0.2.0 did not record them."""
+    """`guests` have the same ID in the backup, so they may keep running during the undo. Release 0.2.0 did not record
+    them."""
 
     backup: str
     time_s: int
@@ -36,24 +34,21 @@ class Joined(msgspec.Struct, frozen=True):
 
 
 class JoinMemory:
-    """The file `<state>/joined.json`. `copies` is where this node's backups lie."""
-
-    def __init__(self, path: Path, copies: Path) -> None:
-        self._path, self._copies = path, copies
+    def __init__(self, path: Path, backups: Path) -> None:
+        self._path, self._backups = path, backups
 
     def keep(self, joined: Joined) -> None:
-        """Durable when it returns. Raises Unavailable."""
         replace_durably(self._path, codec.to_json(joined))
 
     def forget(self) -> None:
         self._path.unlink(missing_ok=True)
 
     async def joined(self, host: Host, now_s: float) -> Joined | None:
-        """The join that may be undone now. Raises Unavailable."""
+        """The join that can still be undone."""
         joined = self._read()
         if joined is None or now_s > joined.undo_until_s or joined.uuid != await host.cluster_uuid():
             return None
-        return joined if (self._copies / joined.backup).is_file() else None
+        return joined if (self._backups / joined.backup).is_file() else None
 
     async def to_undo(self, host: Host, now_s: float) -> Joined:
         """Raises NotFound, Conflict, Unavailable."""
@@ -69,15 +64,10 @@ class JoinMemory:
             return joined
         kept = self._read()
         if kept is None or kept.uuid != await host.cluster_uuid():
-            raise NotFound("This node did not join the cluster it is in; there is nothing to undo.")
+            raise NotFound(Message("This node did not join its current cluster, so there is nothing to undo."))
         if now_s > kept.undo_until_s:
-            raise Conflict("This node joined more than a day ago. Let it leave the cluster instead.")
-        raise Conflict("The copy of this node's former store is gone. Let it leave the cluster instead.")
+            raise Conflict(Message("This node joined more than a day ago. Use Leave Cluster instead."))
+        raise Conflict(Message("The backup from before the join no longer exists. Use Leave Cluster instead."))
 
     def _read(self) -> Joined | None:
-        try:
-            return msgspec.json.decode(self._path.read_bytes(), type=Joined)
-        except FileNotFoundError:
-            return None
-        except (OSError, msgspec.DecodeError) as error:
-            raise Unavailable(f"The record of this node's join, {self._path}, cannot be read.") from error
+        return read_record(self._path, Joined, "this node's join")

@@ -1,63 +1,61 @@
-"""Change the links of a running cluster, one at a time, on trial: what nobody confirms over the new links goes back.
+"""Changes the links of a running cluster, one at a time, pending confirmation.
 
-Each step commits a corosync.conf, has every member read it, and waits until every node says that it hears every peer at
-its new address. Then the change waits for its confirmation. What goes wrong is put back by this task while the store
-can be written, else by every node for itself when the time of the trial is over (`link_trial.py`).
-"""
+Each step commits a corosync.conf, reloads it, and waits until all nodes are connected. This task reverts a failed
+change while the store is writable; otherwise every node reverts it after the timeout (`trial.py`)."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Protocol
 
 from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput, NoQuorum, Unavailable
-from cluster.membership.configuration import read_configuration
+from cluster.membership.configuration import CHANGED_MEANWHILE, NO_QUORUM, read_configuration
 from cluster.membership.host import BaseHost
 from cluster.membership.links.plan import LinkPlan, LinkStep
 from cluster.membership.links.trial import Trial
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.journal import Journal
-from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
-from cluster.message import Message
+from cluster.membership.workflow.steps import Run, Step, TaskLog, UndoStep, Workflow, run
+from cluster.message import Message, joined
 from cluster.model import LinkState
+from cluster.replica.machine import CONFIGURATION
 
 STEP_S = 30.0
 POLL_S = 0.1
-CONFIGURATION = "corosync.conf"
 
 
 class LinkHost(BaseHost, Protocol):
-    """What this workflow asks of its node; `cluster/node/links/host.py` is the real one."""
+    """Implemented by `cluster/node/links/host.py`."""
 
     async def commit_links(self, document: bytes, expected_digest: str, trial: Trial | None) -> None:
-        """Commit corosync.conf, with the trial's record where there is one, and have every member read it. Raises
-        NoQuorum, Conflict, OutcomeUnknown, Unavailable."""
+        """Commits corosync.conf, with the trial if given, and reloads it. Raises NoQuorum, Conflict, OutcomeUnknown."""
 
     async def trial(self) -> Trial | None: ...
 
     async def confirm(self) -> None:
-        """Remove the trial's record: the change stays. Raises NoQuorum, NotFound, Conflict, OutcomeUnknown."""
+        """Deletes the trial. Raises NoQuorum, NotFound, Conflict, OutcomeUnknown."""
 
     async def go_back(self) -> None:
-        """Commit the fallback and remove the record. Nothing on trial: nothing happens. Raises NoQuorum …"""
+        """Commits the fallback and deletes the trial, if there is one. Raises NoQuorum."""
 
     async def missing_addresses(self, needed: tuple[tuple[str, str], ...]) -> tuple[tuple[str, str], ...]:
-        """Which of these (node, address) the nodes do not have; every node is asked. Raises Unavailable."""
+        """The (node, address) pairs that are not configured on their node."""
 
     async def link_states(self) -> Mapping[int, tuple[LinkState, ...]]:
-        """What each node told of its links lately, by node id."""
+        """The latest link states, by node ID."""
 
 
 async def change_links(
-    host: LinkHost, plan: LinkPlan, trial: Trial, at_once: bool, journal: Journal, account: Account, clock: Clock
+    host: LinkHost, plan: LinkPlan, trial: Trial, at_once: bool, journal: Journal, task: TaskLog, clock: Clock
 ) -> None:
-    """With `at_once` the change confirms itself as soon as every node hears every peer over it. Raises TaskFailed."""
-    await run(_Changing(host, plan, trial, at_once, clock).workflow(), journal, account)
+    """With `at_once`, the change is confirmed as soon as all nodes are connected. Raises TaskFailed."""
+    await run(_Changing(host, plan, trial, at_once, clock).workflow(), journal, task)
 
 
 def undo_steps(host: LinkHost, *, at_start: bool = False) -> dict[str, UndoStep]:
-    """`at_start`: the store is not open yet, so the trial ends by itself."""
+    """With `at_start` the store is not open, so the trial is left to time out."""
 
     async def go_back(facts: Mapping[str, str]) -> str | None:
         if "trial" not in facts:
@@ -82,10 +80,10 @@ class _Changing:
                 Step(
                     "check", Message("Check that all nodes are online and have their new addresses"), self._check, 20.0
                 ),
-                Step("arm", first.title, self._changer(first, armed=False), STEP_S),
+                Step("arm", first.title, partial(self._change, first, armed=False), STEP_S),
                 *(
-                    Step(f"link{place}", each.title, self._changer(each, armed=True), STEP_S)
-                    for place, each in enumerate(others, 1)
+                    Step(f"link{index}", each.title, partial(self._change, each, armed=True), STEP_S)
+                    for index, each in enumerate(others, 1)
                 ),
                 Step("confirm", Message("Wait for confirmation"), self._confirm, self._trial.lasts_s + 2 * STEP_S),
             ],
@@ -97,51 +95,52 @@ class _Changing:
     async def _check(self, run: Run) -> None:
         state = await self._host.store_state()
         if not state.writable:
-            raise NoQuorum(f"The links cannot be changed now: {state.reason or 'the cluster has no quorum'}")
+            raise NoQuorum(Message("The links cannot be changed now: {reason}", reason=state.reason or NO_QUORUM))
         absent = {node.name for node in self._plan.fallback.nodes()} - await self._host.online_nodes()
         if absent:
-            raise Conflict(f"All nodes must be online to change links. Offline: {', '.join(sorted(absent))}.")
+            raise Conflict(
+                Message("All nodes must be online to change links. Offline: {names}.", names=", ".join(sorted(absent)))
+            )
         missing = await self._host.missing_addresses(self._plan.needed)
         if missing:
-            said = "; ".join(
-                Message("{node} does not have {address}", node=node, address=address) for node, address in missing
+            lacking = (Message("{node} does not have {address}", node=node, address=ip) for node, ip in missing)
+            raise InvalidInput(
+                Message("{problems}. Configure the addresses on the nodes first.", problems=joined(lacking, "; "))
             )
-            raise InvalidInput(f"{said}. Configure the addresses on the nodes first.")
-        await self._host.check_configuration(self._trial.wanted.encode())  # what lies between only lacks a link
+        await self._host.check_configuration(self._trial.wanted.encode())  # intermediate files only lack a link
         for warning in self._plan.warnings:
-            run.say(warning)
+            run.log(warning)
 
-    def _changer(self, step: LinkStep, *, armed: bool):  # type: ignore[no-untyped-def]
-        async def change(run: Run) -> str:
-            stored = await read_configuration(self._host)
-            if not armed:
-                if conf.parse(stored.data).config_version >= step.document.config_version:
-                    raise Conflict("The configuration was changed by someone else meanwhile; try again.")
-                run.note(trial=self._trial.id)
-                self._trial = self._trial.from_now(self._clock.unix_s())
-                await self._host.cluster_log(f"links are changed, on trial for {self._trial.lasts_s} s, by {run.user}")
-            await self._host.commit_links(
-                conf.render(step.document).encode(), stored.digest, None if armed else self._trial
+    async def _change(self, step: LinkStep, run: Run, *, armed: bool) -> str:
+        stored = await read_configuration(self._host)
+        if not armed:
+            if conf.parse(stored.data).config_version >= step.document.config_version:
+                raise Conflict(CHANGED_MEANWHILE)
+            run.note(trial=self._trial.id)
+            self._trial = self._trial.from_now(self._clock.unix_s())
+            await self._host.cluster_log(
+                f"link change started by {run.user}, to be confirmed in {self._trial.lasts_s} s"
             )
-            began_s = self._clock.monotonic_s()
-            while True:
-                waits = unheard(step.document, await self._host.link_states())
-                if await self._confirmed():
-                    return "OK, confirmed"
-                if not waits:
-                    break
-                run.last_said = waits
-                await self._clock.sleep(POLL_S)
-            return f"OK, all nodes are connected after {self._clock.monotonic_s() - began_s:.1f} s"
-
-        return change
+        await self._host.commit_links(
+            conf.render(step.document).encode(), stored.digest, None if armed else self._trial
+        )
+        began_s = self._clock.monotonic_s()
+        while True:
+            pending = unheard(step.document, await self._host.link_states())
+            if await self._confirmed():
+                return "OK, confirmed"
+            if not pending:
+                break
+            run.last_status = pending
+            await self._clock.sleep(POLL_S)
+        return f"OK, all nodes are connected after {self._clock.monotonic_s() - began_s:.1f} s"
 
     async def _confirmed(self) -> bool:
-        """Somebody may do that before all is heard: the change is on trial no more, and stays. Raises Unavailable."""
+        """A user may confirm before all links are up. Raises Unavailable if the change was reverted."""
         if await self._host.trial() is not None:
             return False
         if not await self._is_wanted():
-            raise Unavailable("the change timed out and was reverted")
+            raise Unavailable(Message("the change timed out and was reverted"))
         return True
 
     async def _is_wanted(self) -> bool:
@@ -154,20 +153,21 @@ class _Changing:
                 await self._host.confirm()
                 return "OK, all changed links are up"
             left_s = self._trial.deadline_s - self._clock.unix_s()
-            run.say(f"Confirm the change within {left_s:.0f} s, or it is reverted.")
+            run.log(f"Confirm the change within {left_s:.0f} s, or it is reverted.")
         while await self._host.trial() is not None:
             await self._clock.sleep(POLL_S)
         if not await self._is_wanted():
-            raise Unavailable("the change was not confirmed in time, so all nodes reverted to the previous links")
+            raise Unavailable(
+                Message("the change was not confirmed in time, so all nodes reverted to the previous links")
+            )
         return "OK, confirmed"
 
 
-def unheard(document: conf.Document, told: Mapping[int, tuple[LinkState, ...]]) -> str:
-    """Who does not hear whom yet on the links of `document`, at the addresses in it; "" when all hear all. What a node
-    tells of a link that is removed does not matter, that it still has it does."""
+def unheard(document: conf.Document, link_states: Mapping[int, tuple[LinkState, ...]]) -> str:
+    """Describes the first link that does not match `document` yet, or returns ""."""
     nodes = document.nodes()
     for node in nodes:
-        states = {(state.peer_id, state.link): state for state in told.get(node.node_id, ())}
+        states = {(state.peer_id, state.link): state for state in link_states.get(node.node_id, ())}
         for peer in nodes:
             for link in peer.links:
                 state = states.pop((peer.node_id, link.number), None)

@@ -1,10 +1,9 @@
-"""What changing a cluster's links comes to, before anybody does it: one link at a time, and the way back. Pure.
+"""Plans a link change, one link at a time, and its revert. Pure.
 
-Corosync takes no other addresses for a link it has: the link is taken out and put back, while another one works. So
-links are added first and removed last, and moving the only one means another number. Every step is a whole
-corosync.conf with a version of its own; the way back ends at the former file with a version above them all, the same on
-every node, because corosync refuses to be in one ring with another version. Who acts on it is `change_links.py`.
-"""
+corosync cannot change the addresses of an existing link, so the link is removed and added again while another one
+works. Links are therefore added first and removed last, and changing the only link gives it a new number. Each step is
+a complete corosync.conf with its own version. The revert ends with the same version on every node, because corosync
+refuses a ring with mixed versions."""
 
 from __future__ import annotations
 
@@ -14,14 +13,15 @@ from dataclasses import dataclass
 from cluster.corosync import conf, names
 from cluster.corosync.conf.link_edits import remove_link, set_link
 from cluster.errors import Conflict, InvalidInput
+from cluster.message import Message
 from cluster.model import LINKS_MAX, Node
 
-WAY_BACK_MAX = 2 * LINKS_MAX + 1  # steps; versions are kept free for them
+WAY_BACK_MAX = 2 * LINKS_MAX + 1  # steps of a revert; a version is reserved for each
 
 
 @dataclass(frozen=True, slots=True)
-class LinkWish:
-    """What one link shall be: `addresses` by node (the others keep theirs), or removed."""
+class LinkSpec:
+    """Nodes that are not in `addresses` keep theirs."""
 
     number: int
     addresses: Mapping[str, str]
@@ -31,7 +31,7 @@ class LinkWish:
 
 @dataclass(frozen=True, slots=True)
 class LinkStep:
-    """One change of one link; `document` is the whole corosync.conf after it."""
+    """`document` is corosync.conf after the step."""
 
     title: str
     document: conf.Document
@@ -39,7 +39,7 @@ class LinkStep:
 
 @dataclass(frozen=True, slots=True)
 class LinkPlan:
-    """`needed` are addresses that a node must have by then, as (node, address)."""
+    """`needed` are the (node, address) pairs that must be configured first."""
 
     steps: tuple[LinkStep, ...]
     fallback: conf.Document
@@ -47,45 +47,47 @@ class LinkPlan:
     warnings: tuple[str, ...]
 
 
-def read_wish(number: int, text: str, *, allow_loopback: bool) -> LinkWish:
+def parse_link_spec(number: int, text: str, *, allow_loopback: bool) -> LinkSpec:
     """`alpha=10.0.0.1,beta=10.0.0.2,priority=5`, or `remove`. Raises InvalidInput for the field `linkN`."""
     field = f"link{number}"
     if text.strip() == "remove":
-        return LinkWish(number, {}, remove=True)
+        return LinkSpec(number, {}, remove=True)
     addresses: dict[str, str] = {}
     priority = None
     for part in text.split(","):
         key, equals, value = (each.strip() for each in part.partition("="))
         if not equals or key in addresses:
-            sentence = "A link is written as NODE=ADDRESS,NODE=ADDRESS,priority=NUMBER, each node once, or as remove."
-            raise InvalidInput(sentence, fields={field: sentence})
+            message = "A link is written as NODE=ADDRESS,NODE=ADDRESS,priority=NUMBER, each node once, or as remove."
+            raise InvalidInput(message, fields={field: message})
         if key == "priority":
             priority = names.link_string(number, f"192.0.2.1,priority={value}", field).priority
         else:
             addresses[names.node_name(key, field)] = names.link_address(value, field, allow_loopback=allow_loopback)
-    return LinkWish(number, addresses, priority)
+    return LinkSpec(number, addresses, priority)
 
 
-def plan_links(document: conf.Document, wishes: list[LinkWish]) -> LinkPlan:
+def plan_links(document: conf.Document, specs: list[LinkSpec]) -> LinkPlan:
     """Raises InvalidInput, NotFound, Conflict."""
-    if not wishes:
-        raise InvalidInput("Nothing was to be changed.", fields={"links": "Change at least one link."})
+    if not specs:
+        raise InvalidInput("No link change was specified.", fields={"links": "Change at least one link."})
     target, warnings = document, []
-    for wish in sorted(wishes, key=lambda each: (each.remove, each.number)):
-        if wish.remove:
-            target = remove_link(target, wish.number)
+    for spec in sorted(specs, key=lambda each: (each.remove, each.number)):
+        if spec.remove:
+            target = remove_link(target, spec.number)
             continue
-        wished = set_link(target, wish.number, wish.addresses, wish.priority)
-        if _addresses(wished) != _addresses(target) and target.link_numbers() == (wish.number,):
-            _check_all_move(_addresses(target)[wish.number], wish)
-            free = next(number for number in range(LINKS_MAX) if number != wish.number)
-            warnings.append(f"Link {wish.number} is the only one, so its new addresses become link {free}.")
-            target = remove_link(set_link(target, free, _addresses(wished)[wish.number], wish.priority), wish.number)
+        changed = set_link(target, spec.number, spec.addresses, spec.priority)
+        if _addresses(changed) != _addresses(target) and target.link_numbers() == (spec.number,):
+            _check_all_move(_addresses(target)[spec.number], spec)
+            free = next(number for number in range(LINKS_MAX) if number != spec.number)
+            warnings.append(f"Link {spec.number} is the only one, so its new addresses become link {free}.")
+            target = remove_link(set_link(target, free, _addresses(changed)[spec.number], spec.priority), spec.number)
         else:
-            target = wished
-    steps = way(document, target, document.config_version)
+            target = changed
+    steps = steps_between(document, target, document.config_version)
     if not steps:
-        raise InvalidInput("The links already have these settings.", fields={"links": "Nothing would change."})
+        raise InvalidInput(
+            Message("The links already have these settings."), fields={"links": Message("Nothing would change.")}
+        )
     verification = conf.verify(steps[-1].document, current_version=document.config_version)
     if not verification.ok:
         raise InvalidInput(" ".join(verification.errors))
@@ -94,26 +96,29 @@ def plan_links(document: conf.Document, wishes: list[LinkWish]) -> LinkPlan:
     return LinkPlan(steps, fallback, _new_addresses(document.nodes(), target.nodes()), tuple(warnings))
 
 
-def _check_all_move(present: Mapping[str, str], wish: LinkWish) -> None:
-    """The only link moves to another number, where no node can have the address it has now. Raises Conflict."""
-    stay = [name for name, address in present.items() if wish.addresses.get(name, address) == address]
+def _check_all_move(present: Mapping[str, str], spec: LinkSpec) -> None:
+    """The only link gets a new number, on which no node can keep its address. Raises Conflict."""
+    stay = [name for name, address in present.items() if spec.addresses.get(name, address) == address]
     if stay:
-        one = next(name for name in wish.addresses if name not in stay)
+        one = next(name for name in spec.addresses if name not in stay)
         raise Conflict(
-            f"Link {wish.number} is the only one, and {stay[0]} keeps its address. {one} can be moved on its own "
-            "while it is offline: give its host the new address, or stop it, and try again. It rejoins "
-            "automatically."
+            Message(
+                "Link {number} is the only one, and {staying} keeps its address. {moving} can be moved on its own "
+                "while it is offline: give its host the new address, or stop it, and try again. It rejoins "
+                "automatically.",
+                number=spec.number,
+                staying=stay[0],
+                moving=one,
+            )
         )
 
 
-def way(document: conf.Document, target: conf.Document, above: int) -> tuple[LinkStep, ...]:
-    """From one set of links to another, each step a file that corosync takes; versions count up from `above`.
-
-    Also the way back, from wherever the change stands. Raises Conflict where addresses would meet on the way."""
+def steps_between(document: conf.Document, target: conf.Document, above: int) -> tuple[LinkStep, ...]:
+    """The steps from one set of links to another, with versions that count up from `above`. Raises Conflict."""
     steps: list[LinkStep] = []
     now = document
 
-    def take(title: str, changed: conf.Document) -> None:
+    def add_step(title: str, changed: conf.Document) -> None:
         nonlocal now
         now = conf.with_version(changed, above + len(steps) + 1)
         steps.append(LinkStep(title, now))
@@ -121,26 +126,32 @@ def way(document: conf.Document, target: conf.Document, above: int) -> tuple[Lin
     wanted = _addresses(target)
     priorities = {link.number: link.priority for node in target.nodes() for link in node.links}
     for number in sorted(wanted.keys() - _addresses(now).keys()):
-        take(f"Add link {number}", set_link(now, number, wanted[number], priorities[number]))
+        add_step(Message("Add link {number}", number=number), set_link(now, number, wanted[number], priorities[number]))
     for number in sorted(wanted):
         if _addresses(now)[number] != wanted[number]:
-            take(f"Remove link {number} to change its addresses", remove_link(now, number))
-            take(f"Add link {number} again", set_link(now, number, wanted[number], priorities[number]))
+            add_step(Message("Remove link {number} to change its addresses", number=number), remove_link(now, number))
+            add_step(
+                Message("Add link {number} again", number=number),
+                set_link(now, number, wanted[number], priorities[number]),
+            )
         elif _priority(now, number) != priorities[number]:
-            take(f"Change the priority of link {number}", set_link(now, number, {}, priorities[number] or 0))
+            add_step(
+                Message("Change the priority of link {number}", number=number),
+                set_link(now, number, {}, priorities[number] or 0),
+            )
     for number in sorted(_addresses(now).keys() - wanted.keys()):
-        take(f"Remove link {number}", remove_link(now, number))
+        add_step(Message("Remove link {number}", number=number), remove_link(now, number))
     return tuple(steps)
 
 
 def way_back(document: conf.Document, fallback: conf.Document) -> tuple[conf.Document, ...]:
-    """The files from what is in force to the former links; the last one is the fallback itself, the same everywhere."""
-    steps = way(document, fallback, fallback.config_version - WAY_BACK_MAX - 1)
+    """The files that lead back to `fallback`, which is the last of them."""
+    steps = steps_between(document, fallback, fallback.config_version - WAY_BACK_MAX - 1)
     return (*(step.document for step in steps[:-1]), fallback)
 
 
 def _addresses(document: conf.Document) -> dict[int, dict[str, str]]:
-    """Link → node → address."""
+    """By link number and node name."""
     found: dict[int, dict[str, str]] = {}
     for node in document.nodes():
         for link in node.links:

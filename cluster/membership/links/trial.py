@@ -1,10 +1,8 @@
-"""A change of links on trial: what lies in the store until it is confirmed, and what every node does at its end.
+"""The record of a link change that is pending confirmation.
 
-The record is written together with the first change, so every node has it on its own disk before its corosync reads the
-new file. Confirming removes it, which needs a majority, and so arrives over the new links. When its time is over
-without that, every node goes back by itself to the same file, `fallback`, also without quorum. Pure; who keeps the time
-is `cluster/node/links/changes.py`.
-"""
+It is committed together with the first change, so every node has it on disk before corosync reloads. Confirming deletes
+it, which needs a majority and therefore proves that the new links work. Otherwise every node reverts to `fallback`
+after the timeout, even without quorum."""
 
 from __future__ import annotations
 
@@ -18,12 +16,12 @@ from cluster.message import Message
 
 PATH = "priv/link-trial.json"
 CONFIRM_MIN_S, CONFIRM_MAX_S = 20, 600
-BETWEEN_S = 4.0  # at most, for each file on the way back
+BETWEEN_S = 4.0  # at most, for each step of a revert
 
 
 class Trial(msgspec.Struct, frozen=True):
-    """`lasts_s` is counted by each node from when it hears of it; `deadline_s` (unix) is for those that restart, and
-    for people. `fallback` is the whole corosync.conf to go back to, `wanted` the one on trial when all is changed."""
+    """Each node counts `lasts_s` from when it receives the record; a restarted node uses `deadline_s` (Unix time).
+    `fallback` and `wanted` are the complete corosync.conf before and after the change."""
 
     id: str
     user: str
@@ -33,7 +31,7 @@ class Trial(msgspec.Struct, frozen=True):
     wanted: str
 
     def from_now(self, now_s: float) -> Trial:
-        """Its time begins with the first change, not while that is still looked at."""
+        """The timeout starts with the first change, after the checks."""
         return replace(self, deadline_s=now_s + self.lasts_s)
 
 
@@ -42,7 +40,7 @@ def encode(trial: Trial) -> bytes:
 
 
 def decode(data: bytes | None) -> Trial | None:
-    """None where nothing is on trial, or the record cannot be read: then nobody can go back to anything."""
+    """None if there is no readable record."""
     if data is None:
         return None
     try:
@@ -52,23 +50,20 @@ def decode(data: bytes | None) -> Trial | None:
 
 
 def lasts_s(confirm_s: int, steps: int) -> int:
-    """How long a change of so many steps may wait, so that all is back when `confirm_s` are over. Raises
-    InvalidInput."""
+    """How long to wait so that all steps are reverted within `confirm_s`. Raises InvalidInput."""
     left_s = confirm_s - round(BETWEEN_S * steps)
     if not CONFIRM_MIN_S <= confirm_s <= CONFIRM_MAX_S or left_s < confirm_s / 3:
         least = max(CONFIRM_MIN_S, round(BETWEEN_S * steps * 1.5))
-        sentence = Message(
-            "The confirmation timeout must be from {least} to {confirm_max_s} seconds.",
-            least=least,
-            confirm_max_s=CONFIRM_MAX_S,
+        message = Message(
+            "The confirmation timeout must be from {least} to {most} seconds.", least=least, most=CONFIRM_MAX_S
         )
-        raise InvalidInput(sentence, fields={"confirm-s": sentence})
+        raise InvalidInput(message, fields={"confirm-s": message})
     return left_s
 
 
 def check_whole(trial: Trial, configuration: bytes) -> None:
-    """Raises Conflict while steps of the change are still to come: a link that is taken out for its new addresses would
-    stay out."""
+    """Raises Conflict while steps remain, because a link that was removed to change its addresses would stay
+    removed."""
     if conf.parse(configuration).config_version < conf.parse(trial.wanted).config_version:
         raise Conflict(Message("The links are still being changed. Confirm the change once that is done."))
 

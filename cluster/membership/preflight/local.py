@@ -1,10 +1,6 @@
-"""What stands against making this node part of a cluster, found before anything is touched.
+"""Checks of this node's own state before it creates or joins a cluster.
 
-This node's own state, as `Host` tells it; what nodes see of each other is `check_together.py`. All findings are
-collected, then told together. `force` turns errors about this node's state into warnings, as Proxmox VE does, but never
-what could not work: an address no other node can use.
-What is malformed never gets here: `plan` functions in `create.py` and `join.py` refuse it at the door.
-"""
+As in Proxmox VE, `force` turns errors into warnings. It does not override an address that no other node can use."""
 
 from __future__ import annotations
 
@@ -19,35 +15,37 @@ from cluster.membership.host import Host
 from cluster.membership.preflight.own_addresses import lost_addresses
 from cluster.membership.references import guests_in
 from cluster.membership.workflow.steps import Run
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import Link
 
-KEY_BYTES_MIN, KEY_BYTES_MAX = 128, 4096  # corosync takes 1024 to 32768 bits
 CHOOSE: Fix = "choose-address"
 
 
 async def inspect_create(host: Host, links: Iterable[Link]) -> list[Finding]:
-    """Before a stand-alone node founds a cluster."""
-    return [*await _membership(host), *await _engine(host), *await _old_configuration(host),
-            *await inspect_links(host, links)]  # fmt: skip
+    return [
+        *await _membership(host),
+        *await _engine(host),
+        *await _old_configuration(host),
+        *await inspect_links(host, links),
+    ]
 
 
 async def inspect_join(host: Host, links: Iterable[Link]) -> list[Finding]:
-    """Before a node gives up its own store for a cluster's. Links that are chosen later are for `inspect_links`."""
+    """Links that are chosen later are checked with `inspect_links`."""
     found = [*await _membership(host), *await _engine(host), *await _key(host), *await _old_configuration(host)]
     found += await _content(host)
     return [*found, *await inspect_links(host, links)]
 
 
 async def inspect_now(host: Host) -> list[Finding]:
-    """At any time: is this node fit to become a member, or a member in order? What is in order is told as well."""
+    """Checks a member's health, or whether a standalone node could join. Includes the checks that passed."""
     if await host.configured_cluster():
-        return [*await _member(host)]
+        return await _member(host)
     return await inspect_rows(host, (Link(0, host.address),), joins=True)
 
 
 async def inspect_rows(host: Host, links: Iterable[Link], joins: bool) -> list[Finding]:
-    """Before create, or before a join (`joins`): what stands against it, and a word where nothing does."""
+    """Like `inspect_create`, or with `joins` like `inspect_join`, but includes the checks that passed."""
     parts = {
         "membership": (await _membership(host), Message("This node is standalone.")),
         "engine": (await _engine(host), Message("No other corosync instance is running.")),
@@ -65,15 +63,10 @@ async def inspect_rows(host: Host, links: Iterable[Link], joins: bool) -> list[F
 
 
 async def link_rows(host: Host, links: Iterable[Link]) -> list[Finding]:
-    """Nothing where there are none yet."""
     links = tuple(links)
     addresses = ", ".join(link.address for link in links)
-    well = (
-        [Finding("link", "ok", Message("{addresses} can be used for cluster links.", addresses=addresses))]
-        if links
-        else []
-    )
-    return await inspect_links(host, links) or well
+    usable = Finding("link", "ok", Message("{addresses} can be used for cluster links.", addresses=addresses))
+    return await inspect_links(host, links) or ([usable] if links else [])
 
 
 async def _member(host: Host) -> list[Finding]:
@@ -82,45 +75,43 @@ async def _member(host: Host) -> list[Finding]:
     quorate = engine.quorum is not None and engine.quorum.quorate
     document = conf.parse(stored.data) if stored is not None else None
     lost = lost_addresses(document, host.name, await host.local_addresses())
-    silent = [f"node {link.peer_node_id} on link {link.link}" for link in engine.links if not link.connected]
-    no_status = "The engine does not run." if engine.stopped else f"The engine is not responding: {engine.unanswered}."
+    silent = ", ".join(f"node {link.peer_node_id} on link {link.link}" for link in engine.links if not link.connected)
+    no_status = (
+        "The engine is not running." if engine.stopped else f"The engine is not responding: {engine.unanswered}."
+    )
+    has_key, current = await host.read_local_key() is not None, stored is not None and stored.data == local
     return [
-        _told("engine", engine.running, "The engine runs.", no_status),
-        _told("address", not lost, Message("All link addresses are configured on this node."), lost),
-        _told("quorum", quorate, "The cluster is quorate.", "The cluster has no quorum."),
-        _told(
-            "store",
-            store.writable,
-            "The store can be written.",
-            Message("The store is read-only: {reason}", reason=store.reason),
-        ),
-        _told("key", await host.read_local_key() is not None, "The key is there.", "The corosync key is missing."),
-        _told(
+        _result("engine", engine.running, "The engine is running.", no_status),
+        _result("address", not lost, Message("All link addresses are configured on this node."), lost),
+        _result("quorum", quorate, "The cluster is quorate.", "The cluster has no quorum."),
+        _result("store", store.writable, "The store is writable.", f"The store is read-only: {store.reason}"),
+        _result("key", has_key, "The corosync key is present.", "The corosync key is missing."),
+        _result(
             "configuration",
-            stored is not None and stored.data == local,
-            "corosync.conf on this disk is the cluster's.",
-            "corosync.conf on this disk is not the cluster's.",
+            current,
+            "The local corosync.conf matches the cluster's.",
+            "The local corosync.conf differs from the cluster's.",
         ),
-        _told("links", not silent, "Every link answers.", f"No answer from {', '.join(silent)}.", "warning"),
+        _result("links", not silent, "All links are up.", f"No answer from {silent}.", "warning"),
     ]
 
 
-def _told(code: str, good: bool, yes: str, no: str, otherwise: Literal["error", "warning"] = "error") -> Finding:
+def _result(code: str, good: bool, yes: str, no: str, otherwise: Literal["error", "warning"] = "error") -> Finding:
     return Finding(code, "ok", yes) if good else Finding(code, otherwise, no)
 
 
 def settle_findings(findings: list[Finding], run: Run, force: bool = False) -> None:
-    """Tell all findings; raise Conflict when one forbids to go on."""
-    forbidding = [f for f in findings if f.severity == "error" and (f.firm or not force)]
+    """Logs all findings, and raises Conflict if one of them is blocking."""
+    blocking = [f for f in findings if f.severity == "error" and (f.firm or not force)]
     for finding in findings:
-        if finding not in forbidding:
+        if finding not in blocking:
             run.warn(finding.sentence)
-    if not forbidding:
+    if not blocking:
         return
-    for finding in forbidding if len(forbidding) > 1 else ():
-        run.say(f"* {finding.sentence}")
-    more = f" ({len(forbidding) - 1} more above)" if len(forbidding) > 1 else ""
-    raise Conflict(forbidding[0].sentence + more)
+    for finding in blocking if len(blocking) > 1 else ():
+        run.log(f"* {finding.sentence}")
+    more = Message("({count} more above)", count=len(blocking) - 1) if len(blocking) > 1 else ""
+    raise Conflict(joined([blocking[0].sentence, more]))
 
 
 async def _membership(host: Host) -> list[Finding]:
@@ -150,7 +141,7 @@ async def _key(host: Host) -> list[Finding]:
 
 
 def is_packaged_sample(conf: bytes) -> bool:
-    """The example that Debian's package installs; nobody has made a cluster with it."""
+    """Whether this is the example file of Debian's corosync package."""
     return b"cluster_name: debian" in conf and b"Please read the corosync.conf.5 manual page" in conf
 
 
@@ -166,8 +157,12 @@ async def _content(host: Host) -> list[Finding]:
     guests = sorted(guests_in(await host.store_paths()))
     if guests:
         some = ", ".join(map(str, guests[:5])) + (" …" if len(guests) > 5 else "")
-        sentence = f"This node has guests ({some}) whose IDs could conflict. Import its configuration when joining"
-        return [Finding("guests-present", "error", f"{sentence}: guests with a conflicting ID get a new one.")]
+        sentence = Message(
+            "This node has guests ({ids}) whose IDs could conflict. Import its configuration when joining: "
+            "guests with a conflicting ID get a new one.",
+            ids=some,
+        )
+        return [Finding("guests-present", "error", sentence)]
     if not await host.store_is_pristine():
         sentence = Message("The cluster's configuration will replace this node's; a backup is kept.")
         return [Finding("content-replaced", "warning", sentence)]
@@ -179,13 +174,14 @@ async def inspect_links(host: Host, links: Iterable[Link]) -> list[Finding]:
     found: list[Finding] = []
     for link in links:
         resolved = await host.resolve(link.address)
-        what = f"Link {link.number}: {link.address}"
+        what = Message("Link {number}: {address}", number=link.number, address=link.address)
         if not resolved:
-            found.append(Finding("address-unknown", "error", f"{what} cannot be resolved.", True, fix=CHOOSE))
+            sentence = Message("{link} cannot be resolved.", link=what)
+            found.append(Finding("address-unknown", "error", sentence, firm=True, fix=CHOOSE))
         elif host.engine_name == "corosync" and any(ipaddress.ip_address(one).is_loopback for one in resolved):
-            sentence = f"{what} is a loopback address, which other nodes cannot reach."
-            found.append(Finding("address-loopback", "error", sentence, True, fix=CHOOSE))
+            sentence = Message("{link} is a loopback address, which other nodes cannot reach.", link=what)
+            found.append(Finding("address-loopback", "error", sentence, firm=True, fix=CHOOSE))
         elif not set(resolved) & set(local):
-            sentence = f"{what} is not an address of this node."
+            sentence = Message("{link} is not an address of this node.", link=what)
             found.append(Finding("address-not-local", "error", sentence, fix=CHOOSE))
     return found

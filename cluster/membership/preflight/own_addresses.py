@@ -1,8 +1,4 @@
-"""Whether this machine still has the addresses by which its cluster knows it; one that came back at another is told so.
-
-Corosync does not start without its address, and says only that it found no interface. What others can do about it is
-`move_node.py`.
-"""
+"""Detects that this host has lost a link address. corosync then fails to start, reporting only a missing interface."""
 
 from __future__ import annotations
 
@@ -11,11 +7,11 @@ from collections.abc import Mapping
 from cluster.corosync.conf import Document
 from cluster.corosync.names import is_literal
 from cluster.formats.networks import in_their_networks
-from cluster.message import Message
+from cluster.message import Message, joined
 
 
 def lost_addresses(document: Document | None, name: str, own: Mapping[str, str]) -> str:
-    """A sentence and what to do, empty where all is there. `own` is address → network (`Host.local_addresses`)."""
+    """Describes the problem and the fix, or returns "". `own` maps this host's addresses to their networks."""
     listed = document.node(name) if document is not None else None
     if document is None or listed is None:
         return ""
@@ -26,17 +22,18 @@ def lost_addresses(document: Document | None, name: str, own: Mapping[str, str])
     kept = {link.address for link in listed.links}
     free = {address: network for address, network in own.items() if address not in kept}
     found = in_their_networks(peers, free, "")
-    said = "; ".join(
-        Message("This host no longer has {address}, its address on link {number}", address=address, number=number)
-        + (f"; it has {found[number]}" if found.get(number) else "")
-        for number, address in sorted(lost.items())
-    )
-    wishes = " ".join(f"--link{number} {name}={found.get(number) or 'ADDRESS'}" for number in sorted(lost))
+    problems = joined((_lost(number, address, found.get(number, "")) for number, address in sorted(lost.items())), "; ")
+    options = " ".join(f"--link{number} {name}={found.get(number) or 'ADDRESS'}" for number in sorted(lost))
     return Message(
-        "{said}. Restore the address, or change the link from another node: pvecm links set {wishes}",
-        said=said,
-        wishes=wishes,
+        "{problems}. Restore the address, or change the link from another node: pvecm links set {options}",
+        problems=problems,
+        options=options,
     )
+
+
+def _lost(number: int, address: str, other: str) -> str:
+    lost = Message("This host no longer has {address}, its address on link {number}", address=address, number=number)
+    return Message("{lost}; it has {other}", lost=lost, other=other) if other else lost
 
 
 def _others(document: Document, name: str, number: int) -> list[str]:

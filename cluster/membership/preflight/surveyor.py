@@ -1,9 +1,6 @@
-"""What a pre-flight looks at on its own host and on the way to others, as narrow doors.
+"""The interface through which preflight checks observe this host and its connections to other nodes.
 
-The daemon's are `cluster/node/checks/surveyor.py` and `links/probes.py`; tests have `fake_surveyor.py`. Nothing is
-decided behind them, and nothing but the ports a cluster uses is ever tried: they are no scanner. What is found is
-judged in `cluster/health/preflight.py`.
-"""
+Only the cluster's own ports are probed. `cluster/node/checks/surveyor.py` implements it."""
 
 from __future__ import annotations
 
@@ -21,8 +18,7 @@ Target = tuple[int, str]  # link, address there
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """One target on one link. `heard`: something of the other's came in; `echoed` of `sent` packets came back.
-    `size_passed` is None while no packet came back at all."""
+    """`heard` means that a packet arrived from the target. `size_passed` is None if no packet was echoed."""
 
     heard: bool
     sent: int = 0
@@ -33,39 +29,31 @@ class Measured:
 
 
 class Exchange(Protocol):
-    """Packets under way between this host and others on corosync's own ports, which answer likewise."""
+    """Test packets on corosync's ports, between hosts that echo each other's."""
 
     async def complete(self) -> None:
-        """When every target was measured, or did not answer for long enough; a few seconds at most."""
-        ...
+        """Waits a few seconds at most for all targets to respond."""
 
     def measured(self, link: int, address: str) -> Measured | None:
-        """None where this host may not look: another program has the port, and it has no right to see what comes."""
-        ...
+        """None if another program has the port and a raw socket is not permitted."""
 
 
 class Surveyor(Protocol):
-    """Every method is bounded by itself and raises nothing."""
+    """Every method has its own deadline, and none raises."""
 
     async def facts(self, links: Mapping[int, str], names: Sequence[str]) -> NodeFacts:
-        """This node as it is; `names` are resolved, NAMES_MAX of them."""
-        ...
+        """Also resolves up to NAMES_MAX of `names`."""
 
     async def reach(self, address: str, port: int) -> bool:
-        """Can a TCP connection be made? Two seconds at most; nothing is sent."""
-        ...
+        """Whether a TCP connection succeeds. Nothing is sent."""
 
     def exchange(
         self, nonce: bytes, own: Mapping[int, str], targets: Sequence[Target]
     ) -> AbstractAsyncContextManager[Exchange]:
-        """Listen at this host's own addresses and send to the targets, until it is left. `nonce` is what both sides
-        know each other by."""
-        ...
+        """Listens on `own` and sends to `targets`. Only packets with `nonce` are accepted."""
 
     async def leftovers(self) -> tuple[str, ...]:
-        """The paths of what a former cluster left on a stand-alone node."""
-        ...
+        """The paths of the files that a previous cluster left on a standalone node."""
 
     async def set_leftovers_aside(self) -> str:
-        """Move them to a folder of their own among the backups; its name, "" where there was nothing."""
-        ...
+        """Moves them to a backup directory and returns its name, or "" if there are none."""

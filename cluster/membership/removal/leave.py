@@ -1,8 +1,7 @@
-"""Leave the cluster: the majority goes on without this node, and this node becomes stand-alone, without reinstallation.
+"""Leaves the cluster, making this node standalone without a reinstallation.
 
-While the node is still a member the cluster commits a configuration without it; from then on only this node changes,
-and what fails is taken back here, so that leaving again finishes it. A node that the cluster has removed already, or
-with `force` one that has lost its cluster, does the local part alone. How steps run is `steps.py`.
+The cluster first commits a configuration without this node. Later failures are rolled back locally, so leaving again
+finishes the job. A node that was already removed, or that is forced to leave without quorum, does only the local part.
 """
 
 from __future__ import annotations
@@ -12,35 +11,36 @@ from collections.abc import Mapping
 from cluster.control.membership_requests import Preview
 from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum
-from cluster.membership import waiting
+from cluster.membership import create, waiting
 from cluster.membership.configuration import read_configuration
-from cluster.membership.create import engine_word, local_undo_steps
+from cluster.membership.create import engine_word
 from cluster.membership.host import Host
-from cluster.membership.join.add_node import CONFIGURATION
 from cluster.membership.join.undo import Joined, JoinMemory
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.plan import check_plan, plan_removal
-from cluster.membership.removal.remove_node import farewell
-from cluster.membership.removal.undo import back
+from cluster.membership.removal.remove_node import removal_cleanup
+from cluster.membership.removal.undo import restoration
 from cluster.membership.votes import witness_rule
+from cluster.membership.votes.expected_votes import responding_nodes
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.dry_run import preview
 from cluster.membership.workflow.journal import Journal
-from cluster.membership.workflow.steps import Account, Run, Step, UndoStep, Workflow, run
-from cluster.message import Message
+from cluster.membership.workflow.steps import Run, Step, TaskLog, UndoStep, Workflow, run
+from cluster.message import Message, joined
+from cluster.replica.machine import CONFIGURATION
 
 REMOVAL_S = 40.0
+USE_FORCE = Message("Use force to leave without updating the cluster.")
+DISSOLVE = Message("Use force to dissolve the cluster and make the node standalone.")
 AGAIN = "Run Leave Cluster again to make this node standalone."
 
 
 async def leave(
-    host: Host, force: bool, journal: Journal, account: Account, clock: Clock, even_if_alive: bool = False
+    host: Host, force: bool, journal: Journal, task: TaskLog, clock: Clock, even_if_alive: bool = False
 ) -> None:
-    """Raises TaskFailed; then this node's files and store are as before, and the sentence says what the cluster knows.
-
-    With `force` nothing is asked of the cluster when it cannot answer: without quorum, or with nobody there. Then the
-    absent nodes are tried, and one that answers forbids it but for `even_if_alive`."""
-    await run(_Leaving(host, force, clock, even_if_alive=even_if_alive).workflow(), journal, account)
+    """With `force` and no quorum, an absent node that responds blocks leaving, unless `even_if_alive`. Raises
+    TaskFailed."""
+    await run(_Leaving(host, force, clock, even_if_alive=even_if_alive).workflow(), journal, task)
 
 
 async def preview_leave(host: Host, force: bool, user: str, clock: Clock, even_if_alive: bool = False) -> Preview:
@@ -48,23 +48,22 @@ async def preview_leave(host: Host, force: bool, user: str, clock: Clock, even_i
 
 
 async def undo_join(
-    host: Host, joined: Joined, memory: JoinMemory, force: bool, journal: Journal, account: Account, clock: Clock
+    host: Host, joined: Joined, memory: JoinMemory, force: bool, journal: Journal, task: TaskLog, clock: Clock
 ) -> None:
-    """Leave, and be again what this node was before it joined. Raises as `leave`; then it can be undone still."""
-    await run(_Leaving(host, force, clock, joined.backup).workflow(), journal, account)
+    """Leaves and restores the store from before the join. After a failure it can be retried."""
+    await run(_Leaving(host, force, clock, joined.backup).workflow(), journal, task)
     memory.forget()
 
 
 def undo_steps(host: Host, *, at_start: bool = False) -> dict[str, UndoStep]:
-    """How each step of leaving is taken back, from the journal's facts. `at_start`: the daemon is only starting, its
-    store is not open, and it starts the engine by itself."""
+    """With `at_start` the daemon is starting: its store is not open, and it starts the engine itself."""
 
-    async def put_back(facts: Mapping[str, str]) -> str | None:
+    async def restore_entry(facts: Mapping[str, str]) -> str | None:
         if "entry" not in facts:
             return ""
         if at_start:
             return f"The cluster may have removed this node already. {AGAIN}"
-        return await _put_entry_back(host, facts["entry"].encode())
+        return await _restore_entry(host, facts["entry"].encode())
 
     async def start_engine(facts: Mapping[str, str]) -> str | None:
         if at_start or "stopped" not in facts:
@@ -72,43 +71,38 @@ def undo_steps(host: Host, *, at_start: bool = False) -> dict[str, UndoStep]:
         await host.start_engine()
         return None
 
-    local = local_undo_steps(host)
+    local = create.undo_steps(host)
     return {
-        "removal": UndoStep(Message("Add this node back to the cluster configuration"), put_back),
-        "engine": UndoStep(Message("Start {host} again", host=engine_word(host)), start_engine),
+        "removal": UndoStep(Message("Add this node back to the cluster configuration"), restore_entry),
+        "engine": UndoStep(Message("Start {engine} again", engine=engine_word(host)), start_engine),
         "backup": local["backup"],
         "configuration": local["configuration"],
     }
 
 
 class _Leaving:
-    """One leaving under way; what one step learns and a later one needs."""
-
     def __init__(self, host: Host, force: bool, clock: Clock, former: str = "", *, even_if_alive: bool = False) -> None:
-        """`former` is the copy of this node's own store that is put back; without, it keeps what the cluster has."""
-        self._host, self._force, self._clock, self._former = host, force, clock, former
+        """`former` is the backup to restore. Without one, the node keeps the cluster's content."""
+        self._host, self._force, self._clock, self._former_store = host, force, clock, former
         self._even_if_alive = even_if_alive
         self._document = conf.Document(conf.Section())
         self._digest, self._cluster_name = "", ""
-        self._asks, self._confirmed = False, False
+        self._updates_cluster, self._confirmed = False, False
 
     def workflow(self) -> Workflow:
-        word = engine_word(self._host)
+        disconnect = Message("Disconnect from the cluster and stop {engine}", engine=engine_word(self._host))
+        check = Message("Check that the cluster can continue without this node")
+        restore = Message("Restore the configuration from before the join")
+        convert = Message("Convert the configuration to standalone, with new keys")
         return Workflow(
             "leave",
             [
-                Step(
-                    "check",
-                    Message("Check that the cluster can continue without this node"),
-                    self._check,
-                    30.0,
-                    looks=True,
-                ),
+                Step("check", check, self._check, 30.0, read_only=True),
                 Step("removal", Message("Remove this node from the cluster configuration"), self._remove, REMOVAL_S),
-                Step("engine", Message("Disconnect from the cluster and stop {word}", word=word), self._stop, 60.0),
+                Step("engine", disconnect, self._stop, 60.0),
                 Step("backup", Message("Back up the configuration"), self._backup, 60.0),
                 Step("configuration", Message("Remove the cluster key and corosync.conf"), self._clear, 15.0),
-                Step("store", self._what_becomes_of_the_store, self._separate, 45.0),
+                Step("store", restore if self._former_store else convert, self._separate, 45.0),
             ],
             [Step("settle", Message("Clean up"), self._settle, 15.0)],
             undo_steps(self._host),
@@ -119,30 +113,30 @@ class _Leaving:
         stored = await read_configuration(self._host)
         self._document, self._digest = conf.parse(stored.data), stored.digest
         self._cluster_name = self._document.cluster_name
-        if self._document.node(self._host.name) is None or await self._host.told_removed():
+        if self._document.node(self._host.name) is None or await self._host.reported_removed():
             self._confirmed = True
             return f"OK, {self._cluster_name} has already removed this node"
         try:
             await self._check_quorum()
         except NoQuorum as error:
             if not self._force:
-                raise NoQuorum(f"{error.message} Use force to leave without updating the cluster.") from error
-            run.warn(f"{error.message} The cluster is not updated; remove this node there as well.")
-            if not self._former:  # a join that is undone takes back what this node itself did a moment ago
+                raise NoQuorum(joined([error.message, USE_FORCE])) from error
+            run.warn(joined([error.message, Message("The cluster is not updated; remove this node there as well.")]))
+            if not self._former_store:  # undoing a join only reverts this node's own recent change
                 await self._check_nobody_answers(run)
             return "OK, by force"
         except Conflict as error:
             if not self._force:
-                raise Conflict(
-                    f"{error.message} Use force to dissolve the cluster and make the node standalone."
-                ) from error
-            run.warn(f"The cluster {self._cluster_name} is dissolved, because this is its last node.")
+                raise Conflict(joined([error.message, DISSOLVE])) from error
+            run.warn(
+                Message("The cluster {name} is dissolved, because this is its last node.", name=self._cluster_name)
+            )
             return "OK, by force"
-        self._asks = True
+        self._updates_cluster = True
         return "OK"
 
     async def _check_nobody_answers(self, run: Run) -> None:
-        """The others may go on without this node, or wait for its vote: who is alive has a say in it."""
+        """Nodes that are still running may be waiting for this node's vote."""
         absent = sorted({one.name for one in self._document.nodes()} - await self._host.online_nodes())
         alive = await self._host.answering_nodes()
         silent = [name for name in absent if name not in alive]
@@ -150,47 +144,47 @@ class _Leaving:
             run.warn(Message("No response from {names}.", names=", ".join(silent)))
         if not alive:
             return
-        said = "; ".join(
-            Message("{name} answers at {names}", name=name, names=", ".join(addresses))
-            for name, addresses in sorted(alive.items())
-        )
+        responding = responding_nodes(alive)
         if not self._even_if_alive:
             raise Conflict(
-                f"{said}, so not all the other nodes are down. Repair the links, or remove this node from another "
-                "node. To leave anyway, confirm leaving even if a node is alive."
+                Message(
+                    "{responding}, so not all the other nodes are down. Repair the links, or remove this node from "
+                    "another node. To leave anyway, confirm leaving even if a node is alive.",
+                    responding=responding,
+                )
             )
-        run.warn(f"{said}, and still counts this node as an offline member.")
+        run.warn(Message("{responding}, and still counts this node as an offline member.", responding=responding))
 
     async def _check_quorum(self) -> None:
         state = await waiting.settled(self._host, self._clock)
         if not state.writable:
-            raise NoQuorum(state.reason or "The cluster has no quorum.")
+            raise NoQuorum(state.reason or Message("The cluster has no quorum."))
         online = await self._host.online_nodes()
         check_plan(plan_removal(self._document.nodes(), online, self._host.name, writable=True))
 
     async def _remove(self, run: Run) -> str | None:
-        if not self._asks:
+        if not self._updates_cluster:
             return "nothing to do"
         entry = self._document.node(self._host.name)
         assert entry is not None
-        # corosync itself cannot be asked whether it would take this: here it wants to find this node's name in it.
+        # `corosync -t` cannot check this file, because it expects to find the local node in it.
         without = conf.remove_node(self._document, self._host.name)
         changed = conf.render(await witness_rule.fit(self._host, without)).encode()
         run.note(entry=self._document.source.decode())
         await self._host.cluster_log(f"{self._host.name} leaves the cluster {self._cluster_name}, by {run.user}")
-        tree_change = await farewell(self._host, self._clock, entry, run.user, left=True)
+        tree_change = await removal_cleanup(self._host, self._clock, entry, run.user, left=True)
         await self._host.commit_removal(changed, self._digest, entry.node_id, tree_change)
         self._confirmed = True
         return None
 
     async def _stop(self, run: Run) -> None:
-        """In good order, so nobody waits for this node's silence; those who stay then have their engines told."""
+        """Leaves the groups first, so that the other nodes do not wait for a timeout."""
         run.note(stopped="yes")
         await self._host.leave_groups()
         await self._host.stop_engine()
 
     async def _backup(self, run: Run) -> str:
-        """Only now: a store of an earlier moment must never come back to a cluster it still votes in."""
+        """Not earlier: an older store must never be restored into a cluster in which it still votes."""
         name = await self._host.backup_store()
         run.note(backup=name)
         return f"OK, {name}"
@@ -198,15 +192,9 @@ class _Leaving:
     async def _clear(self, run: Run) -> None:
         await self._host.remove_configuration()
 
-    @property
-    def _what_becomes_of_the_store(self) -> str:
-        if self._former:
-            return "Restore the configuration from before the join"
-        return "Convert the configuration to standalone, with new keys"
-
     async def _separate(self, run: Run) -> None:
-        if self._former:
-            await self._host.restore_store(self._former, keep=True)
+        if self._former_store:
+            await self._host.restore_store(self._former_store, keep=True)
         else:
             await self._host.separate_store(self._confirmed)
 
@@ -215,8 +203,8 @@ class _Leaving:
         await self._host.cluster_log(f"{self._host.name} left the cluster {self._cluster_name}")
 
 
-async def _put_entry_back(host: Host, before: bytes) -> str | None:
-    """This node's entry as it was in `before`, while the store can still be written."""
+async def _restore_entry(host: Host, before: bytes) -> str | None:
+    """Restores this node's entry from `before`, if the store is still writable."""
     stored = await host.store_read(CONFIGURATION)
     former = conf.parse(before).node(host.name)
     if stored is None or former is None:
@@ -228,7 +216,7 @@ async def _put_entry_back(host: Host, before: bytes) -> str | None:
         return f"This node was removed from the cluster. {AGAIN}"
     stone = await host.store_read(tombstone.stone_path(host.name))
     if stone is not None:
-        await host.store_clean((await back(host, tombstone.read(stone.data)))[0])
+        await host.store_clean((await restoration(host, tombstone.read(stone.data)))[0])
     changed = conf.render(await witness_rule.fit(host, conf.add_node(document, former))).encode()
     await host.write_configuration(changed, stored.digest)
     return None

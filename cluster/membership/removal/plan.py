@@ -1,8 +1,4 @@
-"""What taking a node out of the cluster would mean, before anybody does it: votes and quorum before and after.
-
-Pure arithmetic on the configuration and on who is online; the numbers are votequorum's
-(`cluster/health/what_if/quorum.py`). Who acts on a plan is `remove_node.py` (another node) and `leave.py` (this one).
-"""
+"""Computes votes and quorum before and after a node's removal, by votequorum's rules. Pure."""
 
 from __future__ import annotations
 
@@ -11,38 +7,32 @@ from collections.abc import Collection, Iterable
 from cluster.control.membership_requests import RemovalPreview, VoteCount
 from cluster.errors import Conflict, NoQuorum, NotFound
 from cluster.health.what_if import quorum
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.model import Node
 
 
 def plan_removal(
     nodes: Iterable[Node], online: Collection[str], name: str, writable: bool | None = None
 ) -> RemovalPreview:
-    """`writable` is the store's word; without, the configured votes are counted. Raises NotFound for a node that is not
-    in the nodelist."""
+    """If `writable` is None, the configured votes decide whether the cluster is quorate now. Raises NotFound."""
     nodes = tuple(nodes)
     node = next((one for one in nodes if one.name == name), None)
     if node is None:
         raise NotFound(Message("No node named {name} is part of the cluster.", name=name))
     rest = tuple(one for one in nodes if one is not node)
     before, after = _count_votes(nodes, online), _count_votes(rest, online)
-    return RemovalPreview(
-        name,
-        node.node_id,
-        name in online,
-        before,
-        after,
-        _obstacle(name, rest, before, after, writable),
-        _warnings(rest, after),
-    )
+    obstacle = _obstacle(name, rest, before, after, writable)
+    return RemovalPreview(name, node.node_id, name in online, before, after, obstacle, _warnings(rest, after))
 
 
 def order_of(plan: RemovalPreview) -> tuple[str, ...]:
-    """What to do, and in which order, for this removal to hurt nobody."""
+    """The recommended steps for this removal."""
     guests = sum(1 for each in plan.references if each.kind == "guest")
-    word = "guest" if guests == 1 else "guests"
-    how = Message("Maintenance mode migrates them for you.")
-    first = (f"Migrate or stop the {guests} {word} of {plan.node}. {how}",) if guests else ()
+    first: tuple[str, ...] = ()
+    if guests:
+        one = Message("Migrate or stop the 1 guest of {node}.", node=plan.node)
+        many = Message("Migrate or stop the {count} guests of {node}.", count=guests, node=plan.node)
+        first = (joined([one if guests == 1 else many, Message("Maintenance mode migrates them for you.")]),)
     if plan.online:
         return (
             *first,

@@ -1,8 +1,7 @@
-"""The files of a cluster whose nodes are all lost, made into those of one stand-alone node. Pure.
+"""Converts the files of a cluster whose nodes are all lost into those of one standalone node. Pure.
 
-Users, rights, storages, jobs, firewalls and the certificate authority stay, so that clients go on as before. Every
-guest becomes this node's. What would act on the other nodes, or start guests before their disks are back, is set aside.
-"""
+Users, permissions, storages, jobs, firewalls and the CA are kept, and this node gets all guests. Files that would act
+on other nodes, or start guests before their disks are restored, are set aside."""
 
 from __future__ import annotations
 
@@ -13,6 +12,7 @@ from dataclasses import dataclass
 from cluster.formats.sections import parse
 from cluster.guests import config, unfinished
 from cluster.guests.keys import Kind
+from cluster.membership.keys import KEYS
 from cluster.membership.removal import tombstone
 from cluster.membership.votes import witness_rule
 
@@ -25,7 +25,7 @@ _FOLDERS_OF_THE_CLUSTER = ("ha/", "replication-runs/", f"{tombstone.ROOT}/")
 
 @dataclass(frozen=True, slots=True)
 class Rescued:
-    """`guests`: on which node each was."""
+    """`guests` maps each guest ID to its previous node."""
 
     files: dict[str, bytes]
     guests: dict[int, str]
@@ -42,7 +42,7 @@ def rescued(files: Mapping[str, bytes], node: str) -> Rescued:
             kept[f"nodes/{node}/{guest[2]}"] = _at_rest(data, kind)
         elif _is_set_aside(path, node):
             kept[f"{ASIDE}/{path}"] = data
-        elif path not in tombstone.KEYS and not path.startswith((f"{ASIDE}/", "priv/lock/")):
+        elif path not in KEYS and not path.startswith((f"{ASIDE}/", "priv/lock/")):
             kept[path] = data
     notes = [f"{name} is set aside in {ASIDE}/." for name in ("ha/resources.cfg", "replication.cfg") if files.get(name)]
     for file, key, what in (("storage.cfg", "nodes", "storage"), ("jobs.cfg", "node", "job")):
@@ -55,8 +55,8 @@ def rescued(files: Mapping[str, bytes], node: str) -> Rescued:
 
 
 def _at_rest(data: bytes, kind: Kind) -> bytes:
-    """Without the note of work that was under way, as of the very job that saved the store. That work has long ended:
-    to take it up would start the guest unasked, or delete images that have become its disks."""
+    """Drops the record of a pending operation, such as the backup job that saved the store. Resuming it could start the
+    guest, or delete images that have since become its disks."""
     settings = config.parse(data, kind)
     if unfinished.noted(settings) is None and settings.main.get("lock") != "backup":
         return data

@@ -1,10 +1,8 @@
-"""What the cluster keeps of its witness, and when it has a vote: in an even number of nodes it has, in an odd one not.
+"""The stored record of the witness (QDevice), and the rule for when it votes.
 
-The record lies in the tree with the certificate every node needs, so a node that comes later has it too, and the
-witness can rest without being set up again: while the number of nodes is odd, or one of them has other votes than one.
-One that was set up for an odd number, on demand, uses lms and stays. A device that somebody wrote into corosync.conf by
-hand has no record and is left alone. What nodes do about it is `cluster/node/membership/witness.py`.
-"""
+The record includes the certificate, so nodes that join later get it too. An ffsplit witness is inactive while the node
+count is odd or a node has other than one vote. A witness that was forced for an odd count uses lms and stays active. A
+device that was added to corosync.conf manually has no record, and is left alone."""
 
 from __future__ import annotations
 
@@ -20,7 +18,7 @@ from cluster.corosync import conf
 from cluster.corosync.conf.device_edits import device_errors, device_of, with_device, without_device
 from cluster.errors import Conflict, InvalidInput, QuireError
 from cluster.formats.pasted import URL_SAFE, is_twice, read_code
-from cluster.membership.host import Host
+from cluster.membership.host import BaseHost, Host
 from cluster.message import Message
 
 PATH = "priv/witness.json"
@@ -29,7 +27,7 @@ PASTED_MAX = 2000  # characters
 
 
 class WitnessRecord(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """`ca` is the certificate of the witness's authority, `bundle` the cluster's certificate with its key (PKCS 12)."""
+    """`ca` is the witness's CA certificate, and `bundle` the cluster's certificate and key (PKCS #12)."""
 
     id: str
     host: str
@@ -42,7 +40,7 @@ class WitnessRecord(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class WitnessInvitation(msgspec.Struct, frozen=True):
-    """What the program on the witness printed: where it listens, the certificate it shows, and its token."""
+    """The content of the line that script/witness prints."""
 
     address: str
     port: int
@@ -58,13 +56,18 @@ def encode(record: WitnessRecord) -> bytes:
 
 
 def decode(data: bytes | None) -> WitnessRecord | None:
-    """None where there is none, or what there is cannot be read."""
+    """None if there is no readable record."""
     if data is None:
         return None
     try:
         return msgspec.json.decode(data, type=WitnessRecord)
     except msgspec.DecodeError:
         return None
+
+
+async def read_witness(host: BaseHost) -> WitnessRecord | None:
+    stored = await host.store_read(PATH)
+    return decode(stored.data) if stored is not None else None
 
 
 def read_invitation(text: str) -> WitnessInvitation:
@@ -76,8 +79,8 @@ def read_invitation(text: str) -> WitnessInvitation:
     try:
         if not found or len(text) > PASTED_MAX:
             raise ValueError
-        told = base64.b64decode(body + "=" * (-len(body) % 4), altchars=b"-_", validate=True)
-        invitation = msgspec.json.decode(told, type=WitnessInvitation)
+        payload = base64.b64decode(body + "=" * (-len(body) % 4), altchars=b"-_", validate=True)
+        invitation = msgspec.json.decode(payload, type=WitnessInvitation)
         ipaddress.ip_address(invitation.address)
         whole = len(invitation.fingerprint) == 95 and 16 <= len(invitation.token) <= 200
         if not (0 < invitation.port < 65536 and whole):
@@ -89,37 +92,41 @@ def read_invitation(text: str) -> WitnessInvitation:
     return invitation
 
 
-def _refuse(sentence: str) -> NoReturn:
-    raise InvalidInput(sentence, fields={"invitation": sentence}) from None
+def _refuse(message: str) -> NoReturn:
+    raise InvalidInput(message, fields={"invitation": message}) from None
 
 
 def algorithm_for(nodes: int, force: bool) -> str:
-    """Raises Conflict where a witness does more harm than good."""
+    """Raises Conflict if a witness would reduce availability."""
     if nodes < 2:
         raise Conflict(Message("A QDevice needs at least two nodes."))
     if nodes % 2 == 0:
         return "ffsplit"
     if not force:
         raise Conflict(
-            f"With {nodes} nodes, an odd number, a witness gains nothing: halves cannot be alike. With force it gets "
-            f"{nodes - 1} votes, and becomes what everything depends on."
+            Message(
+                "With an odd number of nodes ({count}), a QDevice does not improve availability. With force it gets "
+                "{votes} votes and becomes a single point of failure.",
+                count=nodes,
+                votes=nodes - 1,
+            )
         )
     return "lms"
 
 
 def fitted(document: conf.Document, record: WitnessRecord | None) -> conf.Document:
-    """The document with the witness's vote or without it, as its number of nodes asks for. The version stays."""
+    """Adds or removes the device to suit the node count, without changing the version."""
     if record is None:
         return document
     count = len(document.nodes())
-    beside = with_device(document, record.host, record.algorithm)
-    if count < 2 or (record.algorithm == "ffsplit" and count % 2) or any(device_errors(beside)):
+    with_witness = with_device(document, record.host, record.algorithm)
+    if count < 2 or (record.algorithm == "ffsplit" and count % 2) or any(device_errors(with_witness)):
         return without_device(document) if device_of(document) is not None else document
-    return beside
+    return with_witness
 
 
 def rests(record: WitnessRecord | None, count: int) -> str:
-    """A sentence where the witness has no vote among so many nodes; else empty."""
+    """A notice if the witness is inactive with this node count, or ""."""
     if record is None or count < 2 or record.algorithm != "ffsplit" or count % 2 == 0:
         return ""
     return Message(
@@ -129,20 +136,19 @@ def rests(record: WitnessRecord | None, count: int) -> str:
 
 
 async def check_votes(host: Host, document: conf.Document, votes: int) -> None:
-    """For a node that comes. Raises Conflict where it would have other votes than a witness can be counted beside."""
+    """Raises Conflict if a joining node's votes are incompatible with the witness."""
     if votes != 1 and (device_of(document) is not None or await host.store_read(PATH) is not None):
-        sentence = "This cluster has a witness, beside which every node has exactly one vote."
-        raise Conflict(sentence, fields={"votes": sentence})
+        message = "This cluster has a witness, so every node must have exactly one vote."
+        raise Conflict(message, fields={"votes": message})
 
 
 async def fit(host: Host, document: conf.Document) -> conf.Document:
-    """As `fitted`, with the record that lies in the tree."""
-    stored = await host.store_read(PATH)
-    return fitted(document, decode(stored.data) if stored is not None else None)
+    """Like `fitted`, with the stored record."""
+    return fitted(document, await read_witness(host))
 
 
 def advice(document: conf.Document, record: WitnessRecord | None) -> str:
-    """One sentence where a witness would help, or does not; else empty."""
+    """Recommends adding or removing a witness, or returns ""."""
     try:
         count, has = len(document.nodes()), device_of(document) is not None
     except QuireError:

@@ -1,8 +1,4 @@
-"""What a workflow would do, before anybody does it: its looking steps are done, the titles of all of them are told.
-
-The same steps that run are asked, so a plan cannot differ from what follows it. Nothing is journalled or changed; what
-running them means is `steps.py`.
-"""
+"""Previews a workflow by running its read-only steps. They are the real steps, so the preview cannot diverge."""
 
 from __future__ import annotations
 
@@ -12,53 +8,45 @@ from cluster.control.membership_requests import Preview
 from cluster.deadline import time_limit
 from cluster.errors import QuireError
 from cluster.membership.workflow.steps import Run, Step, Workflow
+from cluster.message import Message
 
 
-class _Listener(Run):
-    """A run that keeps what is said to it and notes nothing down."""
+class _DryRun(Run):
+    """Collects log lines, and writes no journal."""
 
     def __init__(self, facts: Mapping[str, str], user: str) -> None:
-        self._facts, self._user = dict(facts), user
-        self.last_said = ""
-        self.heard: list[str] = []
-
-    @property
-    def facts(self) -> Mapping[str, str]:
-        return self._facts
-
-    @property
-    def user(self) -> str:
-        return self._user
+        self.facts, self.user, self.last_status = dict(facts), user, ""
+        self.lines: list[str] = []
 
     def note(self, **facts: str) -> None:
-        self._facts.update(facts)
+        self.facts.update(facts)
 
-    def say(self, line: str) -> None:
-        self.heard.append(line)
+    def log(self, line: str) -> None:
+        self.lines.append(line)
 
     def warn(self, line: str) -> None:
-        self.heard.append(line)
+        self.lines.append(line)
 
 
 async def preview(workflow: Workflow, user: str) -> Preview:
-    """Never raises for what a step finds."""
-    listener = _Listener(workflow.facts, user)
+    """A step's error becomes the preview's obstacle."""
+    dry_run = _DryRun(workflow.facts, user)
     titles = tuple(step.title for step in (*workflow.steps, *workflow.finishing))
     for step in workflow.steps:
-        if not step.looks:
-            break  # what comes later may need what this one makes
-        obstacle = await _look(step, listener)
+        if not step.read_only:
+            break  # later steps may depend on this one
+        obstacle = await _obstacle(step, dry_run)
         if obstacle:
-            return Preview(titles, tuple(listener.heard), obstacle)
-    return Preview(titles, tuple(listener.heard))
+            return Preview(titles, tuple(dry_run.lines), obstacle)
+    return Preview(titles, tuple(dry_run.lines))
 
 
-async def _look(step: Step, listener: _Listener) -> str:
+async def _obstacle(step: Step, dry_run: _DryRun) -> str:
     try:
         async with time_limit(step.deadline_s):
-            await step.do(listener)
+            await step.do(dry_run)
     except QuireError as error:
         return error.message
     except TimeoutError:
-        return f"{step.title}: timed out after {step.deadline_s:g} s."
+        return Message("{step}: timed out after {seconds} s.", step=step.title, seconds=f"{step.deadline_s:g}")
     return ""

@@ -1,27 +1,26 @@
-"""What a workflow has begun, on disk before it begins it: enough to take everything back after `kill -9`.
+"""The journal of a workflow in progress: enough to roll it back after `kill -9`. `resume.py` reads it at startup.
 
-One small file, replaced atomically, readable by root only. It holds no secret but the token that takes an addition
-back on the peer. What the entries mean is the workflows' business; who reads them at start is `resume.py`.
-"""
+The file is replaced atomically and is readable only by root, because it can contain an undo token."""
 
 from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import Literal
+from typing import Literal, TypeVar
 
 import msgspec
 
 from cluster import codec
 from cluster.errors import Unavailable
 
+T = TypeVar("T")
+
 
 class Record(msgspec.Struct, forbid_unknown_fields=True):
-    """One workflow under way. `begun` lists its steps in order; `facts` is all its undoing may use.
+    """`begun` lists the started steps in order. `facts` is all that the rollback may use.
 
-    `state`: `begun` is to be taken back; `complete` has passed that point, only finishing steps were left; `remainder`
-    is taken back here, and only another node still has to be told.
-    """
+    In state `begun` the workflow must be rolled back. In `complete` only finishing steps are left. In `remainder` it is
+    rolled back locally, and another node still has to be notified."""
 
     workflow: str
     upid: str
@@ -33,22 +32,13 @@ class Record(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class Journal:
-    """The file `<state>/workflow.json`."""
-
     def __init__(self, path: Path) -> None:
         self._path = path
 
     def read(self) -> Record | None:
-        """The unfinished workflow, None when there is none. Raises Unavailable when the file cannot be understood."""
-        try:
-            return msgspec.json.decode(self._path.read_bytes(), type=Record)
-        except FileNotFoundError:
-            return None
-        except (OSError, msgspec.DecodeError) as error:
-            raise Unavailable(f"The record of an unfinished workflow, {self._path}, cannot be read.") from error
+        return read_record(self._path, Record, "an unfinished workflow")
 
     def write(self, record: Record) -> None:
-        """Durable when it returns. Raises Unavailable."""
         replace_durably(self._path, codec.to_json(record))
 
     def clear(self) -> None:
@@ -57,6 +47,16 @@ class Journal:
             _sync_folder(self._path.parent)
         except OSError as error:
             raise Unavailable(f"{self._path} cannot be removed: {error.strerror}.") from error
+
+
+def read_record(path: Path, kind: type[T], subject: str) -> T | None:
+    """None if the file does not exist. Raises Unavailable."""
+    try:
+        return msgspec.json.decode(path.read_bytes(), type=kind)
+    except FileNotFoundError:
+        return None
+    except (OSError, msgspec.DecodeError) as error:
+        raise Unavailable(f"The record of {subject}, {path}, cannot be read.") from error
 
 
 def replace_durably(path: Path, data: bytes) -> None:

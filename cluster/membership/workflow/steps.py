@@ -1,10 +1,7 @@
-"""Named steps in order, each with a deadline and a way back: how every workflow runs, fails and is undone.
+"""Runs a workflow: named steps in order, each with a deadline and a rollback.
 
-Before a step begins it is in the journal; a step that fails, is stopped or takes too long has everything undone that
-was begun, in reverse. Undoing uses the journal's facts and nothing else, so `resume.py` can do it after `kill -9`.
-Once a workflow is complete, what follows only finishes it: a failure there is a warning. Which steps there are is
-`create.py` and `join.py`.
-"""
+A step is journalled before it starts. If it fails, is stopped or times out, all started steps are undone in reverse
+order. The rollback uses only the journal's facts, so `resume.py` can run it after `kill -9`."""
 
 from __future__ import annotations
 
@@ -17,15 +14,17 @@ from typing import Any, Protocol, TypeVar
 from cluster.deadline import time_limit
 from cluster.errors import QuireError, TaskFailed, Unavailable
 from cluster.membership.workflow.journal import Journal, Record
+from cluster.message import Message, joined
 
 UNDO_DEADLINE_S = 60.0
+INTERRUPTED = Message("The daemon stopped during this task.")
 
 _T = TypeVar("_T")
 _log = logging.getLogger(__name__)
 
 
-class Account(Protocol):
-    """To whom a workflow reports: the task it runs in (`cluster/node/tasks/task_runner.py`)."""
+class TaskLog(Protocol):
+    """The task that a workflow runs in."""
 
     @property
     def upid(self) -> str: ...
@@ -41,31 +40,23 @@ class Account(Protocol):
 
 
 class Run:
-    """What a step may do to the run it is part of: note facts for the undoing, say what it waits for."""
+    """A step's access to the journal and the task log."""
 
-    def __init__(self, journal: Journal, record: Record, account: Account) -> None:
-        self._journal, self._record, self._account = journal, record, account
-        self.last_said = ""
-
-    @property
-    def facts(self) -> Mapping[str, str]:
-        return self._record.facts
-
-    @property
-    def user(self) -> str:
-        return self._record.user
+    def __init__(self, journal: Journal, record: Record, task: TaskLog) -> None:
+        self._journal, self._record, self._task = journal, record, task
+        self.facts, self.user, self.last_status = record.facts, record.user, ""
 
     def note(self, **facts: str) -> None:
-        """Durable when it returns: the undoing will know it."""
-        self._record.facts.update(facts)
+        """Durably records facts for the rollback."""
+        self.facts.update(facts)
         self._journal.write(self._record)
 
-    def say(self, line: str) -> None:
-        self.last_said = line
-        self._account.log(line)
+    def log(self, line: str) -> None:
+        self.last_status = line
+        self._task.log(line)
 
     def warn(self, line: str) -> None:
-        self._account.warn(line)
+        self._task.warn(line)
 
 
 Do = Callable[[Run], Awaitable[str | None]]
@@ -74,24 +65,21 @@ Undo = Callable[[Mapping[str, str]], Awaitable[str | None]]
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One part of a workflow. `title` is an order in plain words ("Start corosync"); `do` may answer with a remark
-    for the log; `advice` is what to do when it fails. A step that `looks` changes nothing: `dry_run.py` does it."""
+    """`do` may return a remark for the log. `advice` is shown if the step fails. A preview runs the `read_only`
+    steps."""
 
     name: str
     title: str
     do: Do
     deadline_s: float
     advice: str = ""
-    looks: bool = False
+    read_only: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class UndoStep:
-    """How a step is taken back: idempotent, also for a step that only half happened. `do` answers None when it is
-    done, "" when there was nothing to do, or a sentence about what it could not know.
-
-    `left_over` says what then remains elsewhere, for a step that takes back something on another node.
-    """
+    """Must be idempotent, also for a half-done step. `do` returns None on success, "" if there was nothing to do, or a
+    sentence about an uncertain outcome. `left_over` describes what remains on another node if `do` fails."""
 
     title: str
     do: Undo
@@ -100,7 +88,7 @@ class UndoStep:
 
 @dataclass(frozen=True, slots=True)
 class Workflow:
-    """Steps, then steps that finish what is complete; `undo` by step name. `done` is the last line of success."""
+    """A failure in a `finishing` step is only a warning. `undo` is keyed by step name. `done` is the last log line."""
 
     name: str
     steps: Sequence[Step]
@@ -110,43 +98,44 @@ class Workflow:
     facts: Mapping[str, str] = field(default_factory=dict)
 
 
-async def run(workflow: Workflow, journal: Journal, account: Account) -> None:
-    """Do all of it, or leave everything as it was. Raises TaskFailed with the sentence that says which."""
+async def run(workflow: Workflow, journal: Journal, task: TaskLog) -> None:
+    """Completes the workflow, or rolls it back and raises TaskFailed."""
     unfinished = journal.read()
     if unfinished is not None and unfinished.state != "remainder":
         raise TaskFailed(
-            "An earlier operation on this node has not been rolled back yet. Restart the daemon, then try again."
+            Message(
+                "An earlier operation on this node has not been rolled back yet. Restart the daemon, then try again."
+            )
         )
-    record = Record(workflow.name, account.upid, account.user, dict(workflow.facts))
-    this = Run(journal, record, account)
+    record = Record(workflow.name, task.upid, task.user, dict(workflow.facts))
+    state = Run(journal, record, task)
     total = len(workflow.steps) + len(workflow.finishing)
     step = workflow.steps[0]
     try:
-        for place, step in enumerate(workflow.steps):
+        for index, step in enumerate(workflow.steps):
             record.begun.append(step.name)
             journal.write(record)
-            await _perform(step, this, account, place / total)
+            await _perform(step, state, task, index / total)
         record.state = "complete"
         journal.write(record)
     except Exception as error:
-        await _fail(workflow, record, journal, account, _what_failed(step, error, this), step.advice)
+        await _fail(workflow, record, journal, task, _failure_message(step, error, state), step.advice)
     except asyncio.CancelledError:
         _accept_cancellation()
-        await _fail(workflow, record, journal, account, f"Stopped during “{step.title}”.", "")
-    await _uninterrupted(_finish(workflow, this, account, journal))
+        await _fail(workflow, record, journal, task, Message("Stopped during “{step}”.", step=step.title), "")
+    await _uninterrupted(_finish(workflow, state, task, journal))
 
 
 @dataclass(frozen=True, slots=True)
-class TakenBack:
-    """How taking back went: a line for each step, and what state this node and others are in, as sentences."""
+class Rollback:
+    """A log line for each undo step, and a description of the resulting state."""
 
     lines: tuple[str, ...]
     outcome: str
 
 
-async def take_back(undo: Mapping[str, UndoStep], record: Record, journal: Journal) -> TakenBack:
-    """Undo what the record says was begun, newest first. What did not succeed stays in the record, to be tried again
-    at the daemon's start; when nothing is left the journal is cleared."""
+async def roll_back(undo: Mapping[str, UndoStep], record: Record, journal: Journal) -> Rollback:
+    """Undo steps that fail stay in the journal, and are retried when the daemon starts."""
     lines, unknown, kept = [], [], []
     for name in reversed(record.begun):
         step = undo.get(name)
@@ -171,52 +160,55 @@ async def take_back(undo: Mapping[str, UndoStep], record: Record, journal: Journ
         else:
             journal.clear()
     except Unavailable as error:
-        lines.append(_sentence(error.message))  # the older record names more, and undoing twice does no harm
-    return TakenBack(tuple(lines), _outcome([undo[name] for name in kept], unknown))
+        lines.append(_sentence(error.message))  # the old record lists more steps, and undoing twice is safe
+    return Rollback(tuple(lines), _outcome([undo[name] for name in kept], unknown))
 
 
 def _outcome(failed: list[UndoStep], unknown: list[str]) -> str:
     if not failed and not unknown:
-        return "All changes were rolled back."
-    stuck = [f"“{step.title}” failed; it is retried when the daemon starts." for step in failed
-             if not step.left_over]  # fmt: skip
-    here = stuck or ["Nothing was changed on this node."]
-    return " ".join([*here, *unknown, *(step.left_over for step in failed if step.left_over)])
+        return Message("All changes were rolled back.")
+    stuck = [
+        Message("“{step}” failed; it is retried when the daemon starts.", step=step.title)
+        for step in failed
+        if not step.left_over
+    ]
+    return joined(
+        [*(stuck or [Message("Nothing was changed on this node.")]), *unknown, *(step.left_over for step in failed)]
+    )
 
 
-async def _perform(step: Step, this: Run, account: Account, fraction: float) -> None:
-    """One step, one line: written when it is done, because only then is it known how it went."""
-    account.step(step.title, fraction)
-    this.last_said = ""
+async def _perform(step: Step, state: Run, task: TaskLog, fraction: float) -> None:
+    task.step(step.title, fraction)
+    state.last_status = ""
     async with time_limit(step.deadline_s):
-        remark = await step.do(this)
-    account.log(f"{step.title}: {remark or 'OK'}")
+        remark = await step.do(state)
+    task.log(f"{step.title}: {remark or 'OK'}")
 
 
-async def _finish(workflow: Workflow, this: Run, account: Account, journal: Journal) -> None:
+async def _finish(workflow: Workflow, state: Run, task: TaskLog, journal: Journal) -> None:
     total = len(workflow.steps) + len(workflow.finishing)
-    for place, step in enumerate(workflow.finishing, len(workflow.steps)):
+    for index, step in enumerate(workflow.finishing, len(workflow.steps)):
         try:
-            await _perform(step, this, account, place / total)
+            await _perform(step, state, task, index / total)
         except Exception as error:
-            account.warn(" ".join(filter(None, [_what_failed(step, error, this), step.advice])))
+            task.warn(joined([_failure_message(step, error, state), step.advice]))
     journal.clear()
-    account.log(workflow.done)
+    task.log(workflow.done)
 
 
 async def _fail(
-    workflow: Workflow, record: Record, journal: Journal, account: Account, sentence: str, advice: str
+    workflow: Workflow, record: Record, journal: Journal, task: TaskLog, sentence: str, advice: str
 ) -> None:
-    account.log(sentence)
-    account.step("Rolling back", 1.0)
-    taken_back = await _uninterrupted(take_back(workflow.undo, record, journal))
-    for line in taken_back.lines:
-        account.log(line)
-    raise TaskFailed(" ".join(filter(None, [sentence, taken_back.outcome, advice]))) from None
+    task.log(sentence)
+    task.step(Message("Rolling back"), 1.0)
+    rollback = await _uninterrupted(roll_back(workflow.undo, record, journal))
+    for line in rollback.lines:
+        task.log(line)
+    raise TaskFailed(joined([sentence, rollback.outcome, advice])) from None
 
 
 async def _uninterrupted(work: Coroutine[Any, Any, _T]) -> _T:
-    """Taking back is bounded, and is not stopped half-way by who stops the task once more."""
+    """A rollback has a deadline, so it ignores further cancellations."""
     task = asyncio.ensure_future(work)
     while not task.done():
         try:
@@ -232,23 +224,23 @@ def _accept_cancellation() -> None:
         current.uncancel()
 
 
-def _what_failed(step: Step, error: Exception, this: Run) -> str:
+def _failure_message(step: Step, error: Exception, state: Run) -> str:
     reason = _reason(error, step.deadline_s)
-    if isinstance(error, TimeoutError) and this.last_said:
-        reason = f"{reason} Last: {_sentence(this.last_said)}"
-    return f"{step.title} failed: {reason}"
+    if isinstance(error, TimeoutError) and state.last_status:
+        reason = Message("{reason} Last: {status}", reason=reason, status=_sentence(state.last_status))
+    return Message("{step} failed: {reason}", step=step.title, reason=reason)
 
 
 def _reason(error: Exception, deadline_s: float) -> str:
     if isinstance(error, QuireError):
         return _sentence(error.message)
     if isinstance(error, TimeoutError):
-        return f"timed out after {deadline_s:g} s."
-    # The text of a surprise may hold anything; it goes to the daemon's own log only.
+        return Message("timed out after {seconds} s.", seconds=f"{deadline_s:g}")
+    # The text of an unexpected error could contain secrets, so only the daemon's log gets it.
     _log.error("a step failed unexpectedly", exc_info=error)
     return f"an internal error ({type(error).__name__}), see the daemon's log."
 
 
 def _sentence(text: str) -> str:
-    text = text.strip()
-    return text if text.endswith((".", "!", "?")) else text + "."
+    text = text if isinstance(text, Message) else text.strip()
+    return text if text.endswith((".", "!", "?")) else joined([text, "."], "")

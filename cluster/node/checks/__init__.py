@@ -1,1 +1,1 @@
-"""Looking before nodes come together, and comparing them afterwards."""
+"""Preflight checks, host checks and the comparison of all nodes."""

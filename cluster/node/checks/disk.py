@@ -1,7 +1,4 @@
-"""What `pvecm check` says of this node's disk and copy of the store: how much room, what trouble, what was set aside.
-
-Facts are read here, and nothing is changed. What mends a store is `store/recovery.py`.
-"""
+"""The findings of `pvecm check` about this node's disk: free space, store errors and quarantined copies."""
 
 from __future__ import annotations
 
@@ -15,27 +12,21 @@ LOW_SHARE, LOW_BYTES, SCARCE_BYTES = 0.05, 1 << 30, 64 << 20
 
 
 def findings(store: Path, trouble: str) -> list[Finding]:
-    found = [Finding("disk", "error", trouble) if trouble else _room(store.parent)]
-    aside = quarantine.listed(store)
-    if aside:
-        newest = aside[0]
-        found.append(
-            Finding(
-                "quarantine",
-                "warning",
-                f"{len(aside)} {'copy' if len(aside) == 1 else 'copies'} of the store could not be trusted and were set"
-                f" aside in {quarantine.folder_of(store)}; the last one because: {newest.reason} Look at the disk, and"
-                " remove them when they are needed no longer.",
-            )
+    found = [Finding("disk", "error", trouble) if trouble else _free_space(store.parent)]
+    if aside := quarantine.listed(store):
+        sentence = (
+            f"{len(aside)} damaged {'copy' if len(aside) == 1 else 'copies'} of the store set aside in "
+            f"{quarantine.folder_of(store)}, the last one because: {aside[0].reason} Check the disk, then delete them."
         )
+        found.append(Finding("quarantine", "warning", sentence))
     return found
 
 
-def _room(folder: Path) -> Finding:
+def _free_space(folder: Path) -> Finding:
     usage = shutil.disk_usage(folder)
     free = f"The disk with {folder} has {usage.free >> 20} MiB free"
     if usage.free < SCARCE_BYTES:
-        return Finding("disk", "warning", f"{free}. Make room: when it is full, this node becomes read-only.")
+        return Finding("disk", "warning", f"{free}. Free up space: when it is full, this node becomes read-only.")
     if usage.free < min(LOW_BYTES, LOW_SHARE * usage.total):
-        return Finding("disk", "warning", f"{free}, which is little of its {usage.total >> 20} MiB. Make room in time.")
+        return Finding("disk", "warning", f"{free} of {usage.total >> 20} MiB. Free up space soon.")
     return Finding("disk", "ok", f"{free}.")

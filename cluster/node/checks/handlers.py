@@ -15,14 +15,14 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.health.findings import Finding
 from cluster.health.survey import SurveyResult
 from cluster.membership.host import Host
-from cluster.membership.join.preflight import Joiner, check_create, check_join
+from cluster.membership.join.preflight import Joiner, Report, check_create, check_join
 from cluster.membership.preflight.surveyor import NONCE_BYTES
 from cluster.membership.workflow.clock import SystemClock
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.node_check import NodeCheck
-from cluster.node.checks.runner import Checks, Tell
+from cluster.node.checks.runner import Checks
 from cluster.node.checks.surveys import Surveys
 from cluster.node.checks.verification import Verification, rows
 from cluster.node.dispatch import handles
@@ -67,7 +67,7 @@ class CheckHandlers:
 
     @handles(requests.CheckMembers, require.audit)
     async def compare_members(self, request: requests.CheckMembers) -> CheckStarted:
-        async def work(report: Tell) -> None:
+        async def work(report: Report) -> None:
             def responded(name: str) -> None:
                 report([Finding("answer", "ok", Message("{name} responded.", name=name), node=name)])
 

@@ -132,9 +132,12 @@ def _obstacle(node: NodeState) -> str:
     if not node.online:
         return Message("the node is offline.")
     if is_before(node.version, FIRST_RELEASE):
-        return f"the node runs Quire {node.version}. Upgrade it to {FIRST_RELEASE} or later."
+        return Message(
+            "the node runs Quire {version}. Upgrade it to {first} or later.", version=node.version, first=FIRST_RELEASE
+        )
     return ""
 
 
 def _not_available(node: NodeState) -> str:
-    return f"Host checks are not available for {node.name}: {_obstacle(node) or 'the node did not respond in time.'}"
+    reason = _obstacle(node) or Message("the node did not respond in time.")
+    return Message("Host checks are not available for {name}: {reason}", name=node.name, reason=reason)

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 
 from cluster.corosync.conf import Document
 from cluster.errors import Busy, Unavailable
-from cluster.health import preflight as judge
+from cluster.health import preflight as checks
 from cluster.health.findings import Finding, finding
 from cluster.health.hosts.findings import merge
 from cluster.health.survey import UDP_PORT, NodeFacts, Way
 from cluster.membership.host import Host
-from cluster.membership.join.preflight import alone, ways_to_sites
+from cluster.membership.join.preflight import ways_to_sites
 from cluster.membership.preflight.local import inspect_now
 from cluster.message import Message
 from cluster.node.checks import disk
@@ -44,9 +44,9 @@ class NodeCheck:
         found += await asyncio.to_thread(disk.findings, self.options.store, self.health.trouble)
         if (document := self.store.document()) is not None:
             return found + await self._member(document)
-        found += judge.about_leftovers(await self.surveys.surveyor.leftovers())
+        found += checks.about_leftovers(await self.surveys.surveyor.leftovers())
         facts = await self.surveys.surveyor.facts({0: self.options.address}, [self.options.name])
-        return [*found, *_without_space(facts), *judge.about_versions([facts]), *judge.about_processors([facts])]
+        return [*found, *_without_space(facts), *checks.about_versions([facts]), *checks.about_processors([facts])]
 
     async def _member(self, document: Document) -> list[Finding]:
         try:
@@ -57,15 +57,17 @@ class NodeCheck:
         own = next((each for each in members if each.facts.name == self.options.name), None)
         others = [each for each in members if each is not own]
         offsets_s = [(each.facts.name, each.apart_s - (own.apart_s if own else 0.0)) for each in others]
-        found = judge.about_ways(await self._ways(document))
-        found += [*judge.about_mtus(everyone), *judge.about_clocks(offsets_s)]
-        found += [*judge.about_names(everyone), *judge.about_versions(everyone), *judge.about_processors(everyone)]
+        found = checks.about_ways(await self._ways(document))
+        found += [*checks.about_mtus(everyone), *checks.about_clocks(offsets_s)]
+        found += [*checks.about_names(everyone), *checks.about_versions(everyone), *checks.about_processors(everyone)]
         found += [each for each in _without_space(own.facts) if each.code != "mtu"] if own else []
         silent = [node.name for node in document.nodes() if node.name not in {each.name for each in everyone}]
         found += [
             finding("member", "warning", Message("{name} is not responding.", name=name), name) for name in silent
         ]
-        return found + [each for one in others for each in alone(one.facts) if each.severity in ("warning", "error")]
+        return found + [
+            each for one in others for each in checks.about_node(one.facts) if each.severity in ("warning", "error")
+        ]
 
     async def _ways(self, document: Document) -> list[Way]:
         """The links as corosync measures them, and a TCP connection to every other node's web server."""
@@ -82,4 +84,6 @@ class NodeCheck:
 
 
 def _without_space(facts: NodeFacts) -> list[Finding]:
-    return [each for each in alone(facts) if each.code != "space"]  # `disk.findings` covers this node's disk
+    return [
+        each for each in checks.about_node(facts) if each.code != "space"
+    ]  # `disk.findings` covers this node's disk

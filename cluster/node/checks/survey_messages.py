@@ -1,5 +1,4 @@
-"""What members say to each other in a survey, through the status group (`status/board.py`). Who asks is
-`surveys.py`."""
+"""The status group's messages for a survey. The class names are their tags on the wire."""
 
 from __future__ import annotations
 
@@ -9,7 +8,7 @@ from cluster.health.survey import NodeFacts, Way
 
 
 class SurveyAsked(msgspec.Struct, array_like=True, tag=True, frozen=True):
-    """Everybody say what you are; and where a `joiner` is named, measure the ways to it."""
+    """Every member reports its facts, and tests its connections to `joiner` if one is named."""
 
     id: str
     names: tuple[str, ...]
@@ -21,8 +20,6 @@ class SurveyAsked(msgspec.Struct, array_like=True, tag=True, frozen=True):
 
 
 class Surveyed(msgspec.Struct, array_like=True, tag=True, frozen=True):
-    """The sender's answer."""
-
     id: str
     facts: NodeFacts
     ways: tuple[Way, ...]

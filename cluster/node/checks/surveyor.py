@@ -1,8 +1,4 @@
-"""This host as a pre-flight looks at it: the real `Surveyor` of `cluster/membership/preflight/surveyor.py`.
-
-Every look is bounded and none raises; what cannot be seen is left empty. Packets are `links/probes.py`, the interfaces
-below links `links/carriers.py`; what is found is judged in `cluster/health/preflight.py`.
-"""
+"""The daemon's implementation of `Surveyor`. Facts that cannot be determined are left empty."""
 
 from __future__ import annotations
 
@@ -35,55 +31,65 @@ from cluster.node.options import Options
 
 RESOLVE_S, VERSION_S = 3.0, 5.0
 SSH_PORT = 22
-KEEPERS = {
-    "chronyd": "chrony", "ntpd": "ntpd", "systemd-timesyn": "systemd-timesyncd", "openntpd": "openntpd",
-}  # fmt: skip
+TIME_SERVICES = {"chronyd": "chrony", "ntpd": "ntpd", "systemd-timesyn": "systemd-timesyncd", "openntpd": "openntpd"}
 QDEVICE = "qdevice/net"  # certificates for a witness, below corosync's folder
 PACKAGE = ("dpkg-query", "-W", "-f", "${db:Status-Status} ${Version}", "corosync")
 _VERSION = re.compile(r"version '([0-9][^']{0,30})'")
 
 
 class NodeSurveyor:
-    """`patient` exchanges are a joining node's: whom it asks begins a moment later."""
-
     def __init__(self, options: Options) -> None:
-        self._options, self._near = options, options.engine != "corosync"
+        self._options, self._loopback = options, options.engine != "corosync"
         # A resolver that hangs must not hold up the daemon's threads.
         self._resolving = ThreadPoolExecutor(4, "resolve")
         self._corosync: str | None = None
 
     async def facts(self, links: Mapping[int, str], names: Sequence[str]) -> NodeFacts:
         host, corosync, package, ssh, resolves = await asyncio.gather(
-            asyncio.to_thread(read_facts), self.corosync_version(), self._corosync_package(),
-            self.reach(self._options.address, SSH_PORT), self._resolved(names[:NAMES_MAX]),
-        )  # fmt: skip
-        keeper, found = await asyncio.to_thread(lambda: (time_source(), link_facts(links, self._near)))
+            asyncio.to_thread(read_facts),
+            self.corosync_version(),
+            self._corosync_package(),
+            self.reach(self._options.address, SSH_PORT),
+            self._resolved(names[:NAMES_MAX]),
+        )
+        time_service, found = await asyncio.to_thread(lambda: (time_source(), link_facts(links, self._loopback)))
         processor = host["cpuinfo"]
         return NodeFacts(
-            self._options.name, time.time(), keeper, synchronised(), version.VERSION, corosync, processor["vendor"],
-            processor["model"], _free_bytes(self._options.state_dir), ssh, found, resolves, package,
-        )  # fmt: skip
+            name=self._options.name,
+            time_s=time.time(),
+            time_source=time_service,
+            synchronised=synchronised(),
+            version=version.VERSION,
+            corosync=corosync,
+            cpu_vendor=processor["vendor"],
+            cpu_model=processor["model"],
+            free_bytes=_free_bytes(self._options.state_dir),
+            ssh=ssh,
+            links=found,
+            resolves=resolves,
+            corosync_package=package,
+        )
 
     async def corosync_version(self) -> str:
-        """Of the program that is installed; empty where another engine is used, or where there is none."""
-        if self._corosync is None and not self._near:
+        """Empty if corosync is not installed or not the engine."""
+        if self._corosync is None and not self._loopback:
             try:
-                _, said = await run(["corosync", "-v"], VERSION_S)
+                _, output = await run(["corosync", "-v"], VERSION_S)
             except Unavailable:
-                said = ""
-            found = _VERSION.search(said)
+                output = ""
+            found = _VERSION.search(output)
             self._corosync = found[1] if found else ""
         return self._corosync or ""
 
     async def _corosync_package(self) -> str:
-        """Asked anew each time: an update is seen without a restart of the daemon."""
-        if self._near:
+        """Not cached, so that an upgrade shows without a restart."""
+        if self._loopback:
             return ""
         try:
-            status, said = await run(PACKAGE, VERSION_S)
+            status, output = await run(PACKAGE, VERSION_S)
         except Unavailable:
             return ""
-        state, _, version_ = said.strip().partition(" ")
+        state, _, version_ = output.strip().partition(" ")
         return version_ if status == 0 and state == "installed" else ""
 
     async def resolve(self, name: str) -> tuple[str, ...]:
@@ -91,10 +97,10 @@ class NodeSurveyor:
 
     async def _resolved(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
         loop = asyncio.get_running_loop()
-        asked = {name: loop.run_in_executor(self._resolving, _resolve, name) for name in names}
-        if asked:
-            await asyncio.wait(asked.values(), timeout=RESOLVE_S)
-        return {name: future.result() if future.done() else () for name, future in asked.items()}
+        lookups = {name: loop.run_in_executor(self._resolving, _resolve, name) for name in names}
+        if lookups:
+            await asyncio.wait(lookups.values(), timeout=RESOLVE_S)
+        return {name: future.result() if future.done() else () for name, future in lookups.items()}
 
     async def reach(self, address: str, port: int) -> bool:
         return await answers(address, port)
@@ -102,9 +108,7 @@ class NodeSurveyor:
     def exchange(
         self, nonce: bytes, own: Mapping[int, str], targets: Sequence[Target], patient: bool = True
     ) -> AbstractAsyncContextManager[Exchange]:
-        return exchanging(nonce, {} if self._near else own, targets, patient)
-
-    # --- leftovers ----------------------------------------------------------------------------------------------------
+        return exchanging(nonce, {} if self._loopback else own, targets, patient)
 
     async def leftovers(self) -> tuple[str, ...]:
         return tuple(str(path) for path in self._leftovers())
@@ -132,7 +136,7 @@ class NodeSurveyor:
                 shutil.copytree(path, kept, symlinks=True)
             else:
                 shutil.copy2(path, kept)
-        os.sync()  # the copies are durable before what they are of goes
+        os.sync()  # the copies must be durable before the originals are deleted
         for path in found:
             shutil.rmtree(path) if path.is_dir() else path.unlink()
         return name
@@ -148,7 +152,7 @@ def _resolve(name: str) -> tuple[str, ...]:
 
 def time_source() -> str:
     running = {process.info["name"] for process in psutil.process_iter(["name"])}
-    return next((shown for program, shown in KEEPERS.items() if program in running), "")
+    return next((service for program, service in TIME_SERVICES.items() if program in running), "")
 
 
 def _free_bytes(folder: Path) -> int:

@@ -1,1 +1,1 @@
-"""This node's links: what it measures on them, what that was, and changing them on trial."""
+"""Measures this node's corosync links, keeps their history, and runs link changes."""

@@ -1,7 +1,4 @@
-"""What carries a link's address on this host: the interface, its MTU, a bond below it, and what else travels there.
-
-Read from /sys and from `host/interfaces.py`; what of it is bad is decided in `cluster/health/preflight.py`.
-"""
+"""The interface that carries a link's address: its MTU, its bond, and other traffic on it."""
 
 from __future__ import annotations
 
@@ -12,10 +9,10 @@ from cluster.health.survey import LinkFacts
 from cluster.node.host.interfaces import SYSFS_NET, beneath, list_interfaces, local_addresses
 
 
-def link_facts(links: Mapping[int, str], near: bool) -> tuple[LinkFacts, ...]:
-    """`near`: the nodes are on this machine only, where no network is shared."""
+def link_facts(links: Mapping[int, str], loopback: bool) -> tuple[LinkFacts, ...]:
+    """With `loopback`, all nodes are on this host, so there is no shared network."""
     interfaces = local_addresses()
-    advice = {} if near else _advice()
+    advice = {} if loopback else _advice()
     return tuple(
         LinkFacts(number, address, name, _mtu(name), *_bond(name), advice.get(address, ""))
         for number, address in sorted(links.items())
@@ -24,14 +21,12 @@ def link_facts(links: Mapping[int, str], near: bool) -> tuple[LinkFacts, ...]:
 
 
 def mtu_of(address: str) -> int:
-    """Of the interface that carries an address; 0 when that is not known."""
+    """0 if unknown."""
     return _mtu(local_addresses().get(address, ""))
 
 
 def _advice() -> dict[str, str]:
-    return {
-        row[key]: row["advice"] for row in list_interfaces() for key in ("address", "address6") if key in row
-    }  # fmt: skip
+    return {row[key]: row["advice"] for row in list_interfaces() for key in ("address", "address6") if key in row}
 
 
 def _mtu(interface: str) -> int:
@@ -40,7 +35,7 @@ def _mtu(interface: str) -> int:
 
 
 def _bond(interface: str) -> tuple[str, str]:
-    """The mode of the bond that an interface stands on and its LACP rate, each in the kernel's word; or empty."""
+    """The mode and the LACP rate of the bond below an interface, or empty strings."""
     for name in sorted(beneath(interface)) if interface else ():
         mode = _read(SYSFS_NET / name / "bonding/mode").partition(" ")[0]
         if mode:

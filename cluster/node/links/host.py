@@ -1,4 +1,4 @@
-"""The node as changing links sees it: `LinkHost` of `cluster/membership/links/change.py`, over this daemon's parts."""
+"""The daemon's implementation of `LinkHost`."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import time
 from collections.abc import Mapping
 
 from cluster.corosync import conf
-from cluster.errors import Conflict, NotFound, StoreRefusal, Unavailable
+from cluster.errors import NotFound, Unavailable
 from cluster.membership.links import trial as link_trial
 from cluster.membership.links.change import unheard
 from cluster.membership.links.plan import way_back
@@ -22,20 +22,20 @@ from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation
 
-TELL_S = 8.0  # how long a node may take to say which addresses it has
+REPORT_S = 8.0  # how long a node may take to report its addresses
 
 
 class NodeLinkHost(ChangingHost):
     def __init__(self, host: NodeHost, local_store: LocalStore, board: Board, *, on_loopback: bool) -> None:
         super().__init__(host)
         self._local_store, self._board, self._on_loopback = local_store, board, on_loopback
-        self._way_back = asyncio.Lock()  # whoever takes the change back and the guard may begin it at one moment
+        self._revert_lock = asyncio.Lock()  # a user and the timeout may revert at the same time
 
     async def commit_links(self, document: bytes, expected_digest: str, trial: Trial | None) -> None:
         operations: list[AnyOperation] = [Expect(CONFIGURATION, expected_digest), Write(CONFIGURATION, document)]
         if trial is not None:
             operations += [Mkdir("priv", parents=True), Write(link_trial.PATH, link_trial.encode(trial), create=True)]
-        await self._commit(operations)
+        await self._host.commit(operations)
         await self._host.activate_configuration()
 
     async def trial(self) -> Trial | None:
@@ -47,11 +47,11 @@ class NodeLinkHost(ChangingHost):
             raise NotFound(Message("No link change is pending."))
         if (trial := link_trial.decode(data)) is not None:
             link_trial.check_whole(trial, self._local_store.tree.read(CONFIGURATION) or b"")
-        await self._commit([Expect(link_trial.PATH, digest_of(data)), Remove(link_trial.PATH)])
+        await self._host.commit([Expect(link_trial.PATH, digest_of(data)), Remove(link_trial.PATH)])
         await self.cluster_log("the change of links is confirmed")
 
     async def go_back(self) -> None:
-        async with self._way_back:
+        async with self._revert_lock:
             await self._go_back()
 
     async def _go_back(self) -> None:
@@ -62,37 +62,33 @@ class NodeLinkHost(ChangingHost):
         *between, fallback = way_back(conf.parse(current), conf.parse(trial.fallback))
         for document in between:
             text = conf.render(document).encode()
-            await self._commit([Expect(CONFIGURATION, digest_of(current)), Write(CONFIGURATION, text)])
+            await self._host.commit([Expect(CONFIGURATION, digest_of(current)), Write(CONFIGURATION, text)])
             await self._host.activate_configuration()
             current = text
             await self._until_heard(document)
-        await self._commit(
-            [
-                Expect(link_trial.PATH, digest_of(data)),
-                Expect(CONFIGURATION, digest_of(current)),
-                Write(CONFIGURATION, conf.render(fallback).encode()),
-            ]
-        )
+        unchanged = Expect(link_trial.PATH, digest_of(data))
+        restore = Write(CONFIGURATION, conf.render(fallback).encode())
+        await self._host.commit([unchanged, Expect(CONFIGURATION, digest_of(current)), restore])
         await self._host.activate_configuration()
-        await self._commit([Expect(link_trial.PATH, digest_of(data)), Remove(link_trial.PATH)])  # only now: it is done
+        await self._host.commit([unchanged, Remove(link_trial.PATH)])  # only after the reload has succeeded
         await self.cluster_log("the change of links was not confirmed: the former links are back")
 
     async def _until_heard(self, document: conf.Document) -> None:
-        """For a moment: a link that was put back should carry before the next one is taken out."""
+        """A restored link should be up before the next one is removed."""
         deadline_s = time.monotonic() + link_trial.BETWEEN_S
         while unheard(document, await self.link_states()) and time.monotonic() < deadline_s:  # noqa: ASYNC110
             await asyncio.sleep(0.1)
 
     async def missing_addresses(self, needed: tuple[tuple[str, str], ...]) -> tuple[tuple[str, str], ...]:
         if self._on_loopback:
-            return ()  # every address of the loopback network is there
+            return ()  # every loopback address exists
         await asyncio.sleep(0)
-        deadline_s = time.monotonic() + TELL_S
+        deadline_s = time.monotonic() + REPORT_S
         while missing := [(name, address) for name, address in needed if address not in self._addresses(name)]:
             if time.monotonic() > deadline_s:
                 silent = [name for name, _ in missing if not self._addresses(name)]
                 if silent:
-                    raise Unavailable(f"{silent[0]} does not say which addresses it has.")
+                    raise Unavailable(f"{silent[0]} did not report its addresses.")
                 return tuple(missing)
             await asyncio.sleep(0.2)
         return ()
@@ -104,9 +100,3 @@ class NodeLinkHost(ChangingHost):
 
     async def link_states(self) -> Mapping[int, tuple[LinkState, ...]]:
         return {node_id: self._board.card(node_id).link_states for node_id in self._board.members}
-
-    async def _commit(self, operations: list[AnyOperation]) -> None:
-        try:
-            await self._local_store.driver.propose(operations, user="root@pam", door="workflow")
-        except StoreRefusal as refusal:
-            raise Conflict("The configuration was changed by someone else meanwhile; try again.") from refusal

@@ -1,10 +1,8 @@
-"""Packets on corosync's own UDP ports, there and back: what passes between two hosts before corosync itself speaks.
+"""Test packets on corosync's own UDP ports, to check the path between two hosts before they form a cluster.
 
-A host without corosync listens on the port as corosync would. Where corosync has it, a raw socket hears what the
-firewall let through and sends from the same port, so that both firewalls see what they will see later; corosync drops
-what is not its own. Bounded: so many packets, a few seconds, only to the targets given; what is not marked with the
-nonce is never answered, and answers are as long as what they answer. What is measured is judged in `cluster/replica/`.
-"""
+A host without corosync binds the port. Where corosync has it, a raw socket receives and sends on the same port, so the
+firewalls see the same traffic as later; corosync drops these packets. The number of packets, the time and the targets
+are limited. Only packets with the nonce are echoed, and an echo is no larger than its request."""
 
 from __future__ import annotations
 
@@ -22,7 +20,7 @@ from cluster.membership.preflight.surveyor import Exchange, Measured, Target
 from cluster.node.links.carriers import mtu_of
 
 SENT_MAX, EVERY_S, LARGE_EVERY = 10, 0.06, 3
-REPEATED_MAX, REPEAT_EVERY_S = 40, 0.15  # while a side that was asked later may not listen yet
+REPEATED_MAX, REPEAT_EVERY_S = 40, 0.15  # while the other side may not be listening yet
 COMPLETE_S = 3.0  # after the last packet
 SIZE_MAX = 9000
 MARK = b"Quire?"
@@ -33,11 +31,11 @@ _UDP = struct.Struct("!HHHH")
 _MTU_DISCOVER, _PROBE, _MTU_DISCOVER_6, _CHECKSUM_6 = 10, 3, 23, 7
 
 
-class Line:
-    """One of this host's addresses on one of corosync's ports, either as its owner or beside it. Raises OSError."""
+class ProbeSocket:
+    """A socket on a link's address and port; a raw one if corosync has the port. Raises OSError."""
 
-    def __init__(self, link: int, address: str, hear: Callable[[int, str, bytes], None]) -> None:
-        self.link, self.port, self._hear = link, UDP_PORT + link, hear
+    def __init__(self, link: int, address: str, on_packet: Callable[[int, str, bytes], None]) -> None:
+        self.link, self.port, self._on_packet = link, UDP_PORT + link, on_packet
         self._six = ":" in address
         family = socket.AF_INET6 if self._six else socket.AF_INET
         try:
@@ -62,11 +60,11 @@ class Line:
             self._socket.setsockopt(socket.IPPROTO_IP, _MTU_DISCOVER, _PROBE)
 
     def room(self, mtu: int) -> int:
-        """How much of ours fits into a packet of so many bytes."""
+        """The payload size that fits into this MTU."""
         return mtu - (48 if self._six else 28)
 
     def send(self, address: str, payload: bytes) -> None:
-        """Or not: a packet that the kernel does not take is a lost one."""
+        """A packet that the kernel rejects counts as lost."""
         if self._raw:
             payload = _UDP.pack(self.port, self.port, _UDP.size + len(payload), 0) + payload
         with contextlib.suppress(OSError):
@@ -80,7 +78,7 @@ class Line:
                 return
             payload = self._unpacked(packet) if self._raw else packet
             if payload.startswith(MARK):
-                self._hear(self.link, str(sender[0]).partition("%")[0], payload)
+                self._on_packet(self.link, str(sender[0]).partition("%")[0], payload)
 
     def _unpacked(self, packet: bytes) -> bytes:
         """An IPv4 packet comes with its header, an IPv6 one without."""
@@ -107,22 +105,22 @@ class _Tally:
 
 
 class PacketExchange:
-    """See `cluster/membership/preflight/surveyor.py`. With `patient` it goes on sending until it is left."""
+    """Implements `Exchange`. With `patient` it sends for longer, because the other side starts later."""
 
     def __init__(self, nonce: bytes, own: Mapping[int, str], targets: Sequence[Target], patient: bool) -> None:
         self._nonce, self._patient = nonce, patient
         self._tallies = {target: _Tally() for target in targets}
-        self._lines: dict[int, Line] = {}
+        self._sockets: dict[int, ProbeSocket] = {}
         self._sizes: dict[int, int] = {}
         self._sent_s: dict[tuple[Target, int], float] = {}
         for link, address in own.items():
-            with contextlib.suppress(OSError):  # measured() says that nobody could look
-                self._lines[link] = Line(link, address, self._heard)
+            with contextlib.suppress(OSError):  # `measured` then returns None
+                self._sockets[link] = ProbeSocket(link, address, self._receive)
                 self._sizes[link] = min(mtu_of(address) or 1500, SIZE_MAX)
         self._sending = asyncio.create_task(self._send())
 
     async def _send(self) -> None:
-        if not self._lines:
+        if not self._sockets:
             return
         for number in range(REPEATED_MAX if self._patient else SENT_MAX):
             for target in self._tallies:
@@ -130,27 +128,27 @@ class PacketExchange:
             await asyncio.sleep(REPEAT_EVERY_S if self._patient else EVERY_S)
 
     def _ping(self, target: Target, number: int, large: bool) -> None:
-        line, tally = self._lines.get(target[0]), self._tallies[target]
-        if line is None:
+        probe, tally = self._sockets.get(target[0]), self._tallies[target]
+        if probe is None:
             return
         head = _HEAD.pack(MARK, self._nonce, PING, number, 0)
         tally.sent += 1
         self._sent_s[target, number] = time.monotonic()
-        line.send(target[1], head)
+        probe.send(target[1], head)
         if large:
             tally.size, tally.large_sent = self._sizes[target[0]], True
-            line.send(target[1], _HEAD.pack(MARK, self._nonce, PING, number, 1).ljust(line.room(tally.size), b"\0"))
+            probe.send(target[1], _HEAD.pack(MARK, self._nonce, PING, number, 1).ljust(probe.room(tally.size), b"\0"))
 
-    def _heard(self, link: int, address: str, payload: bytes) -> None:
+    def _receive(self, link: int, address: str, payload: bytes) -> None:
         if len(payload) < _HEAD.size:
             return
         _, nonce, kind, number, large = _HEAD.unpack_from(payload)
-        tally, line = self._tallies.get((link, address)), self._lines.get(link)
-        if nonce != self._nonce or tally is None or line is None:
+        tally, probe = self._tallies.get((link, address)), self._sockets.get(link)
+        if nonce != self._nonce or tally is None or probe is None:
             return
         tally.heard = True
         if kind == PING:
-            line.send(address, _HEAD.pack(MARK, nonce, ECHO, number, large) + payload[_HEAD.size :])
+            probe.send(address, _HEAD.pack(MARK, nonce, ECHO, number, large) + payload[_HEAD.size :])
         elif large:
             tally.large_echoed = True
         elif ((link, address), number) in self._sent_s and number not in tally.echoed:
@@ -160,29 +158,33 @@ class PacketExchange:
     async def complete(self) -> None:
         await asyncio.wait({self._sending})
         until_s = time.monotonic() + COMPLETE_S
-        while time.monotonic() < until_s and not self._is_whole():  # noqa: ASYNC110
+        while time.monotonic() < until_s and not self._is_complete():  # noqa: ASYNC110
             await asyncio.sleep(EVERY_S)
 
-    def _is_whole(self) -> bool:
-        looked_at = [tally for (link, _), tally in self._tallies.items() if link in self._lines]
-        return all(len(tally.echoed) >= tally.sent and tally.large_echoed for tally in looked_at)
+    def _is_complete(self) -> bool:
+        tested = [tally for (link, _), tally in self._tallies.items() if link in self._sockets]
+        return all(len(tally.echoed) >= tally.sent and tally.large_echoed for tally in tested)
 
     def measured(self, link: int, address: str) -> Measured | None:
         tally = self._tallies.get((link, address))
-        if tally is None or link not in self._lines:
+        if tally is None or link not in self._sockets:
             return None
         trips = sorted(tally.trips_ms)
         answers = bool(tally.echoed)
         return Measured(
-            tally.heard, tally.sent, len(tally.echoed), trips[len(trips) // 2] if trips else None, tally.size,
+            tally.heard,
+            tally.sent,
+            len(tally.echoed),
+            trips[len(trips) // 2] if trips else None,
+            tally.size,
             tally.large_echoed if answers and tally.large_sent else None,
-        )  # fmt: skip
+        )
 
     async def close(self) -> None:
         self._sending.cancel()
         await asyncio.wait({self._sending})
-        for line in self._lines.values():
-            line.close()
+        for probe in self._sockets.values():
+            probe.close()
 
 
 @contextlib.asynccontextmanager

@@ -1,11 +1,8 @@
-"""Turns what the engine counted on each link into the states that pages show: recent latency and loss, out of readings.
+"""Derives recent latency and loss from corosync's link counters. Pure.
 
-Pure: readings and their times are handed in. How the figures reach other nodes is `watch.py`.
-
-Corosync tells one average over its last 2048 pings, half an hour's worth, kept in whole microseconds. What the newest
-pings took is worked out of how that average moved; rounding leaves that uncertain by up to a microsecond per sample.
-Where the average itself lies within the uncertainty, the average is the better answer.
-"""
+corosync reports one average over its last 2048 pings, in whole microseconds. The recent latency is derived from how
+that average moved, with a rounding error of up to a microsecond per sample. If the average lies within that error, it
+is used instead."""
 
 from __future__ import annotations
 
@@ -16,7 +13,7 @@ from cluster.model import LinkState
 
 LATENCY_WINDOW_S = 2.0
 LOSS_WINDOW_S = 30.0
-PINGS_MIN = 5  # fewer say nothing about loss
+PINGS_MIN = 5  # too few to estimate the loss
 READINGS_MAX = 64
 
 Reading = tuple[float, LinkCount]
@@ -29,14 +26,14 @@ class LinkReadings:
         self._kept: dict[tuple[int, int], deque[Reading]] = {}
 
     def next(self, now_s: float, counts: tuple[LinkCount, ...]) -> tuple[LinkState, ...]:
-        """The states after one more reading at `now_s` (a clock that never goes back)."""
+        """Adds a reading. `now_s` is monotonic."""
         known, self._kept = self._kept, {}
         states = []
         for count in counts:
             key = (count.peer_id, count.link)
             readings = self._kept[key] = known.get(key) or deque(maxlen=READINGS_MAX)
             if readings and _fell(readings[-1][1], count):
-                readings.clear()  # the engine has started anew
+                readings.clear()  # corosync has restarted
             readings.append((now_s, count))
             while now_s - readings[0][0] > LOSS_WINDOW_S:
                 readings.popleft()
@@ -62,13 +59,13 @@ def _state(now_s: float, readings: deque[Reading]) -> LinkState:
 
 
 def _recent_latency_us(now_s: float, readings: deque[Reading]) -> int | None:
-    """From the shortest span of at least the window, of which the first reading begins one; the whole, while short."""
+    """Over the shortest span that covers the window, or over all readings if there are too few."""
     before = next((count for at_s, count in reversed(readings) if now_s - at_s >= LATENCY_WINDOW_S), readings[0][1])
     return latency_between(before, readings[-1][1])
 
 
 def latency_between(before: LinkCount, now: LinkCount) -> int | None:
-    """The mean round trip of the pings answered between two readings, as near as their averages tell."""
+    """The estimated mean round trip of the pings between two readings."""
     if now.latency_ave_us is None:
         return None
     answered = now.pongs - before.pongs
@@ -86,7 +83,7 @@ def latency_between(before: LinkCount, now: LinkCount) -> int | None:
 
 
 def loss_between(before: LinkCount, now: LinkCount) -> float | None:
-    """The share of pings without an answer; the one that may be under way does not count."""
+    """The fraction of unanswered pings, not counting one that may be in flight."""
     sent, answered = now.pings - before.pings, now.pongs - before.pongs
     if sent < PINGS_MIN:
         return None

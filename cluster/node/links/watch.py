@@ -1,10 +1,7 @@
-"""Measures this node's links again and again and tells the others: live status, in memory, never on disk.
+"""Measures this node's links and publishes their states to the status group.
 
-What comes of it is `NodeState.link_states` and `.totem` of every node (`cluster/model.py`): a page or a program takes
-them from `ClusterState`, looks a peer up by `peer_id`, and hears of news as `node` changes. A link that went up or down
-is told at once, figures on every beat (`status/schedule.py`). While links are changed it looks more often, because each
-step of the change waits for what every node tells. A link as seen from one end is told by that end; compare both.
-"""
+A link that goes up or down is published at once, and the figures on every beat. During a link change it measures more
+often, because each step waits for all nodes' reports."""
 
 from __future__ import annotations
 
@@ -23,14 +20,12 @@ from cluster.node.status.schedule import BEAT_S, until_beat_s
 from cluster.node.store.local_store import LocalStore
 
 MEASURE_EVERY_S, ON_TRIAL_S = (0.5, 1.0, 2.0), 0.2
-LINKS_PER_S = 32  # are measured: each is seven questions to corosync, which pings more rarely the more nodes there are
+LINKS_PER_S = 32  # each costs seven queries, and corosync pings less often in larger clusters
 FEW = 16  # links
-NOTABLE_US = 2000  # a latency that moves by as much is told at once while links are few
+NOTABLE_US = 2000  # with few links, a latency change of this size is published at once
 
 
 class LinkWatch(NodeService):
-    """`document` is the committed corosync.conf, None on a stand-alone node; `say` reaches the status group."""
-
     def __init__(
         self, name: str, local_store: LocalStore, document: Callable[[], Document | None], say: Callable[[bytes], None]
     ):
@@ -38,35 +33,34 @@ class LinkWatch(NodeService):
         self._readings = LinkReadings()
         self._states: tuple[LinkState, ...] = ()
         self._totem: TotemState | None = None
-        self._told: tuple[tuple[object, ...], ...] = ()
+        self._published: tuple[tuple[object, ...], ...] = ()
 
     async def watch(self) -> None:
-        """For ever. Every node measures at moments of its own, or corosync's on one host would be asked all at once."""
-        await asyncio.gather(self._look(), self._tell())
+        """Measures on its own schedule, so that several nodes on one host do not all query corosync at once."""
+        await asyncio.gather(self._measure_loop(), self._publish_loop())
 
-    async def _look(self) -> None:
+    async def _measure_loop(self) -> None:
         while True:
             self._states, self._totem = await self.measure()
-            if self._states and self._seen() != self._told:
-                self._say_links()
+            if self._states and self._seen() != self._published:
+                self._publish()
             await asyncio.sleep(self._pause_s())
 
-    async def _tell(self) -> None:
+    async def _publish_loop(self) -> None:
         while True:
             await asyncio.sleep(until_beat_s(BEAT_S, time.time()))
             if self._states:
-                self._say_links()
+                self._publish()
 
-    def _say_links(self) -> None:
-        self._told = self._seen()
+    def _publish(self) -> None:
+        self._published = self._seen()
         self._say(encode(Linked(self._states, self._totem, tuple(sorted(local_addresses())))))
 
     def _seen(self) -> tuple[tuple[object, ...], ...]:
         return tuple(_at_a_glance(state, few=len(self._states) <= FEW) for state in self._states)
 
     async def measure(self) -> tuple[tuple[LinkState, ...], TotemState | None]:
-        """This node's links as they are now, or were when the engine last took questions; none where it is in no
-        cluster."""
+        """Returns the previous values while corosync is busy, and nothing on a standalone node."""
         wanted = self._wanted()
         if not wanted or not self._local_store.is_open or not self._local_store.connection.connected:
             return (), None
@@ -88,12 +82,12 @@ class LinkWatch(NodeService):
 
 
 def pause_s(links: int) -> float:
-    """Between two measurements of so many links. A link that is cut is seen by corosync well within a token's time-out,
-    which grows with the nodes, and has to be on pages a second after that."""
+    """The interval between measurements. A failed link must be shown within a second of the token timeout, which grows
+    with the number of nodes."""
     return next((pause for pause in MEASURE_EVERY_S if links <= pause * LINKS_PER_S), MEASURE_EVERY_S[-1])
 
 
 def _at_a_glance(state: LinkState, *, few: bool) -> tuple[object, ...]:
-    """What is told at once when it changes."""
+    """The values whose change is published at once."""
     slow = (state.latency_us or 0) // NOTABLE_US if few else 0
     return *state.standing, slow

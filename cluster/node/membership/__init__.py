@@ -1,1 +1,1 @@
-"""Who is a member: create, join, leave and removal as this node runs them, the witness, votes, names and keys."""
+"""The daemon's side of membership changes: handlers, tasks, the witness, expected votes, names and keys."""

@@ -1,7 +1,4 @@
-"""What every host of a change to a running cluster reads and says in the same way: the store, who is there, the log.
-
-Knows nothing of what is changed: `links/host.py` and `witness_host.py` go on from here.
-"""
+"""The base class of the hosts for link changes and the witness setup."""
 
 from __future__ import annotations
 

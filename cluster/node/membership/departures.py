@@ -1,9 +1,7 @@
-"""When the committed nodelist loses a node, the engines of those who stay must read it: one member sees to that.
+"""Reloads corosync and archives the node's directory after a node has left the committed nodelist.
 
-The node that goes leaves its engine first, in good order, so that nobody waits for its silence; then the lowest of
-those who stay has every engine read corosync.conf again,
-and puts the folder of a node that left by itself into the archive. Asking once too often does no harm.
-"""
+The remaining member with the lowest ID reloads, after the departing node has left the ring. An extra reload is
+harmless."""
 
 from __future__ import annotations
 
@@ -20,23 +18,21 @@ from cluster.membership.removal.undo import removed_nodes
 from cluster.node.lifecycle import NodeService
 from cluster.node.store.local_store import LocalStore
 
-LOOK_EVERY_S = 0.2
+POLL_S = 0.2
 TRIES, TRY_AGAIN_S = 10, 0.5
-PATIENCE_S = 4.0  # how long a node that was taken out may stay a member of the engine's ring
+LEAVE_TIMEOUT_S = 4.0  # how long to wait for a removed node to leave the ring
 
 log = logging.getLogger(__name__)
 
 
 class Departures(NodeService):
-    """`watch` for ever; `document` is the committed configuration."""
-
     def __init__(self, local_store: LocalStore, document: Callable[[], Document | None], host: Host) -> None:
         self._local_store, self._document, self._host = local_store, document, host
 
     async def watch(self) -> None:
         before: frozenset[int] = frozenset()
         while True:
-            await asyncio.sleep(LOOK_EVERY_S)
+            await asyncio.sleep(POLL_S)
             now = self._configured()
             gone, before = before - now, now
             if gone and now:
@@ -45,41 +41,41 @@ class Departures(NodeService):
                 await self._archive()
 
     def _configured(self) -> frozenset[int]:
-        """The ids of the nodelist, where it names this node; nothing on a node that is in no cluster."""
+        """The node IDs in the nodelist, or none if this node is not listed."""
         document = self._document() if self._local_store.is_open else None
         if document is None or not self._local_store.is_listed:
             return frozenset()
         return frozenset(node.node_id for node in document.nodes())
 
     async def _until_left(self, gone: frozenset[int]) -> None:
-        end_s = time.monotonic() + PATIENCE_S
+        end_s = time.monotonic() + LEAVE_TIMEOUT_S
         while time.monotonic() < end_s:
             status = await self._local_store.connection.engine.status()
             if status.running and not gone & frozenset(status.nodes):
                 return
-            await asyncio.sleep(LOOK_EVERY_S)
+            await asyncio.sleep(POLL_S)
 
     async def _reload(self, configured: frozenset[int]) -> None:
-        """An engine that is just finding its new ring may refuse; it is asked again."""
+        """Retries, because corosync can refuse while it forms the new ring."""
         for _ in range(TRIES):
             engine = self._local_store.connection.engine
             status = await engine.status()
             if not configured <= self._configured():
-                return  # the next one is leaving, and would be cut off while its vote is needed
-            here = configured & frozenset(status.nodes)
-            if here and self._local_store.replica.node_id != min(here):
+                return  # another node is leaving, and would be cut off while its vote is needed
+            online = configured & frozenset(status.nodes)
+            if online and self._local_store.replica.node_id != min(online):
                 return
             try:
-                if here:
+                if online:
                     await engine.reload()
-                    log.info("The engines read the configuration without the node that has gone.")
+                    log.info("Reloaded the configuration after a node left.")
                     return
             except QuireError as error:
-                log.warning("The engines have not read the configuration yet: %s", error.message)
+                log.warning("Could not reload the configuration yet: %s", error.message)
             await asyncio.sleep(TRY_AGAIN_S)
 
     async def _archive(self) -> None:
-        """A node that left needed its folder until it was gone. Whoever comes first does it; the rest find it done."""
+        """Any member may do this; the others then find nothing to move."""
         try:
             for stone in await removed_nodes(self._host) if self._local_store.replica.writable else ():
                 paths = await self._host.store_paths()

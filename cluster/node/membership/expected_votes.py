@@ -1,9 +1,6 @@
-"""Lowers the votes corosync expects, for a while, and puts them back: when the time is over or the others return.
+"""Temporarily lowers corosync's expected votes, until the time is up or all nodes are back.
 
-What was lowered lies in the state folder, so that a daemon that restarts still puts it back. Absent nodes are tried
-before, at their site's port on every address known: one that answers is not off. What it means in numbers is
-`cluster/membership/votes/expected_votes.py`.
-"""
+The change is recorded in the state directory, so that a restarted daemon still reverts it."""
 
 from __future__ import annotations
 
@@ -30,14 +27,12 @@ from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
 
-LOOK_EVERY_S = 1.0
+POLL_S = 1.0
 
 log = logging.getLogger(__name__)
 
 
 class Expected(NodeService):
-    """`lowered` is what this node has lowered and not put back yet."""
-
     def __init__(
         self,
         options: Options,
@@ -62,40 +57,39 @@ class Expected(NodeService):
         return plan_expected(document.nodes(), status.quorum, status.nodes, found, votes)
 
     async def set(self, request: SetExpected) -> ExpectedPlan:
-        """Raises what `plan` raises, and Conflict where an absent node answers."""
+        """Raises Conflict if an absent node responds."""
         lasts_s = expected_votes.lasts_s(request.lasts_s)
         plan = await self.plan(request.expected)
         expected_votes.check_plan(plan, request.force)
         if plan.votes >= plan.configured_votes:
             await self.restore()
             return plan
-        self._keep(LoweredVotes(plan.votes, plan.configured_votes, time.time() + lasts_s, request.user))
+        self._save(LoweredVotes(plan.votes, plan.configured_votes, time.time() + lasts_s, request.user))
         await self._backend.expect(self._local_store.connection.engine, plan.votes)
         self._write_log(f"{request.user} lowered the expected votes to {plan.votes} for {lasts_s} s")
         return plan
 
     async def restore(self) -> None:
-        """The configured votes are expected again. Nothing lowered: nothing happens. Raises Unavailable."""
         lowered, document = self.lowered, self._local_store.document()
         if lowered is None:
             return
         if document is not None and self._local_store.connection.connected:
             votes = sum(node.votes for node in document.nodes())
-            # corosync refuses a number that would cost the quorum; read from its file it takes it.
+            # corosync rejects a value that would break quorum, unless it comes from its file.
             await self._backend.expect_configured(self._local_store.connection.engine)
             self._write_log(f"the expected votes are {votes} again, as configured")
-        self._keep(None)
+        self._save(None)
 
     async def watch(self) -> None:
         while True:
-            await asyncio.sleep(LOOK_EVERY_S)
-            if self.lowered is not None and (time.time() > self.lowered.until_s or self._all_here()):
+            await asyncio.sleep(POLL_S)
+            if self.lowered is not None and (time.time() > self.lowered.until_s or self._all_online()):
                 try:
                     await self.restore()
                 except QuireError as error:
-                    log.warning("The expected votes could not be put back yet: %s", error.message)
+                    log.warning("The expected votes could not be restored yet: %s", error.message)
 
-    def _all_here(self) -> bool:
+    def _all_online(self) -> bool:
         document = self._local_store.document()
         return document is None or all(node.node_id in self._board.members for node in document.nodes())
 
@@ -105,7 +99,7 @@ class Expected(NodeService):
         except (OSError, msgspec.DecodeError):
             return None
 
-    def _keep(self, lowered: LoweredVotes | None) -> None:
+    def _save(self, lowered: LoweredVotes | None) -> None:
         self.lowered = lowered
         if lowered is None:
             self._path.unlink(missing_ok=True)

@@ -1,8 +1,4 @@
-"""The node as workflows see it: the real `Host` of `cluster/membership/host.py`, over this daemon's parts.
-
-Each method does one thing and decides nothing; the order is the workflow's. Where a method changes the life of the
-store, `store/local_store.py` does it.
-"""
+"""The daemon's implementation of `Host`. `cluster/membership/host.py` documents the methods."""
 
 from __future__ import annotations
 
@@ -20,7 +16,9 @@ from cluster.engine.base import EngineStatus
 from cluster.errors import Conflict, InvalidInput, StoreRefusal
 from cluster.formats.addresses import resolved
 from cluster.health.releases import is_before
+from cluster.membership.configuration import CHANGED_MEANWHILE
 from cluster.membership.host import StoredFile
+from cluster.membership.keys import KEY_BYTES
 from cluster.membership.removal import tombstone
 from cluster.membership.tree_change import NOTHING, TreeChange
 from cluster.model import StoreState
@@ -42,7 +40,6 @@ from cluster.replica.events import Declared
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
 
-KEY_BYTES = 256
 BACKUPS_MAX = 10
 RESOLVE_TIMEOUT_S = 5.0
 SPREAD_TIMEOUT_S = 1.0
@@ -51,8 +48,6 @@ RELOAD_DUE_S = 5.0  # `departures.py` waits four seconds at most
 
 
 class NodeHost:
-    """See `cluster/membership/host.py` for what each method promises."""
-
     def __init__(
         self,
         options: Options,
@@ -72,8 +67,6 @@ class NodeHost:
         self._renew_certificate, self._cluster_log = renew_certificate, cluster_log
         self._readmission, self._running_machines = readmission, running_machines
         self._files = LocalFiles(options.configuration_dir, options.state_dir / "aside")
-
-    # --- what is ----------------------------------------------------------------------------------------------------
 
     async def local_addresses(self) -> Mapping[str, str]:
         if self.engine_name == "loopback":
@@ -105,7 +98,7 @@ class NodeHost:
     async def store_state(self) -> StoreState:
         return store_state(self._local_store.replica, self._local_store.document(), self._board)
 
-    async def told_removed(self) -> bool:
+    async def reported_removed(self) -> bool:
         return self._readmission.told is not None
 
     async def online_nodes(self) -> frozenset[str]:
@@ -117,8 +110,6 @@ class NodeHost:
         online = await self.online_nodes()
         absent = [node for node in self._local_store.nodes() if node.name not in online]
         return await answering(absent, self._board, self._options)
-
-    # --- the files corosync reads -----------------------------------------------------------------------------------
 
     async def read_local_configuration(self) -> bytes | None:
         return _read(self._options.configuration)
@@ -132,7 +123,7 @@ class NodeHost:
     async def check_configuration(self, conf: bytes) -> None:
         refusal = await self._backend.check(conf)
         if refusal:
-            raise InvalidInput(f"corosync would not take this configuration: {refusal}")
+            raise InvalidInput(f"corosync rejects this configuration: {refusal}")
 
     async def install_configuration(self, conf: bytes, key: bytes) -> None:
         self._files.install(conf, key)
@@ -143,8 +134,6 @@ class NodeHost:
     async def restore_configuration(self) -> None:
         self._files.restore()
 
-    # --- the engine -------------------------------------------------------------------------------------------------
-
     async def start_engine(self) -> None:
         await self._local_store.connection.connect()
 
@@ -153,8 +142,6 @@ class NodeHost:
             await self._local_store.connection.disconnect(stop_service=True)
         else:
             await self._backend.stop()
-
-    # --- the store --------------------------------------------------------------------------------------------------
 
     async def store_read(self, path: str) -> StoredFile | None:
         data = self._local_store.tree.read(path)
@@ -227,39 +214,35 @@ class NodeHost:
         self._former.drop()
         if not keep:
             path.unlink()
-        elif (
-            self._local_store.tree.find(first_start.certificate_paths(self.name)[0]) is not None
-        ):  # a young store has none
+        elif self._local_store.tree.find(first_start.certificate_paths(self.name)[0]) is not None:
             self._renew_certificate()
 
-    # --- a member's part --------------------------------------------------------------------------------------------
-
     async def write_configuration(self, conf: bytes, expected_digest: str, withdrawn: str = "") -> None:
-        """`withdrawn` needs no exception here: a node that never completed its join has no vote in the store yet."""
-        await self._commit((Expect(CONFIGURATION, expected_digest), Write(CONFIGURATION, conf)))
+        """`withdrawn` needs no special case: a node that never completed its join has no vote in the store yet."""
+        await self.commit((Expect(CONFIGURATION, expected_digest), Write(CONFIGURATION, conf)))
         await self.activate_configuration()
 
-    async def _commit(self, operations: Sequence[AnyOperation]) -> None:
+    async def commit(self, operations: Sequence[AnyOperation]) -> None:
         try:
             await self._local_store.driver.propose(operations, user="root@pam", door="workflow")
         except StoreRefusal as refusal:
-            raise Conflict("The configuration was changed by someone else meanwhile; try again.") from refusal
+            raise Conflict(CHANGED_MEANWHILE) from refusal
 
     async def store_clean(self, tree_change: TreeChange) -> None:
-        await self._commit(cleans(tree_change, self._local_store.tree))
+        await self.commit(cleans(tree_change, self._local_store.tree))
 
     async def commit_removal(
         self, conf: bytes, expected_digest: str, node_id: int, tree_change: TreeChange = NOTHING
     ) -> None:
         changed = (Expect(CONFIGURATION, expected_digest), Write(CONFIGURATION, conf))
         await self._until_engine_is_current()
-        await self._commit([*changed, *cleans(tree_change, self._local_store.tree)])
-        still = "The removal is written, but the removed node's vote still counts in the store."
-        await until(lambda: self._vote_is_gone(node_id), VOTE_GONE_TIMEOUT_S, still)
-        await self._spread()
+        await self.commit([*changed, *cleans(tree_change, self._local_store.tree)])
+        timeout_message = "The removal is written, but the removed node's vote still counts in the store."
+        await until(lambda: self._vote_is_gone(node_id), VOTE_GONE_TIMEOUT_S, timeout_message)
+        await self._until_replicated()
 
     async def _until_engine_is_current(self) -> None:
-        """A reload that is due for an earlier departure would find this one's file, and cut the node off too soon."""
+        """A reload that is due for an earlier removal would read this one's file, and cut the node off too soon."""
         document, end_s = self._local_store.document(), time.monotonic() + RELOAD_DUE_S
         while document is not None and time.monotonic() < end_s:
             running = (await self._local_store.connection.engine.configuration()).config_version
@@ -275,14 +258,14 @@ class NodeHost:
         return self._local_store.replica.may_go_on_without(node_id)
 
     async def members_before(self, release: str) -> tuple[str, ...]:
-        there = [node for node in self._local_store.nodes() if node.node_id in self._board.members]
-        said = {node.name: self._board.card(node.node_id).announcement for node in there}
-        return tuple(name for name, one in said.items() if one is not None and is_before(one.version, release))
+        online = [node for node in self._local_store.nodes() if node.node_id in self._board.members]
+        announcements = {node.name: self._board.card(node.node_id).announcement for node in online}
+        return tuple(name for name, one in announcements.items() if one is not None and is_before(one.version, release))
 
     async def declare_gone(self, node_id: int) -> None:
         self._local_store.driver.feed(Declared(node_id))
-        still = "The node is declared gone, but the others have not agreed yet to go on without it. Try again."
-        await until(lambda: self._vote_is_gone(node_id), VOTE_GONE_TIMEOUT_S, still)
+        timeout_message = "The node is declared gone, but the other nodes have not confirmed that yet. Try again."
+        await until(lambda: self._vote_is_gone(node_id), VOTE_GONE_TIMEOUT_S, timeout_message)
 
     async def end_member(self, node_id: int) -> bool:
         return await self._backend.end_member(node_id)
@@ -292,19 +275,18 @@ class NodeHost:
             await self._local_store.connection.engine.leave(group)
 
     async def activate_configuration(self) -> None:
-        """Have corosync read the committed configuration, on every member."""
-        await self._spread()
+        await self._until_replicated()
         await self._local_store.connection.engine.reload()
 
-    async def _spread(self) -> None:
-        """Wait until every member has the change on disk, a second at most: corosync reads the file on all of them."""
+    async def _until_replicated(self) -> None:
+        """Waits up to a second until every member has the change on disk, because corosync reloads on all of them."""
         replica = self._local_store.replica
         index = replica.machine.log.commit.index
         deadline = time.monotonic() + SPREAD_TIMEOUT_S
         while time.monotonic() < deadline:
             acked = replica.work.acked
             if all(acked.get(node_id, 0) >= index for node_id in replica.members):
-                await asyncio.sleep(0.1)  # an acknowledged entry reaches the file when its commit is heard of
+                await asyncio.sleep(0.1)  # an acknowledged entry reaches the file once its commit arrives
                 return
             await asyncio.sleep(0.02)
 

@@ -67,7 +67,7 @@ class JoinHandlers:
 
     @handles(requests.ContentTaken, require.root)
     async def content_in_use(self, request: requests.ContentTaken) -> requests.ContentInUse:
-        taken = await import_content.what_is_taken(self.host)
+        taken = await import_content.content_in_use(self.host)
         return {"files": dict(taken.files), "storages": dict(taken.storages), "guests": sorted(taken.guests)}
 
     @handles(requests.PlanImport, require.root)

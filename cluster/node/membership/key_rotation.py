@@ -1,12 +1,9 @@
-"""Gives corosync a new key once a node has gone that knows the old one: through the tree, then one reload for all.
+"""Rotates the corosync key after a removal: the new key is committed to the store, then all nodes reload once.
 
-A removal leaves a note that a new key is due. It is made only while every configured node is here, and nobody else:
-each must have it on its disk before the engines change over, because a node without it would be shut out. So it is put
-there with its commit (`certificates/own_files.py`), and any reload from then on, also one for another reason, changes
-over all of them. The lowest member sees to it; doing again what is done does no harm. A node that starts in between has
-the new key while the others use the former one still: who can not write then tries both. Who may come is
-`readmission.py`.
-"""
+A node without the new key would be locked out, so the rotation waits until exactly the configured nodes are online.
+Each node writes the key to disk when it is committed, so any later reload switches all of them. The member with the
+lowest ID leads, and every step is idempotent. A node that starts in between has the new key while the others still use
+the old one, so a node without quorum tries both."""
 
 from __future__ import annotations
 
@@ -18,35 +15,33 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from cluster.errors import QuireError
-from cluster.membership.removal.tombstone import (
-    CONFIGURATION,
+from cluster.membership.keys import (
     KEY,
     KEY_ACTIVE,
+    KEY_BYTES,
+    KEY_BYTES_MIN,
     KEY_DUE,
     KEY_FORMER,
     KEY_OLDER,
     older_keys,
-    stone_path,
     write_older_keys,
 )
+from cluster.membership.removal.tombstone import stone_path
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 
-LOOK_EVERY_S = 0.5
-HEARD_S = 1.0  # an acknowledged entry is on disk; its commit, which puts the key in place, is heard of a moment later
-# How long a node waits for quorum before it tries the other key, and then keeps it: longer the former one, which most
-# use until all change over, so that two who try meet.
+POLL_S = 0.5
+HEARD_S = 1.0  # from the acknowledgement until the commit, which installs the key, reaches all nodes
+# How long to wait for quorum before trying the other key, and how long to keep each. The times differ so that two nodes
+# that alternate will meet.
 PATIENCE_S, FORMER_S, NEW_S = 3.0, 20.0, 10.0
-KEY_BYTES = 256
-KEY_BYTES_LEAST = 128
 
 log = logging.getLogger(__name__)
 
 
 class KeyRotation:
-    """`watch` for ever; `busy` tells whether a workflow changes the node."""
-
     def __init__(
         self,
         authkey: Path,
@@ -60,7 +55,7 @@ class KeyRotation:
 
     async def watch(self) -> None:
         while True:
-            await asyncio.sleep(LOOK_EVERY_S)
+            await asyncio.sleep(POLL_S)
             if not self._local_store.is_open or self._busy():
                 continue
             self.install()
@@ -68,19 +63,19 @@ class KeyRotation:
                 await self._lead()
                 await self._seek()
             except QuireError as error:
-                log.info("The corosync key is not changed yet: %s", error.message)
+                log.info("The corosync key is not rotated yet: %s", error.message)
 
     def install(self) -> None:
-        """The tree's key, to where corosync reads it; only on a member, and only over a key that is older."""
+        """On a member, replaces an older authkey with the store's."""
         key, document = self._local_store.tree.read(KEY), self._local_store.document()
-        if key is None or len(key) < KEY_BYTES_LEAST or document is None or not self._local_store.is_listed:
+        if key is None or len(key) < KEY_BYTES_MIN or document is None or not self._local_store.is_listed:
             return
         if self._authkey.exists() and self._is_older(self._authkey.read_bytes(), key):
             write_durably(self._authkey, key, 0o400)
-            log.info("The corosync key on this disk is the cluster's newest.")
+            log.info("Installed the cluster's current corosync key.")
 
     def _is_older(self, present: bytes, key: bytes) -> bool:
-        """A node that is let in again has a newer key on its disk than in its copy of the tree, until it writes."""
+        """A readmitted node has a newer key on disk than in its store, until it has synchronized."""
         return present != key and (
             self._local_store.replica.writable or present == self._local_store.tree.read(KEY_FORMER)
         )
@@ -90,16 +85,14 @@ class KeyRotation:
             return
         tree = self._local_store.tree
         due, key, active = tree.read(KEY_DUE), tree.read(KEY), tree.read(KEY_ACTIVE)
-        if due is not None and self._authkey.exists() and self._all_have_it():
-            # Who has just joined fetches the store with the key it was given; and nobody may be let in meanwhile with
-            # the key of before.
+        if due is not None and self._authkey.exists() and self._is_replicated():
+            # A node that has just joined synchronizes with the key it was given, and none may be added meanwhile.
             listed = digest_of(tree.read(CONFIGURATION) or b"")
-            await self._propose(
-                [Expect(KEY_DUE, digest_of(due)), Expect(CONFIGURATION, listed), Mkdir("priv", parents=True),
-                 Write(KEY_OLDER, self._older()), Write(KEY_FORMER, self._authkey.read_bytes()),
-                 Write(KEY, secrets.token_bytes(KEY_BYTES)), Remove(KEY_DUE), *self._nobody_is_awaited()]
-            )  # fmt: skip
-        elif key is not None and active != digest_of(key).encode() and self._all_have_it():
+            checks = [Expect(KEY_DUE, digest_of(due)), Expect(CONFIGURATION, listed)]
+            previous = [Write(KEY_OLDER, self._older()), Write(KEY_FORMER, self._authkey.read_bytes())]
+            rotate = [Write(KEY, secrets.token_bytes(KEY_BYTES)), Remove(KEY_DUE), *self._drop_tombstones()]
+            await self._propose([*checks, Mkdir("priv", parents=True), *previous, *rotate])
+        elif key is not None and active != digest_of(key).encode() and self._is_replicated():
             await asyncio.sleep(HEARD_S)
             if not self._leads():
                 return
@@ -107,20 +100,20 @@ class KeyRotation:
             await self._propose([Expect(KEY, digest_of(key)), Write(KEY_ACTIVE, digest_of(key).encode())])
             log.info("Every engine uses the new corosync key.")
 
-    def _nobody_is_awaited(self) -> list[AnyOperation]:
-        """Everybody is here: whose removal was taken back is let in no more for showing what they knew before. Else who
-        is taken out now, and knew the same, could have the new key in their name."""
+    def _drop_tombstones(self) -> list[AnyOperation]:
+        """All nodes are online, so the tombstones of undone removals can go. Otherwise a node that is removed now could
+        use the old key to get the new one in their name."""
         tree, document = self._local_store.tree, self._local_store.document()
         paths = [stone_path(node.name) for node in document.nodes()] if document is not None else []
         return [Remove(path) for path in paths if tree.find(path) is not None]
 
     def _older(self) -> bytes:
-        """A machine that was off through several removals of it proves itself with the key it knew then."""
+        """A node that was offline during several rotations authenticates with the key that it had then."""
         former, older = self._local_store.tree.read(KEY_FORMER), older_keys(self._local_store.tree.read(KEY_OLDER))
         return write_older_keys([former, *older] if former is not None else older)
 
     async def _seek(self) -> None:
-        """Without quorum while the key changes: the others may use the former one still, or the new one already."""
+        """Without quorum during a rotation, alternates between the new key and the previous one."""
         tree, now_s = self._local_store.tree, self._clock_s()
         key, former = tree.read(KEY), tree.read(KEY_FORMER)
         changing = key is not None and former is not None and tree.read(KEY_ACTIVE) != digest_of(key).encode()
@@ -136,21 +129,18 @@ class KeyRotation:
         self._try_at_s = now_s + (FORMER_S if self._tries_former else NEW_S)
         chosen = former if self._tries_former else key
         assert chosen is not None
-        write_durably(self._authkey, chosen, 0o400)  # `install` puts the new one back; the engine has read it then
+        write_durably(self._authkey, chosen, 0o400)  # `install` restores the new key after the reload
         await self._local_store.connection.engine.reload()
-        log.warning("No quorum while the corosync key changes: this node tries the %s key.",
-                    "former" if self._tries_former else "new")  # fmt: skip
+        log.warning("No quorum during the key rotation: trying the %s key.", "former" if self._tries_former else "new")
 
     def _leads(self) -> bool:
-        """Are all configured nodes here, nobody else, and this the lowest?"""
         replica, document = self._local_store.replica, self._local_store.document()
         if document is None or not replica.writable:
             return False
         configured = {node.node_id for node in document.nodes()}
         return set(replica.members) == configured and replica.node_id == min(configured)
 
-    def _all_have_it(self) -> bool:
-        """Everything that is committed, on every disk."""
+    def _is_replicated(self) -> bool:
         replica = self._local_store.replica
         index = replica.machine.log.commit.index
         return all(replica.work.acked.get(node_id, 0) >= index for node_id in replica.members)

@@ -1,10 +1,7 @@
-"""Asks the members whether this node still is one, where it comes up without them: a machine that was removed while it
-was off learns so before it starts its engine, and one whose removal was taken back is let in again.
+"""Queries the other members whether this node still belongs to the cluster.
 
-Whoever answers is known by the certificate it has in this node's own copy of the tree. That this node was removed is
-kept on its disk, for as long as its store belongs to that cluster. Who answers is
-`cluster/node/handlers/membership_status.py`; what then holds is `removed.py`.
-"""
+A node that was removed while it was offline detects that before it starts corosync, and a node whose removal was undone
+is readmitted. Members are authenticated by their certificates in the local store. `status_handlers.py` responds."""
 
 from __future__ import annotations
 
@@ -20,9 +17,9 @@ from cluster.control import peer
 from cluster.control.membership_requests import Admission, MembershipStatus
 from cluster.control.proof import proof
 from cluster.corosync.conf import Document, parse
-from cluster.errors import FingerprintMismatch, QuireError, Unavailable
+from cluster.errors import FingerprintMismatch, QuireError
 from cluster.membership.removal import tombstone
-from cluster.membership.workflow.journal import replace_durably
+from cluster.membership.workflow.journal import read_record, replace_durably
 from cluster.message import Message
 from cluster.node.certificates import certificate_authority, custom, first_start
 from cluster.node.engine.corosync_files import write_durably
@@ -30,14 +27,14 @@ from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
 
 FIRST_LOOK_S, LATER_S = 3.0, 5.0
-LOOK_EVERY_S = 5.0
+POLL_S = 5.0
 CERTIFICATES_MAX = 3
 
 log = logging.getLogger(__name__)
 
 
-class Told(msgspec.Struct, frozen=True):
-    """What a member said: this node was removed from the cluster of this UUID."""
+class RemovalNotice(msgspec.Struct, frozen=True):
+    """A member's report that this node was removed. It is kept on disk, and applies while the store has this UUID."""
 
     uuid: str
     cluster: str
@@ -47,54 +44,49 @@ class Told(msgspec.Struct, frozen=True):
 
 
 class Readmission:
-    """`told` while the members say that this node is none of theirs."""
-
     def __init__(self, options: Options, local_store: LocalStore, document: Callable[[], Document | None]) -> None:
         self._options, self._local_store, self._document = options, local_store, document
         self._path = options.state_dir / "removed.json"
-        self._told = self._load()
-        self.admitted = False  # let in again, and its own copy of the tree does not know it yet
-        self._in_doubt = False  # at the last look
-        self._strangers: dict[str, str] = {}  # where a member should answer, and another machine did in the last look
+        self._told = read_record(self._path, RemovalNotice, "this node's removal")
+        self.admitted = False  # readmitted, but the local store does not show that yet
+        self._in_doubt = False  # read-only at the last poll
+        self._strangers: dict[str, str] = {}  # the addresses at which another certificate was presented
 
     @property
     def strangers(self) -> str:
-        """A sentence about who answered in a member's place with another certificate, while this node is in doubt."""
+        """A warning if an unknown certificate is presented at a member's address while this node is read-only."""
         if not self._strangers or not self._local_store.is_open or self._local_store.replica.writable:
             return ""
-        said = ", ".join(f"{name} at {address}" for name, address in sorted(self._strangers.items()))
+        nodes = ", ".join(f"{name} at {address}" for name, address in sorted(self._strangers.items()))
         return Message(
-            "An unknown certificate is presented by {said}: the node has separated from the cluster or was "
+            "An unknown certificate is presented by {nodes}: the node has separated from the cluster or was "
             "reinstalled. Remove it once the cluster has quorum, or leave the cluster with this node too.",
-            said=said,
+            nodes=nodes,
         )
 
     @property
-    def told(self) -> Told | None:
-        """Nothing while the store is another cluster's, or this node's own."""
+    def told(self) -> RemovalNotice | None:
         if not self._local_store.is_open or not self._local_store.clustered or self._told is None:
             return None
         return self._told if self._told.uuid == self._local_store.replica.uuid else None
 
     def forget(self) -> None:
-        """The node becomes a member anew: what was said of it before is past, also in the cluster that said it."""
+        """Called when the node joins or is readmitted."""
         self._path.unlink(missing_ok=True)
         self._told = None
 
     async def first_look(self) -> None:
-        """Before the engine is started: a member that can be reached is asked."""
+        """Runs before corosync is started."""
         if self._local_store.clustered and not self._local_store.replica.blank:
             await self._look(FIRST_LOOK_S)
 
     async def watch(self) -> None:
-        """For ever."""
         while True:
-            await asyncio.sleep(LOOK_EVERY_S)
+            await asyncio.sleep(POLL_S)
             await self.look_again()
 
     async def look_again(self) -> None:
-        """While this node cannot write somebody may know why. Not at the first look: after every change of who is there
-        nobody can write for a moment, and thirty nodes would ask thirty."""
+        """Queries only if the store was read-only twice in a row, because every membership change pauses it briefly."""
         local_store = self._local_store
         self.admitted = self.admitted and self._is_out()
         member = local_store.is_open and local_store.clustered and not local_store.replica.blank
@@ -105,45 +97,43 @@ class Readmission:
             await self._look(LATER_S)
 
     async def _look(self, deadline_s: float) -> None:
-        """What fails is told and looked for again: an answer that makes no sense, a disk that cannot keep it."""
+        """Failures are logged, and retried at the next poll."""
         try:
-            await self._ask_members(deadline_s)
+            await self._query_members(deadline_s)
         except (QuireError, OSError) as error:
-            log.warning("Whether this node is still a member is not known: %s", error)
+            log.warning("Could not check whether this node is still a member: %s", error)
 
-    async def _ask_members(self, deadline_s: float) -> None:
+    async def _query_members(self, deadline_s: float) -> None:
         own = self._own_certificates()
         strangers: dict[str, str] = {}
-        asked = [asyncio.create_task(self._ask(*one, own, deadline_s, strangers)) for one in self._members()]
+        queries = [asyncio.create_task(self._ask(*one, own, deadline_s, strangers)) for one in self._members()]
         try:
-            for answer in asyncio.as_completed(asked):
-                said = await answer
-                if said is not None:
-                    strangers.clear()  # there is a member to be asked; a copy of old may know other certificates
-                    await self._heed(*said)
+            for answer in asyncio.as_completed(queries):
+                status = await answer
+                if status is not None:
+                    strangers.clear()  # a member responded; a stale store may have outdated certificates
+                    await self._apply(*status)
                     return
         finally:
             self._strangers = strangers
-            for task in asked:
+            for task in queries:
                 task.cancel()
 
     def _members(self) -> list[tuple[str, str, str]]:
-        """(name, address, fingerprint) of every other node, as this one knew them."""
+        """The name, address and fingerprint of the other nodes, with one entry for each address."""
         document, found = self._document(), []
         for node in document.nodes() if document is not None else ():
-            shown = self._local_store.tree.read(first_start.certificate_paths(node.name)[0])
-            if node.name == self._options.name or shown is None:
+            certificate = self._local_store.tree.read(first_start.certificate_paths(node.name)[0])
+            if node.name == self._options.name or certificate is None:
                 continue
             try:
                 given = custom.given(self._local_store.tree, node.name)
-                addresses, known = (
-                    certificate_authority.addresses(shown),
-                    certificate_authority.fingerprint(given[0] if given else shown),
-                )
+                addresses = certificate_authority.addresses(certificate)
+                known = certificate_authority.fingerprint(given[0] if given else certificate)
             except ValueError:
-                log.info("The certificate of %s in this node's store is none; it is not asked.", node.name)
+                log.info("The certificate of %s in this node's store is invalid; skipping the node.", node.name)
                 continue
-            # Where its pages are, which need not be one of its links.
+            # The web server's address need not be a link address.
             at = dict.fromkeys([*addresses, *(link.address for link in node.links)])
             found += [(node.name, address, known) for address in at]
         return found
@@ -153,81 +143,72 @@ class Readmission:
     ) -> tuple[str, MembershipStatus] | None:
         try:
             for certificate in own:
-                said = await self._ask_as(certificate, address, fingerprint, deadline_s)
-                if said != MembershipStatus():
-                    return name, said
+                status = await self._ask_as(certificate, address, fingerprint, deadline_s)
+                if status != MembershipStatus():
+                    return name, status
             return None
         except FingerprintMismatch:
             strangers[name] = address
             return None
-        except (QuireError, OSError, TimeoutError, ValueError) as error:  # the last: what is no certificate, no answer
-            log.debug("%s did not say whether this node is a member: %s", name, error)
+        except (QuireError, OSError, TimeoutError, ValueError) as error:  # ValueError: malformed data
+            log.debug("%s did not report whether this node is a member: %s", name, error)
             return None
 
     async def _ask_as(self, own: bytes, address: str, fingerprint: str, deadline_s: float) -> MembershipStatus:
         number = self._local_store.replica.node_id
         key = self._options.authkey.read_bytes() if self._options.authkey.exists() else b""
         body = codec.to_json({"node": self._options.name, "fingerprint": certificate_authority.fingerprint(own)})
-        shown = proof(key, number, time.time(), body)
-        said = await peer.standing(address, self._options.port, fingerprint, number, shown, body, deadline_s)
-        return msgspec.convert(said, MembershipStatus)
+        signed = proof(key, number, time.time(), body)
+        status = await peer.standing(address, self._options.port, fingerprint, number, signed, body, deadline_s)
+        return msgspec.convert(status, MembershipStatus)
 
     def _own_certificates(self) -> list[bytes]:
-        """What the members may know this node by: one it got right before it was killed, that in its copy of the tree,
-        and where that says it was taken out, the one in the archive."""
+        """The certificates that the members may have for this node: uncommitted, current and archived."""
         path, local_store = first_start.certificate_paths(self._options.name)[0], self._local_store
         kept = (local_store.tree.read(path), local_store.tree.read(tombstone.archived(path, self._options.name)))
         found = [*local_store.replica.machine.not_yet_committed(path), *(one for one in kept if one is not None)]
         return found[:CERTIFICATES_MAX]
 
-    async def _heed(self, by: str, said: MembershipStatus) -> None:
+    async def _apply(self, by: str, status: MembershipStatus) -> None:
         document = self._document()
-        if said.removed is not None:
+        if status.removed is not None:
             name = document.cluster_name if document is not None else ""
-            told = Told(self._local_store.replica.uuid, name, said.removed.time_s, said.removed.user, by)
-            self._keep(told)
-        elif said.admission is not None and not self.admitted:
-            other = self._is_listed_elsewhere(said.admission.corosync_conf) or self._has_another_key(said.admission)
+            told = RemovalNotice(self._local_store.replica.uuid, name, status.removed.time_s, status.removed.user, by)
+            self._save(told)
+        elif status.admission is not None and not self.admitted:
+            other = self._is_listed_elsewhere(status.admission.corosync_conf) or self._has_another_key(status.admission)
             if other or self.told is not None or self._is_out():
-                await self._come_in(said.admission)
+                await self._readmit(status.admission)
 
     def _is_out(self) -> bool:
-        """Does this node's own copy of the tree say that it was taken out? It was a member when that was decided."""
+        """Whether the local store shows that this node was removed."""
         return self._local_store.is_open and self._document() is not None and not self._local_store.is_listed
 
     def _is_listed_elsewhere(self, configuration: str) -> bool:
-        """Does the cluster's list have other addresses for this node than the file its engine reads?"""
+        """Whether the cluster has other link addresses for this node than the local corosync.conf."""
         path = self._options.configuration
         here = parse(path.read_bytes()).node(self._options.name) if path.exists() else None
         listed = parse(configuration).node(self._options.name)
         return here is not None and listed is not None and here.links != listed.links
 
     def _has_another_key(self, admission: Admission) -> bool:
-        """It was off while it was removed, the key changed, and the removal was taken back."""
+        """The key was rotated while this node was offline."""
         path = self._options.authkey
         return path.exists() and path.read_bytes() != admission.corosync_authkey.encode("latin-1")
 
-    def _keep(self, told: Told) -> None:
+    def _save(self, told: RemovalNotice) -> None:
         if self.told is None:
-            log.warning("%s says that this node was removed from the cluster.", told.by)
+            log.warning("%s reports that this node was removed from the cluster.", told.by)
         self._told = told
         replace_durably(self._path, codec.to_json(told))
 
-    async def _come_in(self, admission: Admission) -> None:
-        """The removal was taken back: the key and the configuration of now, then the engine."""
+    async def _readmit(self, admission: Admission) -> None:
+        """Installs the current key and configuration, and restarts corosync."""
         write_durably(self._options.authkey, admission.corosync_authkey.encode("latin-1"), 0o400)
         write_durably(self._options.configuration, admission.corosync_conf.encode(), 0o644)
         self.forget()
         self.admitted = self._is_out()
-        log.warning("The members let this node in again, with the configuration of now.")
-        if not self._local_store.connection.idle:  # an engine that runs has read the former file
+        log.warning("This node was readmitted with the cluster's current configuration.")
+        if not self._local_store.connection.idle:  # a running corosync has read the previous file
             await self._local_store.connection.disconnect(stop_service=True)
         self._local_store.connection.keep_trying()
-
-    def _load(self) -> Told | None:
-        try:
-            return msgspec.json.decode(self._path.read_bytes(), type=Told)
-        except FileNotFoundError:
-            return None
-        except (OSError, msgspec.DecodeError) as error:
-            raise Unavailable(f"The record of this node's removal, {self._path}, cannot be read.") from error

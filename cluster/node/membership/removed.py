@@ -1,10 +1,7 @@
-"""Notices that this node is no longer listed, says so, and takes no part in the cluster meanwhile.
+"""Stops corosync and shows a notice while this node is not listed in the cluster.
 
-The committed nodelist decides, or for a machine that was off meanwhile a member's word (`readmission.py`): the engine
-is stopped after a moment, so the store is read-only. Who was removed does not come back by itself; what its people do
-is to let it leave (`cluster/membership/removal/leave.py`). Who was only left out of the file does, as soon as it is
-listed again.
-"""
+A removed node stays out until it leaves or the removal is undone. A node that was only omitted from corosync.conf
+rejoins as soon as it is listed again."""
 
 from __future__ import annotations
 
@@ -23,14 +20,14 @@ from cluster.node.membership.tombstones import was_removed
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
 
-LOOK_EVERY_S = 0.2
-GRACE_S = 10.0  # how long the others may need this node to decide that its vote counts no more
+POLL_S = 0.2
+GRACE_S = 10.0  # the others may need this node's vote to commit its removal
 
 log = logging.getLogger(__name__)
 
 
 class Removed(NodeService):
-    """`sentence` says it while the cluster goes on without this node, else empty."""
+    """`sentence` is the notice, or empty."""
 
     def __init__(
         self,
@@ -73,7 +70,7 @@ class Removed(NodeService):
         )
 
     def _copied_from(self, document: Document) -> str:
-        """Whose store this machine has, where the cluster never knew a node of this machine's name; else ""."""
+        """If this host is a clone under an unknown name, the node that it was cloned from."""
         tree, number = self._local_store.tree, self._local_store.replica.node_id
         known = tree.find(f"nodes/{self._name}") or tree.find(tombstone.folder(self._name))
         if known is not None or document.node(self._name) is not None:
@@ -93,22 +90,22 @@ class Removed(NodeService):
 
     async def _watch(self) -> None:
         while True:
-            self._tell_who_writes()
-            await asyncio.sleep(LOOK_EVERY_S)
+            self._set_read_only_reason()
+            await asyncio.sleep(POLL_S)
             if self.sentence and not self._local_store.connection.idle:
                 await self._until_not_needed()
                 if self.sentence:
                     await self._end()
 
-    def _tell_who_writes(self) -> None:
-        """A node that does not even begin has no other reason to give than that it starts."""
+    def _set_read_only_reason(self) -> None:
+        """Without this, a store that never connects would only report that it is starting."""
         if self.sentence and self._local_store.connection.idle and self._local_store.replica.reason != self.sentence:
             self._local_store.driver.hear(EngineLost(self.sentence))
 
     async def _until_not_needed(self) -> None:
         end_s = time.monotonic() + GRACE_S
         while self._votes() and time.monotonic() < end_s:  # noqa: ASYNC110 - there is no event for it
-            await asyncio.sleep(LOOK_EVERY_S)
+            await asyncio.sleep(POLL_S)
 
     def _votes(self) -> bool:
         replica = self._local_store.replica
@@ -120,5 +117,5 @@ class Removed(NodeService):
         await self._local_store.connection.disconnect(stop_service=True)
         self._local_store.driver.hear(lost)
         self._local_store.engine_event.emit(lost)
-        if not self.sentence:  # taken back while the engine was being stopped: nobody else would start it again
+        if not self.sentence:  # the removal was undone while corosync was stopping
             self._local_store.connection.keep_trying()

@@ -19,6 +19,7 @@ from cluster.corosync import names
 from cluster.corosync.conf import Document
 from cluster.errors import InvalidInput, Unauthenticated
 from cluster.formats.text import read_text
+from cluster.membership.keys import KEY, KEY_FORMER, KEY_OLDER, older_keys
 from cluster.membership.removal import tombstone
 from cluster.node.access import require
 from cluster.node.access.keys import Keys
@@ -64,7 +65,7 @@ class MembershipStatusHandlers:
         if not stone.reinstated or not known:
             return unknown
         _check_knew_a_key(tree, self.keys.corosync(), request, self.seen)
-        return _admission(document, tree.read(tombstone.KEY) or self.keys.corosync())
+        return _admission(document, tree.read(KEY) or self.keys.corosync())
 
 
 def _admission(document: Document, key: bytes) -> MembershipStatus:
@@ -76,8 +77,8 @@ def _check_knew_a_key(tree: Tree, current: bytes, request: PeerStanding, seen: R
     """Accepts the current key and earlier ones: a removal may be undone before the rotation, and a node may have missed
     several rotations. Raises Unauthenticated, Busy."""
     proof, now_s = request.proof.reveal(), time.time()
-    former = tree.read(tombstone.KEY_FORMER)
-    for key in (*([former] if former is not None else []), *tombstone.older_keys(tree.read(tombstone.KEY_OLDER))):
+    former = tree.read(KEY_FORMER)
+    for key in (*([former] if former is not None else []), *older_keys(tree.read(KEY_OLDER))):
         with contextlib.suppress(Unauthenticated):
             check_proof(key, proof, request.node_id, request.body, now_s, seen)
             return

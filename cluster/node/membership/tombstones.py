@@ -1,7 +1,4 @@
-"""Was a node taken out of the cluster? What a removal wrote says so, not what a file lacks: a name can be misspelt.
-
-The record itself is `cluster/membership/removal/tombstone.py`'s.
-"""
+"""Whether a node was removed. Only a tombstone proves that, because a name in corosync.conf can be misspelled."""
 
 from __future__ import annotations
 
@@ -12,13 +9,15 @@ from cluster.replica.tree import Tree
 
 
 def was_removed(tree: Tree, name: str) -> bool:
-    """The record of a node that has joined anew since names a certificate it has no more."""
+    """False for a node that has joined again since, because it has a new certificate."""
     stored = tree.read(tombstone.stone_path(name))
     if stored is None:
         return False
-    shown = tree.read(first_start.certificate_paths(name)[0])
+    certificate = tree.read(first_start.certificate_paths(name)[0])
     try:
         stone = tombstone.read(stored)
-        return not stone.reinstated and (shown is None or certificate_authority.fingerprint(shown) == stone.fingerprint)
+        return not stone.reinstated and (
+            certificate is None or certificate_authority.fingerprint(certificate) == stone.fingerprint
+        )
     except (Unavailable, ValueError):  # one of the two cannot be read; there was a removal
         return True

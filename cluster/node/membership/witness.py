@@ -1,9 +1,6 @@
-"""This node's part in the witness: does what the tree says, once a second, and tells the others how it stands.
+"""Runs corosync-qdevice as the store specifies, publishes its state, and starts the witness tasks.
 
-The record in the tree and the device in corosync.conf say what shall be: certificates kept and corosync-qdevice
-running, certificates kept and the device at rest, or neither. So a node that was away, or comes later, arrives at the
-same as the others by itself. Setting up and taking away are tasks: `cluster/membership/votes/witness_setup.py`.
-"""
+Each node reconciles once a second, so a node that was offline or joins later catches up on its own."""
 
 from __future__ import annotations
 
@@ -32,7 +29,8 @@ from cluster.membership.votes.witness_setup import (
 )
 from cluster.membership.workflow.clock import SystemClock
 from cluster.membership.workflow.journal import Journal
-from cluster.membership.workflow.steps import take_back
+from cluster.membership.workflow.steps import INTERRUPTED, roll_back
+from cluster.message import Message, joined
 from cluster.model import ClusterState, WitnessSeen, WitnessState
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership import qdevice
@@ -44,17 +42,15 @@ from cluster.node.status.messages import Witnessed, encode
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
-LOOK_EVERY_S = 1.0
-TELL_EVERY_TURNS = 60
+POLL_S = 1.0
+PUBLISH_EVERY_POLLS = 60
 START_AGAIN_S = (1.0, 2.0, 5.0, 10.0)
-BUSY = "The witness is being set up or removed right now. Wait for that task to end."
+BUSY = Message("The witness is being set up or removed right now. Wait for that task to end.")
 
 log = logging.getLogger(__name__)
 
 
 class Witness(NodeService):
-    """`host` is what the workflows ask."""
-
     def __init__(
         self,
         options: Options,
@@ -69,18 +65,16 @@ class Witness(NodeService):
         self._options, self._local_store, self._board, self._tasks, self._say = options, local_store, board, tasks, say
         self._service = QdeviceService(options.configuration)
         self._journal = Journal(options.state_dir / "witness.json")
-        self._seen, self._told = WitnessSeen(), WitnessSeen()
+        self._seen, self._published = WitnessSeen(), WitnessSeen()
         self._starts, self._start_again_s = 0, 0.0
         self._task_runs = False
-        board.member_joined.connect(self._tell)
-
-    # --- asked by users ---------------------------------------------------------------------------------------------
+        board.member_joined.connect(self._publish)
 
     def set_up(self, request: SetUpWitness) -> str:
-        """→ the task's UPID. Raises InvalidInput, Conflict, Busy."""
+        """Returns the task's UPID."""
         read_invitation(request.invitation)
         if self._options.engine != "corosync":
-            raise Conflict("A witness needs real corosync; this node runs another engine.")
+            raise Conflict(Message("A witness needs real corosync; this node runs another engine."))
 
         async def work(context: TaskContext) -> None:
             await set_up_witness(
@@ -90,7 +84,7 @@ class Witness(NodeService):
         return self._begin("clusterwitness", request.user, work)
 
     def remove(self, request: RemoveWitness) -> str:
-        """→ the task's UPID. Raises Conflict, Busy."""
+        """Returns the task's UPID."""
 
         async def work(context: TaskContext) -> None:
             await remove_witness(self.host, self._journal, context, SystemClock())
@@ -98,7 +92,6 @@ class Witness(NodeService):
         return self._begin("witnessremove", request.user, work)
 
     async def plan(self, request: PlanWitness) -> Preview:
-        """Raises InvalidInput."""
         if request.remove:
             return await preview_removal(self.host, SystemClock(), request.user)
         return await preview_set_up(self.host, request.invitation, request.force, SystemClock(), request.user)
@@ -107,17 +100,15 @@ class Witness(NodeService):
         if self._task_runs:
             raise Conflict(BUSY)
 
-        async def alone(context: TaskContext) -> None:
+        async def exclusive(context: TaskContext) -> None:
             try:
                 await work(context)
             finally:
                 self._task_runs = False
 
-        upid = self._tasks.start(type_, "", user, alone)
+        upid = self._tasks.start(type_, "", user, exclusive)
         self._task_runs = True
         return upid
-
-    # --- what this node does ----------------------------------------------------------------------------------------
 
     async def watch(self) -> None:
         turn = 0
@@ -126,18 +117,17 @@ class Witness(NodeService):
             await self._conclude_interrupted()
             trouble = ""
             try:
-                await self._keep()
+                await self._reconcile()
             except QuireError as error:
                 trouble = error.message
                 if trouble != self._seen.trouble:
                     log.warning("The witness: %s", trouble)
-            self._seen = await self._look(trouble)
-            if self._seen != self._told or turn % TELL_EVERY_TURNS == 0:
-                self._tell()
-            await asyncio.sleep(LOOK_EVERY_S)
+            self._seen = await self._read_status(trouble)
+            if self._seen != self._published or turn % PUBLISH_EVERY_POLLS == 0:
+                self._publish()
+            await asyncio.sleep(POLL_S)
 
-    async def _keep(self) -> None:
-        """Be as the tree says. Raises Unavailable."""
+    async def _reconcile(self) -> None:
         local_store, service = self._local_store, self._service
         if not local_store.is_open or self._options.engine != "corosync" or local_store.replica.blank:
             return
@@ -159,38 +149,42 @@ class Witness(NodeService):
             self._starts += 1
             await service.start()
 
-    async def _look(self, trouble: str) -> WitnessSeen:
+    async def _read_status(self, trouble: str) -> WitnessSeen:
         before = self._seen
         try:
-            said = await qdevice.status()
+            status = await qdevice.status()
         except Unavailable as error:
-            said, trouble = {}, trouble or error.message
-        state = said.get("State", "")
+            status, trouble = {}, trouble or error.message
+        state = status.get("State", "")
         connected = state == "Connected"
         if connected:
             self._starts = 0
         since_s = before.since_s if connected == before.connected and before.since_s else time.time()
         return WitnessSeen(
-            self._service.installed, state, connected, since_s, "(cast vote)" in said.get("Last poll call", ""),
-            said.get("Algorithm", ""), said.get("Tie-breaker", ""), trouble,
-            said["TLS active"].startswith("Yes") if connected and "TLS active" in said else None,
-        )  # fmt: skip
+            installed=self._service.installed,
+            state=state,
+            connected=connected,
+            since_s=since_s,
+            vote="(cast vote)" in status.get("Last poll call", ""),
+            algorithm=status.get("Algorithm", ""),
+            tie_breaker=status.get("Tie-breaker", ""),
+            trouble=trouble,
+            tls=status["TLS active"].startswith("Yes") if connected and "TLS active" in status else None,
+        )
 
-    def _tell(self) -> None:
-        self._told = self._seen
+    def _publish(self) -> None:
+        self._published = self._seen
         self._say(encode(Witnessed(self._seen)))
 
     async def _conclude_interrupted(self) -> None:
-        """What a daemon that was killed had begun is taken back as soon as the store can be written."""
+        """Rolls back an interrupted task as soon as the store is writable."""
         if self._task_runs or not self._local_store.is_open or not self._local_store.replica.writable:
             return
         record = self._journal.read()
         if record is not None:
-            back = await take_back(undo_steps(self.host), record, self._journal)
-            outcome = back.outcome if record.workflow == "witness" else "Look at the page for how it stands."
-            self._tasks.conclude(record.upid, back.lines, f"The daemon stopped during this task. {outcome}")
-
-    # --- shown ------------------------------------------------------------------------------------------------------
+            rollback = await roll_back(undo_steps(self.host), record, self._journal)
+            outcome = rollback.outcome if record.workflow == "witness" else Message("Check the QDevice status.")
+            self._tasks.conclude(record.upid, rollback.lines, joined([INTERRUPTED, outcome]))
 
     def _record(self) -> WitnessRecord | None:
         return witness_rule.decode(self._local_store.tree.read(witness_rule.PATH))
@@ -211,24 +205,29 @@ class Witness(NodeService):
 def witness_state(
     document: conf.Document, record: WitnessRecord | None, state: ClusterState, seen: dict[str, WitnessSeen]
 ) -> WitnessState:
-    """Pure."""
     configured, options = witness_of(document), quorum_options(document)
     advice = witness_rule.advice(document, record)
-    if configured is None and record is None:
+    if (device := configured or record) is None:
         return WitnessState(advice=advice)
-    told = tuple(sorted(seen.items()))
-    connected = [one for _, one in told if one.connected]
-    sinces = [one.since_s for _, one in told if one.since_s is not None and one.connected == bool(connected)]
+    by_node = tuple(sorted(seen.items()))
+    connected = [one for _, one in by_node if one.connected]
+    sinces = [one.since_s for _, one in by_node if one.since_s is not None and one.connected == bool(connected)]
     return WitnessState(
-        configured.host if configured is not None else record.host if record is not None else "",
-        configured.algorithm if configured is not None else record.algorithm if record is not None else "",
-        options.qdevice_votes or 0, device_votes(state, options), configured is None, record is not None,
-        bool(connected), max(sinces, default=None), told, advice,
-    )  # fmt: skip
+        host=device.host,
+        algorithm=device.algorithm,
+        configured_votes=options.qdevice_votes or 0,
+        votes=device_votes(state, options),
+        resting=configured is None,
+        managed=record is not None,
+        connected=bool(connected),
+        since_s=max(sinces, default=None),
+        seen=by_node,
+        advice=advice,
+    )
 
 
 def device_votes(state: ClusterState, options: QuorumOptions) -> int:
-    """What corosync counts here beyond the votes of the nodes that are present."""
+    """The votes that corosync counts beyond those of the online nodes."""
     if state.quorum is None or not options.has_qdevice:
         return 0
     present = sum(node.votes for node in state.nodes if node.online)

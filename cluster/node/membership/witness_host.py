@@ -1,12 +1,10 @@
-"""The node as setting up a witness sees it: `WitnessHost` of `cluster/membership/votes/witness_setup.py`, over this
-daemon."""
+"""The daemon's implementation of `WitnessHost`."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
 from cluster.control import witness_agent
-from cluster.errors import Conflict, StoreRefusal
 from cluster.membership.votes.witness_rule import PATH, WitnessInvitation
 from cluster.model import ClusterState, WitnessSeen
 from cluster.node.membership.change_host import ChangingHost
@@ -28,7 +26,7 @@ class NodeWitnessHost(ChangingHost):
     async def enrol(self, invitation: WitnessInvitation, cluster: str) -> tuple[bytes, bytes]:
         return await witness_agent.enrol(_agent(invitation), cluster)
 
-    async def give_token_back(self, invitation: WitnessInvitation) -> None:
+    async def release_token(self, invitation: WitnessInvitation) -> None:
         await witness_agent.withdraw(_agent(invitation))
 
     async def enrolment_done(self, invitation: WitnessInvitation) -> None:
@@ -41,10 +39,7 @@ class NodeWitnessHost(ChangingHost):
             operations += [Mkdir("priv", parents=True), Write(PATH, record, create=True)]
         elif present is not None:
             operations += [Expect(PATH, digest_of(present)), Remove(PATH)]
-        try:
-            await self._local_store.driver.propose(operations, user="root@pam", door="workflow")
-        except StoreRefusal as refusal:
-            raise Conflict("The configuration was changed by someone else meanwhile; try again.") from refusal
+        await self._host.commit(operations)
         await self._host.activate_configuration()
 
     async def witness_seen(self) -> Mapping[str, WitnessSeen]:

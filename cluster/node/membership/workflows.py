@@ -1,7 +1,4 @@
-"""The workflows as this node runs them: each create, join or leave is a task, one at a time; peers ask for additions.
-
-Ties `cluster/membership/` to the task runner, the real host and the real peers. What the steps are is theirs.
-"""
+"""Runs the workflows of `cluster/membership/` as tasks, one at a time. Methods that start a task return its UPID."""
 
 from __future__ import annotations
 
@@ -9,6 +6,8 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
+
+from msgspec.structs import asdict
 
 from cluster.control.check_requests import CheckJoin
 from cluster.control.membership_requests import (
@@ -42,7 +41,7 @@ from cluster.membership.removal.remove_node import read_plan, remove_node
 from cluster.membership.removal.undo import undo_removal
 from cluster.membership.rename.workflow import plan_rename, preview_rename, rename
 from cluster.membership.resume import resume_or_undo
-from cluster.membership.workflow.clock import SystemClock
+from cluster.membership.workflow.clock import Clock, SystemClock
 from cluster.membership.workflow.journal import Journal
 from cluster.message import Message
 from cluster.model import Link
@@ -51,9 +50,9 @@ from cluster.node.options import Options
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
 WATCH_EVERY_S = 1.0
-RESUME_AGAIN_S = 30.0  # between tries to tell a peer what it could not be told before
-CHECKED_NAME = "checked"  # a check of links has no name for the cluster yet
-BUSY = "This node is creating, joining or leaving a cluster right now. Wait for that task to end."
+RESUME_AGAIN_S = 30.0  # between attempts to notify a peer
+CHECKED_NAME = "checked"  # a placeholder: a preflight check has no cluster name yet
+BUSY = Message("This node is creating, joining or leaving a cluster right now. Wait for that task to end.")
 
 Planned = CreateCluster | JoinCluster | LeaveCluster | AddNode | Rename
 
@@ -61,7 +60,7 @@ log = logging.getLogger(__name__)
 
 
 class Workflows(NodeService):
-    """`running` is set while one of this node's own workflows is changing what the node is."""
+    """`running` is set while a workflow changes this node's own membership."""
 
     def __init__(self, options: Options, host: Host, tasks: TaskRunner, running: asyncio.Event) -> None:
         self._running = running
@@ -75,101 +74,83 @@ class Workflows(NodeService):
     def busy(self) -> bool:
         return self._running.is_set()
 
-    # --- asked by this node's own users -----------------------------------------------------------------------------
-
     def create(self, request: CreateCluster) -> str:
-        """Check the values and begin; returns the task's UPID. Raises InvalidInput, Conflict, Busy."""
-        plan = self._created(request)
-
-        async def work(context: TaskContext) -> None:
-            await create(self._host, plan, self._journal, context, self._clock)
-
+        plan = self._checked_create(request)
+        work = partial(create, self._host, plan, self._journal)
         return self._begin("clustercreate", plan.cluster_name, request.user, work)
 
     def join(self, request: JoinCluster) -> str:
-        """As `create`."""
-        plan = self._joined(request)
-
-        async def work(context: TaskContext) -> None:
-            await join(self._host, plan, self.peer, self._memory, self._journal, context, self._clock)
-
+        plan = self.checked_join(request)
+        work = partial(join, self._host, plan, self.peer, self._memory, self._journal)
         return self._begin("clusterjoin", "", request.user, work)
 
     def leave(self, request: LeaveCluster) -> str:
-        """As `create`."""
-
-        async def work(context: TaskContext) -> None:
-            await leave(self._host, request.force, self._journal, context, self._clock, request.even_if_alive)
-
+        work = partial(leave, self._host, request.force, self._journal, even_if_alive=request.even_if_alive)
         return self._begin("clusterleave", "", request.user, work)
 
-    async def preview(self, asked: Planned) -> Preview:
-        """What that request's workflow would do. Raises InvalidInput as it does."""
+    async def preview(self, request: Planned) -> Preview:
         if self.busy:
             return Preview((), obstacle=BUSY)
-        if isinstance(asked, CreateCluster):
-            return await preview_create(self._host, self._created(asked), asked.user, self._clock)
-        if isinstance(asked, JoinCluster):
-            return await preview_join(self._host, self._joined(asked), self.peer, asked.user, self._clock)
-        if isinstance(asked, LeaveCluster):
-            return await preview_leave(self._host, asked.force, asked.user, self._clock, asked.even_if_alive)
-        if isinstance(asked, Rename):
-            wish = plan_rename(asked.node, asked.name)
-            return await preview_rename(self._host, wish, asked.user, self._clock)
+        if isinstance(request, CreateCluster):
+            return await preview_create(self._host, self._checked_create(request), request.user, self._clock)
+        if isinstance(request, JoinCluster):
+            return await preview_join(self._host, self.checked_join(request), self.peer, request.user, self._clock)
+        if isinstance(request, LeaveCluster):
+            return await preview_leave(self._host, request.force, request.user, self._clock, request.even_if_alive)
+        if isinstance(request, Rename):
+            plan = plan_rename(request.node, request.name)
+            return await preview_rename(self._host, plan, request.user, self._clock)
         try:
-            planned = await self.add_node(asked, asked.user, dry_run=True)
+            planned = await self.add_node(request, request.user, dry_run=True)
         except (Conflict, NoQuorum, NotInCluster) as error:
             return Preview((), obstacle=error.message)
-        return Preview((f"List {asked.node} in corosync.conf, for a few minutes until it comes.",), planned.warnings)
+        return Preview((f"Add {request.node} to corosync.conf, pending its join.",), planned.warnings)
 
-    def _created(self, asked: CreateCluster) -> CreatePlan:
+    def _checked_create(self, request: CreateCluster) -> CreatePlan:
         return plan_create(
-            self._host, asked.clustername, asked.links, asked.nodeid, asked.votes, asked.token_coefficient
+            self._host, request.clustername, request.links, request.nodeid, request.votes, request.token_coefficient
         )
 
     def checked_create_links(self, links: Mapping[int, str]) -> tuple[Link, ...]:
-        """Raises InvalidInput."""
         return plan_create(self._host, CHECKED_NAME, links).links
 
-    def checked_join(self, asked: CheckJoin) -> JoinPlan:
-        """Raises InvalidInput."""
+    def checked_join(self, request: CheckJoin | JoinCluster) -> JoinPlan:
+        full = request if isinstance(request, JoinCluster) else JoinCluster(**asdict(request))
         return plan_join(
-            self._host, asked.hostname, asked.fingerprint, asked.password, asked.links, asked.nodeid, None, False,
-            asked.token, asked.cluster_uuid,
-        )  # fmt: skip
-
-    def _joined(self, asked: JoinCluster) -> JoinPlan:
-        return plan_join(
-            self._host, asked.hostname, asked.fingerprint, asked.password, asked.links, asked.nodeid, asked.votes,
-            asked.force, asked.token, asked.cluster_uuid, asked.brings,
-        )  # fmt: skip
+            self._host,
+            hostname=full.hostname,
+            fingerprint=full.fingerprint,
+            password=full.password,
+            links=full.links,
+            nodeid=full.nodeid,
+            votes=full.votes,
+            force=full.force,
+            token=full.token,
+            cluster_uuid=full.cluster_uuid,
+            brings=full.brings,
+        )
 
     async def undo_join(self, request: UndoJoin) -> str:
-        """As `create`. Raises NotFound too."""
         joined = await self._memory.to_undo(self._host, self._clock.unix_s())
-
-        async def work(context: TaskContext) -> None:
-            await undo_join(self._host, joined, self._memory, request.force, self._journal, context, self._clock)
-
+        work = partial(undo_join, self._host, joined, self._memory, request.force, self._journal)
         return self._begin("clusterundojoin", joined.cluster, request.user, work)
 
     async def joined(self) -> UndoableJoin | None:
-        """The join that may be undone now, for pages."""
-        one = await self._memory.joined(self._host, self._clock.unix_s())
-        if one is None:
+        """The join that can still be undone."""
+        last = await self._memory.joined(self._host, self._clock.unix_s())
+        if last is None:
             return None
-        return {"cluster": one.cluster, "time_s": one.time_s, "backup": one.backup, "undo_until_s": one.undo_until_s}
+        return {
+            "cluster": last.cluster,
+            "time_s": last.time_s,
+            "backup": last.backup,
+            "undo_until_s": last.undo_until_s,
+        }
 
     def rename(self, request: Rename) -> str:
-        """As `create`."""
-        wish = plan_rename(request.node, request.name)
-
-        async def work(context: TaskContext) -> None:
-            await rename(self._host, wish, self._journal, context, self._clock)
-
-        return self._begin("clusterrename", wish.name, request.user, work)
-
-    # --- asked by the users of a member -----------------------------------------------------------------------------
+        plan = plan_rename(request.node, request.name)
+        work = partial(rename, self._host, plan, self._journal)
+        return self._begin("clusterrename", plan.name, request.user, work)
 
     async def remove_node(self, request: RemoveNode, rotate_keys: Callable[[], Awaitable[None]]) -> RemovalResult:
         if self.busy:
@@ -195,8 +176,6 @@ class Workflows(NodeService):
         return {"warnings": list(warnings)}
 
     def move(self, move: Move, user: str) -> str:
-        """An absent node is listed at other addresses. Returns the task's UPID. Raises Busy."""
-
         async def work(context: TaskContext) -> None:
             await move_node(self._host, self._additions, self._clock, move, user, context.log)
 
@@ -206,8 +185,6 @@ class Workflows(NodeService):
         if self.busy:
             raise Conflict(BUSY)
         return await undo_removal(self._host, self._additions, self._clock, request.node, request.user)
-
-    # --- asked by a joining node ------------------------------------------------------------------------------------
 
     async def add_node(
         self, request: AddNode | TokenAdd, user: str, token: JoinToken | None = None, *, dry_run: bool = False
@@ -232,15 +209,13 @@ class Workflows(NodeService):
     async def undo_add_node(self, request: UndoAddNode) -> None:
         await self._additions.withdraw(request.node, request.undo_token.reveal())
 
-    # --- the daemon's part ------------------------------------------------------------------------------------------
-
     async def startup(self) -> None:
-        """At the daemon's start: undo what was interrupted, before anything else runs."""
+        """Rolls back an interrupted workflow."""
         await self._resume()
         self._tasks.abandon_interrupted()
 
     async def watch(self) -> None:
-        """For ever: see pending additions through, and finish telling a peer what could not be told before."""
+        """Tracks pending additions, and retries notifying the peer of a failed join."""
         again_s = 0.0
         while True:
             await asyncio.sleep(WATCH_EVERY_S)
@@ -253,25 +228,25 @@ class Workflows(NodeService):
         try:
             resumed = await resume_or_undo(self._journal, self._host, self.peer)
         except QuireError as error:
-            log.error("What an interrupted workflow had begun could not be taken back: %s", error.message)
+            log.error("Could not roll back an interrupted workflow: %s", error.message)
             return
         if resumed is not None:
             log.warning("An interrupted workflow: %s", resumed.status)
             self._tasks.conclude(resumed.upid, resumed.lines, resumed.status)
 
-    def _begin(self, type_: str, id_: str, user: str, work: Callable[[TaskContext], Awaitable[None]]) -> str:
+    def _begin(self, type_: str, id_: str, user: str, work: Callable[[TaskContext, Clock], Awaitable[None]]) -> str:
         if self.busy:
             raise Conflict(BUSY)
 
-        async def alone(context: TaskContext) -> None:
+        async def exclusive(context: TaskContext) -> None:
             try:
-                await work(context)
+                await work(context, self._clock)
             finally:
                 self._running.clear()
 
         self._running.set()
         try:
-            return self._tasks.start(type_, id_, user, alone)
+            return self._tasks.start(type_, id_, user, exclusive)
         except QuireError:
             self._running.clear()
             raise

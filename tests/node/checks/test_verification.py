@@ -7,7 +7,7 @@ from cluster.control.check_requests import CheckNode, VerifyCluster
 from cluster.corosync import conf
 from cluster.errors import NotInCluster
 from cluster.model import Link, Node
-from cluster.node.checks.verification import Heard, compare, compare_certificates, compare_members, lagging
+from cluster.node.checks.verification import Response, compare, compare_certificates, compare_members, lagging
 from cluster.node.status.messages import Standing
 from tests.node.alone import alone
 
@@ -21,7 +21,11 @@ CERTIFIED = {"alpha": "", "beta": "", "gamma": ""}
 
 
 def findings(certified=None, **beta):
-    heard = {1: Heard(SAID, 100.0), 2: Heard(msgspec.structs.replace(SAID, **beta), 100.0), 3: Heard(SAID, 100.0)}
+    heard = {
+        1: Response(SAID, 100.0),
+        2: Response(msgspec.structs.replace(SAID, **beta), 100.0),
+        3: Response(SAID, 100.0),
+    }
     return [(one.node, one.code, one.severity) for one in compare(DOCUMENT, heard, certified or CERTIFIED)]
 
 
@@ -50,14 +54,14 @@ def test_different_versions_are_told_once_of_all():
 
 
 def test_a_silent_node_and_a_bad_certificate_are_errors():
-    heard = {1: Heard(SAID, 100.0), 3: Heard(SAID, 100.0)}
+    heard = {1: Response(SAID, 100.0), 3: Response(SAID, 100.0)}
     found = compare(DOCUMENT, heard, CERTIFIED | {"alpha": "has no certificate in the cluster configuration"})
     assert [(one.node, one.code) for one in found] == [("alpha", "certificate"), ("beta", "offline")]
     assert all(one.advice for one in found)
 
 
 def test_a_clock_is_judged_by_when_it_was_heard():
-    assert Heard(replace_time(103.5), 100.0).clock_s == 3.5
+    assert Response(replace_time(103.5), 100.0).clock_s == 3.5
 
 
 def replace_time(time_s):
@@ -88,21 +92,21 @@ def test_a_node_that_does_not_keep_up_is_told_of():
 
 
 def test_different_versions_of_corosync_are_told_once_of_all():
-    heard = {1: Heard(msgspec.structs.replace(SAID, corosync="3.1.7"), 100.0),
-             2: Heard(msgspec.structs.replace(SAID, corosync="3.1.9"), 100.0), 3: Heard(SAID, 100.0)}  # fmt: skip
+    heard = {1: Response(msgspec.structs.replace(SAID, corosync="3.1.7"), 100.0),
+             2: Response(msgspec.structs.replace(SAID, corosync="3.1.9"), 100.0), 3: Response(SAID, 100.0)}  # fmt: skip
     assert [(one.code, one.severity) for one in compare(DOCUMENT, heard, CERTIFIED)] == [("corosync", "warning")]
 
 
 def test_a_node_that_serves_another_certificate_than_the_cluster_has_is_told_of():
-    heard = {n: Heard(msgspec.structs.replace(SAID, certificate="AA"), 100.0) for n in (1, 2, 3)}
+    heard = {n: Response(msgspec.structs.replace(SAID, certificate="AA"), 100.0) for n in (1, 2, 3)}
     stored = {"alpha": "AA", "beta": "BB", "gamma": ""}
     found = compare_certificates(DOCUMENT, heard, stored)
     assert [(one.node, one.code) for one in found] == [("beta", "certificate-served")] and found[0].advice
 
 
 def test_a_node_whose_engine_sees_others_is_told_of():
-    whole = Heard(msgspec.structs.replace(SAID, members=(1, 2, 3)), 100.0)
-    heard = {1: whole, 2: whole, 3: Heard(msgspec.structs.replace(SAID, members=(3,)), 100.0)}
+    whole = Response(msgspec.structs.replace(SAID, members=(1, 2, 3)), 100.0)
+    heard = {1: whole, 2: whole, 3: Response(msgspec.structs.replace(SAID, members=(3,)), 100.0)}
     (found,) = compare_members(DOCUMENT, heard)
     assert (found.node, found.severity) == ("gamma", "error") and "sees the nodes 3" in found.sentence
     assert compare_members(DOCUMENT, {1: whole, 2: whole}) == []

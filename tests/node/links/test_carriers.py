@@ -25,7 +25,7 @@ def sysfs(tmp_path, monkeypatch):
 
 
 def test_a_bond_is_found_below_what_stands_on_it(sysfs):
-    on_bond, plain, nowhere = carriers.link_facts({0: "10.0.0.1", 1: "10.0.0.2", 2: "10.9.9.9"}, near=True)
+    on_bond, plain, nowhere = carriers.link_facts({0: "10.0.0.1", 1: "10.0.0.2", 2: "10.9.9.9"}, loopback=True)
     assert (on_bond.interface, on_bond.mtu, on_bond.bond, on_bond.lacp) == ("vlan5", 9000, "802.3ad", "slow")
     assert (plain.interface, plain.mtu, plain.bond, plain.lacp) == ("eth9", 1500, "", "")
     assert (nowhere.interface, nowhere.mtu) == ("", 0)

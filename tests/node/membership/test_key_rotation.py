@@ -13,8 +13,8 @@ from cluster.control.membership_requests import PeerStanding
 from cluster.control.proof import proof
 from cluster.corosync import conf
 from cluster.errors import StoreRefusal, Unauthenticated
+from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE, KEY_FORMER
 from cluster.membership.removal import tombstone
-from cluster.membership.removal.tombstone import KEY, KEY_ACTIVE, KEY_DUE, KEY_FORMER
 from cluster.model import Link, Node
 from cluster.node.certificates import certificate_authority, own_files
 from cluster.node.certificates.own_files import OwnFiles
@@ -119,7 +119,7 @@ class Office:
     def remove_gamma(self) -> None:
         self.commit(Write(CONF, listing(*NODES[:2])), Write(KEY_DUE, b"gamma"))
 
-    def take_back(self) -> None:
+    def roll_back(self) -> None:
         """As the workflow does: the list, then every engine reads it."""
         self.commit(Write(CONF, listing(*NODES)))
         self.reload()
@@ -161,7 +161,7 @@ async def test_a_new_key_lies_on_every_disk_with_its_commit_and_the_engines_use_
 async def test_a_removal_taken_back_while_the_key_changes_lets_the_machine_in_with_the_key_the_engines_use(office):
     office.remove_gamma()
     await office.here[0].key._lead()  # the key is in the tree, and not used yet
-    office.take_back()  # from now on nobody changes the key: gamma is not here
+    office.roll_back()  # from now on nobody changes the key: gamma is not here
     for member in office.here:  # each looks again and again
         member.key.install()
         await member.key._lead()
@@ -175,7 +175,7 @@ async def test_no_new_key_is_made_once_somebody_may_be_let_in_with_the_old_one(o
 
     async def propose(operations, user, door):
         made.extend(operations)
-        office.take_back()  # ordered before it
+        office.roll_back()  # ordered before it
         office.commit(*operations)
 
     alpha = office.here[0]
@@ -190,7 +190,7 @@ async def test_no_new_key_is_made_once_somebody_may_be_let_in_with_the_old_one(o
 async def test_the_key_of_now_lets_in_as_well_as_the_one_before_and_no_other(office):
     office.commit(Write(KEY_FORMER, OLDER), Write(KEY, OLD))  # from an earlier removal
     office.remove_gamma()
-    office.take_back()
+    office.roll_back()
     for key in (OLD, OLDER):
         assert (await ask(office, shown=key)).encode("latin-1") == OLD
     with pytest.raises(Unauthenticated):
@@ -203,7 +203,7 @@ async def test_a_machine_that_was_off_through_several_removals_is_let_in_with_th
         office.remove_gamma()
         await alpha._lead()
         await alpha._lead()
-        office.take_back()
+        office.roll_back()
     assert (await ask(office, shown=OLD)).encode("latin-1") == office.tree.read(KEY)
     with pytest.raises(Unauthenticated):
         await ask(office, shown=OLDER)
@@ -285,7 +285,7 @@ async def ask(office: Office, shown: bytes) -> str:
     now_s = time.time()
     certificate = certificate_of_gamma()
     seen = certificate_authority.fingerprint(certificate)
-    stone = tombstone.Stone("gamma", 3, 1, {}, int(now_s), "root@pam", seen, reinstated=True)
+    stone = tombstone.Tombstone("gamma", 3, 1, {}, int(now_s), "root@pam", seen, reinstated=True)
     written = {tombstone.stone_path("gamma"): tombstone.write(stone), "nodes/gamma/pve-ssl.pem": certificate}
     do(office.tree, *(Mkdir(path.rpartition("/")[0], parents=True) for path in written))
     do(office.tree, *(Write(path, data) for path, data in written.items()))

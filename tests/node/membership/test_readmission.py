@@ -8,9 +8,9 @@ from typing import Any, cast
 
 import pytest
 
+from cluster.control.membership_requests import Admission, MembershipStatus
 from cluster.corosync.conf import parse
 from cluster.errors import FingerprintMismatch
-from cluster.node.membership import readmission as module
 from cluster.node.membership.readmission import Readmission
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
@@ -29,11 +29,11 @@ class Alpha(Readmission):
         monkeypatch.setattr(self, "_members", lambda: [("beta", "127.0.0.2", "beta's")])
         monkeypatch.setattr(self, "_ask_as", self.beta)
 
-    async def beta(self, *_: Any) -> module.Answer:
+    async def beta(self, *_: Any) -> MembershipStatus:
         self.asked += 1
         if self.stranger:
             raise FingerprintMismatch("another certificate")
-        return module.Answer()
+        return MembershipStatus()
 
     async def looks(self, *writable: bool) -> int:
         """→ how often beta was asked meanwhile."""
@@ -81,6 +81,6 @@ async def test_a_member_that_has_the_key_of_before_takes_that_of_now(tmp_path: P
     tries: list[bool] = []
     connection = SimpleNamespace(idle=True, keep_trying=lambda: tries.append(True))
     local_store = SimpleNamespace(is_open=True, is_listed=True, clustered=True, connection=connection)
-    told = module.Answer(admission=module.Admission(GOLDEN, "now"))
+    told = MembershipStatus(admission=Admission(GOLDEN, "now"))
     await Readmission(options, cast(LocalStore, local_store), lambda: parse(GOLDEN))._heed("beta", told)
     assert (options.authkey.read_bytes(), bool(tries)) == (b"now", taken)
