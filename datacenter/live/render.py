@@ -6,7 +6,7 @@ found by comparing two pictures, so that a row is touched only when something in
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -131,7 +131,7 @@ def log_lines(upid: str, lines: list[Line]) -> str:
     return render_to_string("tasks/_log_added.html", {"upid": upid, "lines": lines})
 
 
-def findings(check: dict[str, Any]) -> str:
+def findings(check: Mapping[str, object]) -> str:
     """What a check has found so far, for a page that begins to show it."""
     return render_to_string("membership/_findings.html", {"check": check, "pushed": True})
 
