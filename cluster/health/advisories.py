@@ -36,13 +36,16 @@ def about_engine_fixes(nodes: Sequence[NodeFacts]) -> list[Finding]:
 
 def _about(version: str, package: str, names: Sequence[str]) -> list[Finding]:
     upstream = tuple(int(part) for part in re.findall(r"\d+", version)[:3])
-    shown, debian = package or version, DEBIAN_12.fullmatch(package)
+    installed, debian = package or version, DEBIAN_12.fullmatch(package)
     who = listed(names, NAMED_MAX) if len(names) > NAMED_MAX else ", ".join(names)
     own_revision = int(debian[1] or 0) if debian else 0
     lacking = [each for each, revision in FIXED_IN.items() if own_revision < revision]
     if upstream < OLDEST or (debian and lacking):
         sentence = Message(
-            "corosync {shown} on {who} lacks security fixes ({names}).", shown=shown, who=who, names=", ".join(lacking)
+            "corosync {installed} on {who} lacks security fixes ({names}).",
+            installed=installed,
+            who=who,
+            names=", ".join(lacking),
         )
         advice = Message(
             "Upgrade corosync, one node at a time; Debian 12 has the fixes since {oldest_debian}.",
@@ -51,6 +54,6 @@ def _about(version: str, package: str, names: Sequence[str]) -> list[Finding]:
         return [finding(CODE, "warning", sentence, names[0], advice)]
     if debian or upstream > LAST_UNFIXED:
         return []
-    sentence = Message("corosync {shown} on {who} may lack security fixes.", shown=shown, who=who)
+    sentence = Message("corosync {installed} on {who} may lack security fixes.", installed=installed, who=who)
     advice = Message("Check that the package changelog lists {names}.", names=", ".join(FIXED_IN))
     return [finding(CODE, "info", sentence, names[0], advice)]

@@ -1,11 +1,8 @@
-"""The small program of the witness's host: prepares corosync-qnetd and signs one cluster's certificate, without SSH.
+"""The setup program for the witness's host: prepares corosync-qnetd and signs one cluster's certificate, without SSH.
 
-Copy this one file to a Debian host with the package corosync-qnetd and start it there as root: it needs nothing else of
-Quire. It prints a line to paste into Datacenter → Cluster → Set up a witness; the line holds where it listens, the
-fingerprint of the certificate it made for the occasion, and a token for one cluster. It ends once that cluster is
-connected, or when its time is over; corosync-qnetd runs on. What the nodes do is
-`cluster/membership/votes/witness_setup.py`.
-"""
+Copy this file to a Debian host with the package corosync-qnetd, and run it as root. It needs nothing else of Quire. It
+prints a line with its address, its certificate's fingerprint and a token, to paste into Set up QDevice. It exits when
+the cluster is connected or the token expires; corosync-qnetd keeps running."""
 
 from __future__ import annotations
 
@@ -35,8 +32,8 @@ PREFIX = "quire-witness:"
 PORT, QNETD_PORT = 5402, 5403
 LASTS_S = 3600
 BODY_BYTES_MAX = 64 << 10
-TALK_S, COMMAND_S, START_S = 10.0, 60.0, 20.0
-TALKS_MAX = 8
+CONNECTION_S, COMMAND_S, START_S = 10.0, 60.0, 20.0
+CONNECTIONS_MAX = 8
 CERTIFICATES = Path("/etc/corosync/qnetd/nssdb")
 RUN = Path("/run/corosync-qnetd")
 SYSTEMD = Path("/run/systemd/system")
@@ -49,19 +46,14 @@ CLUSTER = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,13}[A-Za-z0-9])?")
 
 
 class Refused(Exception):
-    """What is answered to the node that asked: an HTTP status and a sentence."""
+    """An error response to the node."""
 
     def __init__(self, status: int, sentence: str) -> None:
         super().__init__(sentence)
         self.status, self.sentence = status, sentence
 
 
-# --- what is done on this host ----------------------------------------------------------------------------------------
-
-
 class Qnetd:
-    """corosync-qnetd and its certificates. Every command is bounded; what fails is told with its last words."""
-
     def prepare(self) -> None:
         if not (CERTIFICATES / "cert9.db").exists():
             run(["corosync-qnetd-certutil", "-i"])
@@ -79,13 +71,13 @@ class Qnetd:
             time.sleep(0.1)
 
     def _let_qnetd_read(self) -> None:
-        """As Debian's package leaves them: root's, and readable by the user that corosync-qnetd runs as."""
+        """Sets the ownership that Debian's package uses."""
         for path in (CERTIFICATES, *CERTIFICATES.iterdir()):
             shutil.chown(path, "root", USER)
             path.chmod(0o750 if path.is_dir() else 0o640)
 
     def _start_process(self) -> None:
-        """Where no systemd runs: as the user and in the folder that its unit would give it."""
+        """Without systemd: uses the user and the directory that the unit would provide."""
         RUN.mkdir(mode=0o770, exist_ok=True)
         shutil.chown(RUN, USER, USER)
         subprocess.Popen(
@@ -94,7 +86,7 @@ class Qnetd:
         )  # fmt: skip
 
     def sign(self, cluster: str, request: bytes) -> dict[str, str]:
-        """The cluster's certificate, and that of the authority that signed it."""
+        """Returns the cluster's certificate and the CA certificate."""
         with tempfile.TemporaryDirectory(prefix="witness-") as folder:
             file = Path(folder, "request.crq")
             file.write_bytes(request)
@@ -130,12 +122,8 @@ def answers(port: int) -> bool:
     return True
 
 
-# --- the conversation -------------------------------------------------------------------------------------------------
-
-
 class Enrolment:
-    """One token for one cluster. A try that is taken back leaves the token good; asking the same twice is answered
-    alike; anybody else is refused."""
+    """One token for one cluster. Repeating a request returns the same response, and a withdrawal frees the token."""
 
     def __init__(self, qnetd: Qnetd, token: str, ends_s: float) -> None:
         self.over = threading.Event()
@@ -143,30 +131,30 @@ class Enrolment:
         self._lock = threading.Lock()
         self._given: tuple[str, bytes, dict[str, str]] | None = None
 
-    def answer(self, path: str, asked: dict[str, Any]) -> dict[str, str]:
-        token = asked.get("token")
+    def answer(self, path: str, params: dict[str, Any]) -> dict[str, str]:
+        token = params.get("token")
         if not isinstance(token, str) or not hmac.compare_digest(token.encode(), self._token.encode()):
-            raise Refused(403, "The token is not the one this witness gave.")
+            raise Refused(403, "The token is invalid.")
         with self._lock:
             if time.monotonic() > self._ends_s or self.over.is_set():
-                raise Refused(403, "The token's time is over. Start the program on the witness again.")
+                raise Refused(403, "The token has expired. Run the setup program on the witness again.")
             if path == "/enrol":
-                return self._enrol(asked)
+                return self._enrol(params)
             if path == "/withdraw":
                 return self._withdraw()
             if path == "/done":
                 self.over.set()
                 return {}
-        raise Refused(404, "There is nothing here.")
+        raise Refused(404, "Not found.")
 
-    def _enrol(self, asked: dict[str, Any]) -> dict[str, str]:
-        cluster = asked.get("cluster")
+    def _enrol(self, params: dict[str, Any]) -> dict[str, str]:
+        cluster = params.get("cluster")
         if not isinstance(cluster, str) or not CLUSTER.fullmatch(cluster):
-            raise Refused(400, "This is no name of a cluster.")
+            raise Refused(400, "The cluster name is invalid.")
         try:
-            request = base64.b64decode(str(asked.get("request")), validate=True)
+            request = base64.b64decode(str(params.get("request")), validate=True)
         except ValueError:
-            raise Refused(400, "This is no certificate request.") from None
+            raise Refused(400, "The certificate request is invalid.") from None
         if self._given is not None:
             if self._given[:2] == (cluster, request):
                 return self._given[2]
@@ -179,58 +167,58 @@ class Enrolment:
     def _withdraw(self) -> dict[str, str]:
         if self._given is not None:
             self._qnetd.forget(self._given[0])
-            say(f"The cluster {self._given[0]} took its set-up back; the token is good again.")
+            say(f"The cluster {self._given[0]} rolled back its setup; the token can be used again.")
         self._given = None
         return {}
 
 
 class Server(ThreadingHTTPServer):
     daemon_threads = True
-    request_queue_size = TALKS_MAX
+    request_queue_size = CONNECTIONS_MAX
 
     def __init__(self, where: tuple[str, int], context: ssl.SSLContext, enrolment: Enrolment) -> None:
         self.address_family = socket.AF_INET6 if ":" in where[0] else socket.AF_INET
-        super().__init__(where, Talk)
+        super().__init__(where, RequestHandler)
         self.context, self.enrolment = context, enrolment
-        self.talks = threading.BoundedSemaphore(TALKS_MAX)
+        self.connections = threading.BoundedSemaphore(CONNECTIONS_MAX)
 
     def process_request_thread(self, request: Any, client_address: Any) -> None:
-        """TLS here, in the talk's own thread and within its time; who comes when all are busy is hung up on."""
-        if not self.talks.acquire(blocking=False):
+        """Does the TLS handshake in the connection's own thread, under its timeout. Excess connections are closed."""
+        if not self.connections.acquire(blocking=False):
             self.shutdown_request(request)
             return
         try:
-            request.settimeout(TALK_S)
+            request.settimeout(CONNECTION_S)
             line = self.context.wrap_socket(request, server_side=True)
             super().process_request_thread(line, client_address)
         except OSError:
             self.shutdown_request(request)
         finally:
-            self.talks.release()
+            self.connections.release()
 
 
-class Talk(BaseHTTPRequestHandler):
+class RequestHandler(BaseHTTPRequestHandler):
     server: Server
-    timeout = TALK_S
+    timeout = CONNECTION_S
     server_version, sys_version = "witness", ""
 
     def do_POST(self) -> None:
         try:
-            self._send(200, {"data": self.server.enrolment.answer(self.path, self._asked())})
+            self._send(200, {"data": self.server.enrolment.answer(self.path, self._read_params())})
         except Refused as refused:
             self._send(refused.status, {"data": None, "message": refused.sentence})
 
-    def _asked(self) -> dict[str, Any]:
+    def _read_params(self) -> dict[str, Any]:
         length = self.headers.get("Content-Length", "")
         if not length.isdecimal() or int(length) > BODY_BYTES_MAX:
-            raise Refused(413, "This is too much, or of no length.")
+            raise Refused(413, "The request is too large or has no Content-Length.")
         try:
-            asked = json.loads(self.rfile.read(int(length)))
+            params = json.loads(self.rfile.read(int(length)))
         except (ValueError, RecursionError):
-            raise Refused(400, "This is not what a node asks.") from None
-        if not isinstance(asked, dict):
-            raise Refused(400, "This is not what a node asks.")
-        return asked
+            raise Refused(400, "The request is malformed.") from None
+        if not isinstance(params, dict):
+            raise Refused(400, "The request is malformed.")
+        return params
 
     def _send(self, status: int, answer: dict[str, Any]) -> None:
         body = json.dumps(answer).encode()
@@ -241,14 +229,11 @@ class Talk(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, format: str, *arguments: Any) -> None:
-        """Addresses of strangers are not worth a line each."""
-
-
-# --- beginning --------------------------------------------------------------------------------------------------------
+        """Requests are not logged."""
 
 
 def served_certificate(folder: Path) -> tuple[ssl.SSLContext, str]:
-    """A key and certificate for this one conversation, and its fingerprint."""
+    """Generates a temporary key and certificate, and returns the TLS context and the fingerprint."""
     key, certificate = folder / "key.pem", folder / "certificate.pem"
     run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
          "-subj", "/CN=witness", "-keyout", str(key), "-out", str(certificate)])  # fmt: skip
@@ -261,12 +246,12 @@ def served_certificate(folder: Path) -> tuple[ssl.SSLContext, str]:
 
 
 def line_to_paste(address: str, port: int, fingerprint: str, token: str) -> str:
-    told = {"address": address, "port": port, "fingerprint": fingerprint, "token": token}
-    return PREFIX + base64.urlsafe_b64encode(json.dumps(told, separators=(",", ":")).encode()).decode().rstrip("=")
+    payload = {"address": address, "port": port, "fingerprint": fingerprint, "token": token}
+    return PREFIX + base64.urlsafe_b64encode(json.dumps(payload, separators=(",", ":")).encode()).decode().rstrip("=")
 
 
 def own_address() -> str:
-    """The address this host would be spoken to from elsewhere, or ""; no packet is sent to find it."""
+    """The address of the default route, or "". No packet is sent."""
     for family, elsewhere in ((socket.AF_INET, "192.0.2.1"), (socket.AF_INET6, "2001:db8::1")):
         with contextlib.suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
             probe.connect((elsewhere, 9))
@@ -275,12 +260,12 @@ def own_address() -> str:
 
 
 def lacking(address: str) -> list[str]:
-    """What is to be done on this host before it can be a witness, a sentence each."""
+    """The missing prerequisites, as instructions."""
     packages = sorted({package for program, package in PACKAGES.items() if not shutil.which(program)})
     needs = {
         "Start this as root.": os.geteuid() != 0,
-        f"Install what is missing: apt install {' '.join(packages)}": bool(packages),
-        "Say with --address where the nodes reach this host: it has no address of its own to offer.": not address,
+        f"Install the missing packages: apt install {' '.join(packages)}": bool(packages),
+        "This host has no default address. Specify the address for the nodes with --address.": not address,
     }
     return [what for what, is_needed in needs.items() if is_needed]
 
@@ -290,10 +275,10 @@ def say(line: str) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="Make this host a cluster's witness: a vote beside the nodes'.")
-    parser.add_argument("--address", default=own_address(), help="where the nodes reach this host")
-    parser.add_argument("--port", type=int, default=PORT, help=f"the port to be asked on (default: {PORT}/tcp)")
-    parser.add_argument("--lasts-s", type=int, default=LASTS_S, help="how long the token is good (default: an hour)")
+    parser = argparse.ArgumentParser(description="Set up this host as a cluster's witness (QDevice).")
+    parser.add_argument("--address", default=own_address(), help="the address at which the nodes reach this host")
+    parser.add_argument("--port", type=int, default=PORT, help=f"the port to listen on (default: {PORT}/tcp)")
+    parser.add_argument("--lasts-s", type=int, default=LASTS_S, help="token lifetime in seconds (default: 3600)")
     given = parser.parse_args()
     missing = lacking(given.address)
     if missing:
@@ -311,14 +296,14 @@ def main() -> int:
         say(str(error))
         return 1
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    say("Paste this into Datacenter → Cluster → Set up a witness, or give it to `pvecm qdevice setup`:")
+    say("Paste this into Datacenter → Cluster → Set up QDevice, or pass it to `pvecm qdevice setup`:")
     say(line_to_paste(given.address, given.port, fingerprint, token))
     try:
         enrolled = enrolment.over.wait(given.lasts_s)
     except KeyboardInterrupt:
         enrolled = False
     server.shutdown()
-    say("This program has ended; the witness itself, corosync-qnetd, runs on." if enrolled else "The time is over.")
+    say("The setup program has ended; corosync-qnetd keeps running." if enrolled else "The token has expired.")
     return 0
 
 

@@ -1,21 +1,19 @@
-"""Gives another member the part of the store's history it lacks, or this node's events, in the daemon's pieces.
+"""Streams the store's history or this node's events to another member, and forwards membership queries.
 
-Carries bytes only: the daemon checks the proof (`cluster/control/proof.py`) and knows what the bytes mean. A refusal
-has the API's envelope, which the asking node understands.
-"""
+The daemon verifies the proof (`cluster/control/proof.py`). Errors use the API's envelope."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import AsyncIterator
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, StreamingHttpResponse
 from django.views.decorators.csrf import csrf_exempt
 
 from cluster.control.event_requests import PeerEvents
 from cluster.control.membership_requests import PeerStanding
-from cluster.control.node_requests import PeerHistory
+from cluster.control.node_requests import Chunk, PeerHistory
 from cluster.errors import InvalidInput, PeerError, QuireError
 from cluster.secret import Secret
 from datacenter import gateway
@@ -29,11 +27,11 @@ BODY_BYTES_MAX = 256 * 1024
 CHUNK_TIMEOUT_S = 30.0
 
 
-Asked = PeerHistory | PeerEvents
+Query = PeerHistory | PeerEvents
 Question = TypeVar("Question", bound=PeerHistory | PeerEvents | PeerStanding)
 
 
-@csrf_exempt  # no browser asks this, and no ticket is looked at
+@csrf_exempt  # not called by browsers, and no ticket is used
 async def history(request: HttpRequest) -> HttpResponseBase:
     return await _answer(request, PeerHistory)
 
@@ -43,17 +41,17 @@ async def events(request: HttpRequest) -> HttpResponseBase:
     return await _answer(request, PeerEvents)
 
 
-async def _answer(request: HttpRequest, kind: type[Asked]) -> HttpResponseBase:
+async def _answer(request: HttpRequest, kind: type[Query]) -> HttpResponseBase:
     if request.method != "POST":
         return HttpResponse(status=405, headers={"Allow": "POST"})
     try:
-        asked = _asked(request, kind)
+        query = _read_query(request, kind)
         # The first piece is fetched before the answer begins, so that a refusal still is one.
-        first = await _piece(asked)
+        first = await _fetch(query)
     except QuireError as error:
         return envelope.failure("json", error)
     return StreamingHttpResponse(
-        _pieces(asked, first), content_type="application/octet-stream", headers={"Cache-Control": "no-store"}
+        _chunks(query, first), content_type="application/octet-stream", headers={"Cache-Control": "no-store"}
     )
 
 
@@ -62,28 +60,28 @@ async def standing(request: HttpRequest) -> HttpResponseBase:
     if request.method != "POST":
         return HttpResponse(status=405, headers={"Allow": "POST"})
     try:
-        said = await gateway.call(_asked(request, PeerStanding))
+        status = await gateway.call(_read_query(request, PeerStanding))
     except QuireError as error:
         return envelope.failure("json", error)
-    return envelope.success("json", said, None, True)
+    return envelope.success("json", status, None, True)
 
 
-def _asked(request: HttpRequest, kind: type[Question]) -> Question:
+def _read_query(request: HttpRequest, kind: type[Question]) -> Question:
     node, proof, body = request.headers.get(NODE_HEADER, ""), request.headers.get(PROOF_HEADER, ""), request.body
     if not NODE_ID.fullmatch(node) or not proof or len(proof) > PROOF_LENGTH_MAX or len(body) > BODY_BYTES_MAX:
-        raise InvalidInput("A node that asks for this says who it is, and proves it.")
+        raise InvalidInput("The request lacks a valid node ID or proof.")
     return kind(node_id=int(node), proof=Secret(proof), body=body)
 
 
-async def _piece(asked: Asked) -> dict[str, Any]:
-    return await gateway.call(asked, timeout_s=CHUNK_TIMEOUT_S)
+async def _fetch(query: Query) -> Chunk:
+    return await gateway.call(query, timeout_s=CHUNK_TIMEOUT_S)
 
 
-async def _pieces(asked: Asked, piece: dict[str, Any]) -> AsyncIterator[bytes]:
+async def _chunks(query: Query, piece: Chunk) -> AsyncIterator[bytes]:
     yield piece["chunk"]
     while piece["more"] is not None:
-        if piece["more"] <= asked.offset:
-            raise PeerError("the daemon's pieces of history do not go forward")
-        asked = type(asked)(asked.node_id, asked.proof, asked.body, piece["more"])
-        piece = await _piece(asked)
+        if piece["more"] <= query.offset:
+            raise PeerError("the daemon's history offset did not advance")
+        query = type(query)(query.node_id, query.proof, query.body, piece["more"])
+        piece = await _fetch(query)
         yield piece["chunk"]

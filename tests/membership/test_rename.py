@@ -91,7 +91,7 @@ async def test_the_cluster_gets_another_name_and_keeps_its_key_and_lineage(three
 @pytest.mark.parametrize(
     ("node", "name", "why"),
     [
-        ("gamma", "beta", "is part of the cluster already"),
+        ("gamma", "beta", "is already part of the cluster"),
         ("gamma", "gamma", "already"),
         ("gamma", "BETA", "capital letters"),
         ("epsilon", "delta", "No node named epsilon"),

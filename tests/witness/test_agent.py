@@ -101,7 +101,7 @@ async def test_the_line_that_is_printed_is_read_as_it_was_meant(witness: Running
 
 
 async def test_a_wrong_token_is_refused_and_burns_nothing(witness: Running) -> None:
-    with pytest.raises(PeerRefused, match="not the one this witness gave"):
+    with pytest.raises(PeerRefused, match="The token is invalid"):
         await witness_agent.enrol(witness.agent(token="guessed"), "office")
     await witness_agent.enrol(witness.agent(), "office")
 
@@ -121,13 +121,13 @@ async def test_the_token_is_for_one_cluster_until_it_is_given_back(witness: Runn
     await witness_agent.enrol(witness.agent(), "attic")
     await witness_agent.done(witness.agent())
     assert witness.enrolment.over.is_set()
-    with pytest.raises(PeerRefused, match="time is over"):
+    with pytest.raises(PeerRefused, match="has expired"):
         await witness_agent.enrol(witness.agent(), "attic")
 
 
 async def test_a_token_whose_time_is_over_is_told_so(tmp_path: Path) -> None:
     late = Running(tmp_path, time.monotonic() - 1)
-    with pytest.raises(PeerRefused, match="time is over. Start the program on the witness again"):
+    with pytest.raises(PeerRefused, match="has expired. Run the setup program on the witness again"):
         await witness_agent.enrol(late.agent(), "office")
     late.server.shutdown()
     late.server.server_close()
@@ -140,7 +140,7 @@ async def test_what_is_no_request_is_refused_in_words(witness: Running) -> None:
             assert exchange.run("POST", path, {}, body).status >= 400
         except PeerError:
             assert len(body) > 60_000  # hung up on
-    with pytest.raises(PeerRefused, match="no name of a cluster"):
+    with pytest.raises(PeerRefused, match="cluster name is invalid"):
         await witness_agent.enrol(witness.agent(), "../../etc")
     await witness_agent.enrol(witness.agent(), "office")
 
@@ -151,7 +151,7 @@ def test_the_program_needs_nothing_else_of_quire(tmp_path: Path) -> None:
     ran = subprocess.run(
         [sys.executable, "-I", "-S", str(alone), "--help"], cwd=tmp_path, capture_output=True, text=True, timeout=30
     )
-    assert ran.returncode == 0 and "Make this host a cluster's witness" in ran.stdout
+    assert ran.returncode == 0 and "Set up this host as a cluster's witness" in ran.stdout
 
 
 def test_what_this_host_lacks_is_said_one_by_one_and_nothing_else(
@@ -160,7 +160,7 @@ def test_what_this_host_lacks_is_said_one_by_one_and_nothing_else(
     for name in ("corosync-qnetd", "corosync-qnetd-certutil", "openssl"):
         (tmp_path / name).touch(0o755)
     monkeypatch.setenv("PATH", str(tmp_path))
-    assert program.lacking("10.0.0.9") == ["Install what is missing: apt install libnss3-tools"]
+    assert program.lacking("10.0.0.9") == ["Install the missing packages: apt install libnss3-tools"]
     (tmp_path / "certutil").touch(0o755)
     assert program.lacking("10.0.0.9") == []
-    assert [what[:24] for what in program.lacking("")] == ["Say with --address where"]
+    assert [what[:24] for what in program.lacking("")] == ["This host has no default"]

@@ -99,7 +99,7 @@ class NodeHost:
         return store_state(self._local_store.replica, self._local_store.document(), self._board)
 
     async def reported_removed(self) -> bool:
-        return self._readmission.told is not None
+        return self._readmission.notice is not None
 
     async def online_nodes(self) -> frozenset[str]:
         return frozenset(

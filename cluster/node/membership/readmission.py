@@ -47,7 +47,7 @@ class Readmission:
     def __init__(self, options: Options, local_store: LocalStore, document: Callable[[], Document | None]) -> None:
         self._options, self._local_store, self._document = options, local_store, document
         self._path = options.state_dir / "removed.json"
-        self._told = read_record(self._path, RemovalNotice, "this node's removal")
+        self._notice = read_record(self._path, RemovalNotice, "this node's removal")
         self.admitted = False  # readmitted, but the local store does not show that yet
         self._in_doubt = False  # read-only at the last poll
         self._strangers: dict[str, str] = {}  # the addresses at which another certificate was presented
@@ -65,15 +65,15 @@ class Readmission:
         )
 
     @property
-    def told(self) -> RemovalNotice | None:
-        if not self._local_store.is_open or not self._local_store.clustered or self._told is None:
+    def notice(self) -> RemovalNotice | None:
+        if not self._local_store.is_open or not self._local_store.clustered or self._notice is None:
             return None
-        return self._told if self._told.uuid == self._local_store.replica.uuid else None
+        return self._notice if self._notice.uuid == self._local_store.replica.uuid else None
 
     def forget(self) -> None:
         """Called when the node joins or is readmitted."""
         self._path.unlink(missing_ok=True)
-        self._told = None
+        self._notice = None
 
     async def first_look(self) -> None:
         """Runs before corosync is started."""
@@ -93,7 +93,7 @@ class Readmission:
         in_doubt, self._in_doubt = self._in_doubt, member and not local_store.replica.writable
         if not self._in_doubt:
             self._strangers = {}
-        if (member and self.told is not None) or (in_doubt and self._in_doubt):
+        if (member and self.notice is not None) or (in_doubt and self._in_doubt):
             await self._look(LATER_S)
 
     async def _look(self, deadline_s: float) -> None:
@@ -173,11 +173,11 @@ class Readmission:
         document = self._document()
         if status.removed is not None:
             name = document.cluster_name if document is not None else ""
-            told = RemovalNotice(self._local_store.replica.uuid, name, status.removed.time_s, status.removed.user, by)
-            self._save(told)
+            notice = RemovalNotice(self._local_store.replica.uuid, name, status.removed.time_s, status.removed.user, by)
+            self._save(notice)
         elif status.admission is not None and not self.admitted:
             other = self._is_listed_elsewhere(status.admission.corosync_conf) or self._has_another_key(status.admission)
-            if other or self.told is not None or self._is_out():
+            if other or self.notice is not None or self._is_out():
                 await self._readmit(status.admission)
 
     def _is_out(self) -> bool:
@@ -196,11 +196,11 @@ class Readmission:
         path = self._options.authkey
         return path.exists() and path.read_bytes() != admission.corosync_authkey.encode("latin-1")
 
-    def _save(self, told: RemovalNotice) -> None:
-        if self.told is None:
-            log.warning("%s reports that this node was removed from the cluster.", told.by)
-        self._told = told
-        replace_durably(self._path, codec.to_json(told))
+    def _save(self, notice: RemovalNotice) -> None:
+        if self.notice is None:
+            log.warning("%s reports that this node was removed from the cluster.", notice.by)
+        self._notice = notice
+        replace_durably(self._path, codec.to_json(notice))
 
     async def _readmit(self, admission: Admission) -> None:
         """Installs the current key and configuration, and restarts corosync."""

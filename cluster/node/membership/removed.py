@@ -54,9 +54,9 @@ class Removed(NodeService):
                 original=original,
                 cluster_name=document.cluster_name,
             )
-        if self._local_store.is_listed and self.readmission.told is None:
+        if self._local_store.is_listed and self.readmission.notice is None:
             return ""
-        if self.readmission.told is None and not was_removed(self._local_store.tree, self._name):
+        if self.readmission.notice is None and not was_removed(self._local_store.tree, self._name):
             return Message(
                 "corosync.conf no longer lists {name}, although the node was not removed. The node rejoins "
                 "automatically when its entry is restored.",

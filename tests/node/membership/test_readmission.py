@@ -82,5 +82,5 @@ async def test_a_member_that_has_the_key_of_before_takes_that_of_now(tmp_path: P
     connection = SimpleNamespace(idle=True, keep_trying=lambda: tries.append(True))
     local_store = SimpleNamespace(is_open=True, is_listed=True, clustered=True, connection=connection)
     told = MembershipStatus(admission=Admission(GOLDEN, "now"))
-    await Readmission(options, cast(LocalStore, local_store), lambda: parse(GOLDEN))._heed("beta", told)
+    await Readmission(options, cast(LocalStore, local_store), lambda: parse(GOLDEN))._apply("beta", told)
     assert (options.authkey.read_bytes(), bool(tries)) == (b"now", taken)
