@@ -32,13 +32,13 @@ class Past:
         connection.execute(PAST)
         self._bytes = self._counted()
 
-    def keep(self, index: int, applied: Applied, rows: Mapping[int, Placed | None]) -> int:
-        """Keep what change `index` replaces and only the tree holds; `rows` is what the tree table does not have yet.
-        Returns how many bytes."""
+    def keep(self, index: int, applied: Applied, rows: Mapping[int, Placed | None], unlogged: set[int]) -> int:
+        """Saves the content that change `index` replaces, unless the log has it, and returns its size. `rows` are not
+        in the tree table yet; `unlogged` are the inodes in that table whose content is not in the log."""
         after = {entry.inode: entry.content_version for entry in applied.entries}
         kept = 0
         for old in applied.before:
-            if after.get(old.inode) == old.content_version or self._is_logged(old, rows):
+            if after.get(old.inode) == old.content_version or _is_logged(old, rows.get(old.inode), unlogged):
                 continue
             path = self._path(old, rows)
             row = (index, path, int(old.is_dir), old.data, past_checksum(index, path, old.data or b""))
@@ -68,15 +68,6 @@ class Past:
     def _counted(self) -> int:
         return int(self._db.execute("SELECT total(length(data)) FROM past").fetchone()[0])
 
-    def _is_logged(self, old: Entry, rows: Mapping[int, Placed | None]) -> bool:
-        if old.is_dir:
-            return False
-        row = rows.get(old.inode)
-        if row is not None:
-            return row.log_idx is not None
-        known = self._db.execute("SELECT log_idx FROM tree WHERE inode = ?", (old.inode,)).fetchone()
-        return known is None or known[0] is not None
-
     def _path(self, entry: Entry, rows: Mapping[int, Placed | None]) -> str:
         names, inode = [entry.name], entry.parent
         while inode:
@@ -87,6 +78,10 @@ class Past:
                 name, inode = self._db.execute("SELECT name, parent FROM tree WHERE inode = ?", (inode,)).fetchone()
             names.append(name)
         return "/".join(reversed(names))
+
+
+def _is_logged(old: Entry, row: Placed | None, unlogged: set[int]) -> bool:
+    return not old.is_dir and (old.inode not in unlogged if row is None else row.log_idx is not None)
 
 
 def past_checksum(index: int, path: str, data: bytes) -> bytes:

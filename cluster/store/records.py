@@ -146,17 +146,19 @@ class Records:
 
     # --- what committed entries did ---------------------------------------------------------------------------------
 
-    def keep(self, committed: Iterable[Committed]) -> None:
+    def keep(self, committed: Sequence[Committed]) -> None:
         """Bring the tree tables up to the last of these entries, which follow what is kept."""
         rows: dict[int, Row | None] = {}
         remembered: list[Remembered] = []
         changes: list[Committed] = []
+        replaced = list({old.inode for one in committed if one.applied is not None for old in one.applied.before})
+        unlogged = {row[0] for row in self._among("SELECT inode FROM tree WHERE log_idx IS NULL AND inode", replaced)}
         for one in committed:
             header = self.header
             if one.point.index <= header.kept.index:
                 raise StoreDamaged(f"Entry {one.point.index} is kept already.")
             if one.applied is not None:
-                self.counters.bytes += self._past.keep(one.point.index, one.applied, rows)
+                self.counters.bytes += self._past.keep(one.point.index, one.applied, rows, unlogged)
                 had = {old.content_version for old in one.applied.before}
                 for entry in one.applied.entries:
                     rows[entry.inode] = self._placed(entry, had, rows.get(entry.inode), one.point.index)

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import sqlite3
 import sys
 from pathlib import Path
 
+from cluster.control.store_requests import StoreHistory
 from cluster.replica.operations import Mkdir, Write
+from cluster.store import writer
+from cluster.store.schema import connect
 from tests.node.alone import alone
 
 WRITES = 21
@@ -44,3 +48,21 @@ async def lines_per_commit(folder: Path, guests: int) -> int:
 async def test_the_work_per_commit_does_not_grow_with_the_number_of_guests(tmp_path: Path) -> None:
     few, many = await lines_per_commit(tmp_path / "few", 2), await lines_per_commit(tmp_path / "many", 3000)
     assert 0 < many < few + 1000  # a pass over the guests would add at least 3,000
+
+
+async def test_overwritten_files_are_looked_up_in_batches(tmp_path: Path, monkeypatch) -> None:
+    """Each statement of the writer thread costs a handover of the interpreter lock."""
+    statements: list[str] = []
+
+    def traced(path: Path) -> sqlite3.Connection:
+        connection = connect(path)
+        connection.set_trace_callback(statements.append)
+        return connection
+
+    monkeypatch.setattr(writer, "connect", traced)
+    async with alone(tmp_path / "node") as node:
+        for content in (b"old", b"new"):
+            statements.clear()
+            await node.change(*(Write(f"file{number}", content) for number in range(160)))
+            await node.ask(StoreHistory())  # waits until the tree table has the change
+        assert 0 < sum(each.startswith("SELECT") for each in statements) < 40
