@@ -77,7 +77,7 @@ def test_from_wherever_a_change_stands_there_is_a_way_back_to_one_and_the_same_f
     [
         (LinkSpec(4, {"alpha": "10.4.0.1"}), InvalidInput, "beta needs an address on link 4"),
         (LinkSpec(0, {"gamma": "10.4.0.1"}), InvalidInput, "gamma is not a node"),
-        (LinkSpec(0, {"alpha": "10.1.0.2"}), Conflict, "10.1.0.2 is given to"),
+        (LinkSpec(0, {"alpha": "10.1.0.2"}), Conflict, "10.1.0.2 is used by both"),
         (LinkSpec(5, {}, remove=True), NotFound, "no link 5"),
         (LinkSpec(0, {"alpha": "10.0.0.1"}), InvalidInput, "already have these settings"),
         (LinkSpec(0, {}, priority=300), InvalidInput, "from 0 to 255"),

@@ -120,14 +120,14 @@ async def test_a_second_witness_is_refused(tmp_path):
 @pytest.mark.parametrize("key", ["two_node", "auto_tie_breaker", "last_man_standing"])
 async def test_what_corosync_does_not_take_beside_a_device_is_told(tmp_path, key):
     stage = Stage(tmp_path, 2, **{key: "1"})
-    assert f"no witness beside {key}" in await stage.refusal(stage.set_up())
+    assert f"does not support a QDevice together with {key}" in await stage.refusal(stage.set_up())
 
 
 async def test_nodes_with_more_than_one_vote_get_none(tmp_path):
     stage = Stage(tmp_path)
     two = conf.add_node(document_of(1), Node("beta", 2, 2, (Link(0, "10.0.0.2"),)))
     stage.host.files[CONFIGURATION] = conf.render(two).encode()
-    assert "beta has 2 votes: beside a witness every node needs exactly one." in await stage.refusal(stage.set_up())
+    assert "beta has 2 votes, but with a QDevice every node needs exactly one." in await stage.refusal(stage.set_up())
     assert stage.is_untouched()
 
 
