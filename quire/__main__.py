@@ -1,8 +1,4 @@
-"""`quire`: runs a node, its web service, or a demo of several nodes; the command of an installed Quire.
-
-`quire node` and `quire web` are `manage.py`'s runnode and runweb, `quire demo` is `script/demo`, with the same options.
-`quire rescue` is `cluster/cli/rescue.py`. Administering the cluster is `pvecm`.
-"""
+"""The `quire` command. `node` and `web` are `manage.py runnode` and `runweb`, and `demo` is `script/demo`."""
 
 from __future__ import annotations
 
@@ -13,19 +9,18 @@ from collections.abc import Sequence
 
 USAGE = """usage: quire COMMAND [OPTIONS]
 
-  quire demo       start a few nodes on this machine, to try Quire out
-  quire node       run this node of the cluster (root)
-  quire web        serve this node's pages and API as a service of their own
-  quire rescue     bring a cluster back on this node from a backup of its store, when every node is lost
-  quire version    say which Quire this is
+  quire demo       Start a demo cluster on this machine.
+  quire node       Run this node's daemon (requires root).
+  quire web        Run the web UI and API as a separate service.
+  quire rescue     Restore a cluster's configuration after all nodes have been lost.
+  quire version    Print the version.
 
-`quire COMMAND --help` lists a command's options; `pvecm help` is about the cluster itself."""
+Run 'quire COMMAND --help' for a command's options, and 'pvecm help' for cluster management."""
 SERVICES = {"node": "runnode", "web": "runweb"}
-WRONGLY_TYPED = 2
+USAGE_ERROR = 2
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """→ the exit code."""
     command, *words = list(sys.argv[1:] if arguments is None else arguments) or [""]
     if command == "demo":
         from demo import command as demo
@@ -36,21 +31,21 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return 0
     if command == "rescue":
         from cluster.cli import main as pvecm
-        from cluster.cli.rescue import RESCUE
+        from cluster.cli import rescue
 
-        return pvecm.main([command, *words], {command: RESCUE})
+        return pvecm.main([command, *words], rescue.COMMANDS)
     if command in ("version", "--version"):
         from cluster.version import VERSION
 
         print(VERSION)
         return 0
-    asked = command in ("help", "--help", "-h")
-    print(USAGE, file=sys.stdout if asked else sys.stderr)
-    return 0 if asked else WRONGLY_TYPED
+    wants_help = command in ("help", "--help", "-h")
+    print(USAGE, file=sys.stdout if wants_help else sys.stderr)
+    return 0 if wants_help else USAGE_ERROR
 
 
 def serve(command: str, words: Sequence[str]) -> None:
-    """Run a command of Django's under our name for it; it ends the process itself where it fails."""
+    """Run the Django management command, which exits the process if it fails."""
     gc.disable()  # until everything is loaded: `datacenter/web/garbage.py`
     if command == "node":
         from cluster import compiled

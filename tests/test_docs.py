@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.cli import machines
+from cluster.cli import qm as machines
 from cluster.cli.arguments import parse
 from cluster.cli.main import COMMANDS
 from tests.manual.pages import blocks

@@ -1,65 +1,49 @@
-"""`pvecm alerts`: what is wrong now, and trying a target. Settings: `pvecm api … /cluster/alerts/settings`."""
+"""`pvecm alerts`: list active alerts and test a notification target."""
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from cluster.cli.arguments import DRY_RUN, FORMAT, Command, Parameter, Values
-from cluster.cli.output import present, style_of
-from cluster.cli.planned import show_plan
-from cluster.cli.terminal import printable
+from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, pick
+from cluster.cli.output import format_time, present, show_plan
+from cluster.control.blocking import BlockingClient
 
 if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
+    from cluster.control.alert_requests import TestResult
 
-REQUEST_S, TEST_S = 10.0, 60.0
-NOTHING, SOMETHING = 0, 1
+COMMANDS = Commands(common=(FORMAT,))
+TEST_S = 60.0
 
 
+@COMMANDS.add("alerts", "List active alerts.", exits=((0, "no active alerts"), (1, "active alerts")))
 def alerts(values: Values, daemon: BlockingClient) -> int:
-    found = daemon.call({"method": "alert.list"}, REQUEST_S)
-    present(found, style_of(values), _lines)
-    return SOMETHING if found["current"] else NOTHING
+    overview = daemon.call({"method": "alert.list"})
+    present(overview, values, _lines(overview["current"]))
+    return 1 if overview["current"] else 0
 
 
-def _lines(found: dict[str, Any]) -> Iterator[str]:
-    for one in found["current"]:
-        told = "silenced" if one["silenced"] else "told" if one["told"] else "not told yet"
-        since = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(one["since_s"]))
-        yield printable(f"{since}  {one['kind']:<16} {one['sentence']} ({told})")
-    if not found["current"]:
-        yield "Nothing is wrong."
+def _lines(active: list[dict[str, Any]]) -> Iterator[str]:
+    for alert in active:
+        state = "silenced" if alert["silenced"] else "notified" if alert["told"] else "not yet notified"
+        yield f"{format_time(alert['since_s'])}  {alert['kind']:<16} {alert['sentence']} ({state})"
+    if not active:
+        yield "No active alerts."
 
 
+@COMMANDS.add(
+    "alerts test",
+    "Send a test notification and show the target's response.",
+    argument("type", "Target type: smtp, webhook, ntfy or gotify", choices=("smtp", "webhook", "ntfy", "gotify")),
+    argument("id", "Target name"),
+    DRY_RUN,
+    failed=1,
+    exits=((0, "delivered"), (1, "not delivered")),
+)
 def test(values: Values, daemon: BlockingClient) -> int:
     if values.get("dry-run"):
-        step = f"Send a test to the target {values['id']} of the kind {values['type']}."
-        return show_plan({"steps": [step]}, style_of(values))
-    told = daemon.call({"method": "alert.test", "type": values["type"], "id": values["id"]}, TEST_S)
-    present(told, style_of(values), lambda said: [printable(said["answer"])])
-    return 0 if told["arrived"] else 1
-
-
-COMMANDS = (
-    Command(
-        "alerts test",
-        "Send a test to an alert target and show what it answered.",
-        test,
-        positional=(
-            Parameter("type", "string", "the kind of target", choices=("smtp", "webhook", "ntfy", "gotify")),
-            Parameter("id", "string", "the target's name"),
-        ),
-        options=(DRY_RUN, FORMAT),
-        failed=1,
-        exits=((0, "it arrived"), (1, "it did not arrive, or could not be sent")),
-    ),
-    Command(
-        "alerts",
-        "What is wrong with the cluster now.",
-        alerts,
-        options=(FORMAT,),
-        exits=((NOTHING, "nothing is wrong"), (SOMETHING, "something is wrong")),
-    ),
-)
+        step = f"Send a test notification to the {values['type']} target {values['id']}."
+        return show_plan({"steps": [step]}, values)
+    result: TestResult = daemon.call({"method": "alert.test", **pick(values, "type", "id")}, TEST_S)
+    present(result, values, [result["answer"]])
+    return 0 if result["arrived"] else 1

@@ -1,31 +1,32 @@
-"""What a command takes and how it is typed, after pvecm: `-x`, `--x`, `--x=v`, bare booleans, unique beginnings.
+"""Declare commands, parse their arguments and format their help.
 
-Turns words into typed values or raises `InvalidInput` with a reason per parameter; what the values mean to the
-cluster is checked by the daemon. Knows no command; those are in the files beside this one, one per noun.
+The syntax is Proxmox VE's: `-x`, `--x`, `--x=v`, booleans without a value, and unique prefixes. Only the types are
+checked here; the daemon validates the values.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from itertools import groupby
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
+from cluster.control.blocking import BlockingClient
 from cluster.errors import InvalidInput
 
-if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
-
 TRUE_WORDS = ("1", "on", "yes", "true")
-FALSE_WORDS = ("0", "off", "no", "false")
-WRONG = "The command cannot be run as it was typed."
+BOOLEAN_WORDS = (*TRUE_WORDS, "0", "off", "no", "false")
+INVALID = "Parameter verification failed."
+USAGE_FAILED, INTERRUPTED = 255, 130
 
 Values = dict[str, Any]
+Run = Callable[[Values, BlockingClient], int | None]
 
 
 class Parameter(NamedTuple):
-    """An option, or a positional argument. `kind` is `string`, `integer` or `boolean`; a string may be one of
-    `choices`. The last positional one may be `pasted`: then the words that follow are of it as well. One of the
-    kind `words` is the list of them."""
+    """An option or a positional argument. `kind` is `string`, `integer`, `boolean` or `words`.
+
+    The last argument takes all remaining words: as a list if its kind is `words`, or as one string if it is `pasted`.
+    """
 
     name: str
     kind: str
@@ -34,16 +35,19 @@ class Parameter(NamedTuple):
     optional: bool = False
     choices: tuple[str, ...] = ()
     pasted: bool = False
+    positional: bool = False
 
 
 class Command(NamedTuple):
-    """`name` may be two words. `run` returns the exit code; `failed` is the one for an error it raises, `exits` are
-    those that mean something of their own. An `open` command takes any further option with its value, as pairs under
-    `given`. Of those, `settings` are known by name: they can be abbreviated, and a boolean one needs no value."""
+    """`name` can be two words. `run` returns the exit code, or None for 0; `failed` is the code if it raises an error.
+
+    An `open` command collects undeclared options as pairs in `values["given"]`. Its `settings` go there too, but can
+    be abbreviated, and need no value if they are boolean.
+    """
 
     name: str
     text: str
-    run: Callable[[Values, BlockingClient], int]
+    run: Run
     positional: tuple[Parameter, ...] = ()
     options: tuple[Parameter, ...] = ()
     failed: int = 255
@@ -53,130 +57,190 @@ class Command(NamedTuple):
     settings: tuple[Parameter, ...] = ()
 
 
-SOCKET = Parameter("socket", "string", "control socket of the node's daemon (default: QUIRE_SOCKET)")
-HELP = Parameter("help", "boolean", "show how the command is used")
-EVERYWHERE = (SOCKET, HELP)
+class Commands(dict[str, Command]):
+    """Commands by name. All of them accept the `common` options."""
+
+    def __init__(self, program: str = "pvecm", common: tuple[Parameter, ...] = ()) -> None:
+        super().__init__()
+        self.program, self.common = program, common
+
+    def add(
+        self,
+        name: str,
+        text: str,
+        *parameters: Parameter,
+        failed: int = 255,
+        exits: tuple[tuple[int, str], ...] = (),
+        open: bool = False,
+        settings: tuple[Parameter, ...] = (),
+    ) -> Callable[[Run], Run]:
+        """A decorator that registers a function as a command."""
+        positional = tuple(each for each in parameters if each.positional)
+        options = tuple(each for each in (*parameters, *self.common) if not each.positional)
+        is_open = open or bool(settings)
+
+        def register(run: Run) -> Run:
+            self[name] = Command(name, text, run, positional, options, failed, is_open, exits, self.program, settings)
+            return run
+
+        return register
+
+
+def argument(
+    name: str,
+    text: str,
+    kind: str = "string",
+    *,
+    minimum: int = 0,
+    optional: bool = False,
+    choices: tuple[str, ...] = (),
+    pasted: bool = False,
+) -> Parameter:
+    return Parameter(name, kind, text, minimum, optional, choices, pasted, positional=True)
+
+
+def option(name: str, text: str, choices: tuple[str, ...] = ()) -> Parameter:
+    return Parameter(name, "string", text, choices=choices)
+
+
+def number(name: str, text: str, minimum: int = 0) -> Parameter:
+    return Parameter(name, "integer", text, minimum)
+
+
+def flag(name: str, text: str) -> Parameter:
+    return Parameter(name, "boolean", text)
+
+
+SOCKET = option("socket", "Control socket (default: QUIRE_SOCKET, or /var/lib/quire/control.sock)")
+EVERYWHERE = (SOCKET, flag("help", "Show help for the command"))
 FORMATS = ("text", "json", "json-pretty", "yaml")
-FORMAT = Parameter("output-format", "string", "text (the default), json, json-pretty or yaml", choices=FORMATS)
-DRY_RUN = Parameter("dry-run", "boolean", "say what would be done, and change nothing")
-USAGE_FAILED, INTERRUPTED = 255, 130
+FORMAT = option("output-format", "Output format: text (default), json, json-pretty or yaml", FORMATS)
+DRY_RUN = flag("dry-run", "Show the planned changes without making them")
+
+
+def pick(values: Values, *names: str) -> Values:
+    """Those of the options that were given, as request fields: dashes become underscores."""
+    return {name.replace("-", "_"): values[name] for name in names if name in values}
+
+
+def flags(values: Values, *names: str) -> dict[str, bool]:
+    """Like `pick`, but an option that was not given is False."""
+    return {name.replace("-", "_"): bool(values.get(name)) for name in names}
+
+
+def config_values(values: Values, parameters: Sequence[Parameter]) -> dict[str, str]:
+    """Those of the options that were given, as a config file stores them: booleans become 0 or 1."""
+    given = {each.name: values[each.name] for each in parameters if each.name in values}
+    return {name: str(int(value) if isinstance(value, bool) else value) for name, value in given.items()}
+
+
+# --- parsing ----------------------------------------------------------------------------------------------------------
 
 
 def parse(command: Command, words: Sequence[str]) -> Values:
-    """The values given, by name; what was not given is not there. Raises `InvalidInput`."""
+    """The given values by name, without defaults. Raises `InvalidInput` with an error for each invalid parameter."""
     options = {each.name: each for each in (*command.options, *EVERYWHERE)}
     settings = {each.name: each for each in command.settings}
     values: Values = {"given": []} if command.open else {}
-    plain: list[str] = []
-    faults: dict[str, str] = {}
+    positional: list[str] = []
+    errors: dict[str, str] = {}
     rest = list(words)
     while rest:
         word = rest.pop(0)
         if word == "--":
-            plain += rest
+            positional += rest
             break
         if len(word) < 2 or not word.startswith("-"):
-            plain.append(word)
+            positional.append(word)
             continue
         name, has_value, value = word.lstrip("-").partition("=")
-        matches = _matches(settings | options, name) if settings or not command.open else _exact(options, name)
-        option = matches[0] if len(matches) == 1 else None
-        if option is not None and option.kind == "boolean" and not has_value:
-            follows = bool(rest) and rest[0].lower() in TRUE_WORDS + FALSE_WORDS
+        matches = _matches(settings | options, name, prefixes=bool(settings) or not command.open)
+        match = matches[0] if len(matches) == 1 else None
+        if match is not None and match.kind == "boolean" and not has_value:
+            follows = bool(rest) and rest[0].lower() in BOOLEAN_WORDS
             has_value, value = "=", rest.pop(0) if follows else "1"
         if not matches and command.open and (has_value or rest):
             values["given"].append((name, value if has_value else rest.pop(0)))
-        elif option is None:
-            faults[name] = _not_one(matches)
+        elif match is None:
+            candidates = [f"--{each.name}" for each in matches[:6]] + ["…"] * (len(matches) > 6)
+            errors[name] = f"ambiguous option; it matches {', '.join(candidates)}" if matches else "unknown option"
         elif not has_value and not rest:
-            faults[option.name] = "the value is missing"
-        elif option.name not in options:
-            values["given"].append((option.name, value if has_value else rest.pop(0)))
+            errors[match.name] = "requires a value"
+        elif match.name not in options:
+            values["given"].append((match.name, value if has_value else rest.pop(0)))
         else:
-            _keep(values, faults, option, value if has_value else rest.pop(0))
+            _store(values, errors, match, value if has_value else rest.pop(0))
     if "sockets" in settings and values.get("socket", "").isdecimal():  # `--socket 2` abbreviates --sockets
         values["given"].append(("sockets", values.pop("socket")))
     if not values.get("help"):
-        _keep_positional(values, faults, command, plain)
-    if faults:
-        raise InvalidInput(WRONG, fields=faults)
+        _store_positional(values, errors, command.positional, positional)
+    if errors:
+        raise InvalidInput(INVALID, fields=errors)
     return values
 
 
-def _exact(options: dict[str, Parameter], name: str) -> list[Parameter]:
-    return [options[name]] if name in options else []
+def _matches(options: dict[str, Parameter], name: str, *, prefixes: bool) -> list[Parameter]:
+    if name in options:
+        return [options[name]]
+    return [each for each in options.values() if prefixes and name and each.name.startswith(name)]
 
 
-def _matches(options: dict[str, Parameter], name: str) -> list[Parameter]:
-    """The option of this name, otherwise all that begin with it."""
-    return _exact(options, name) or [option for known, option in options.items() if name and known.startswith(name)]
+def _store_positional(values: Values, errors: dict[str, str], expected: Sequence[Parameter], words: list[str]) -> None:
+    last = len(expected) - 1
+    if expected and words[last:] and expected[last].kind == "words":
+        values[expected[last].name] = words[last:]
+        words, expected = words[:last], expected[:last]
+    elif expected and words[last:] and expected[last].pasted:
+        words = [*words[:last], " ".join(words[last:])]
+    for parameter, word in zip(expected, words, strict=False):
+        _store(values, errors, parameter, word)
+    errors |= {each.name: "required argument is missing" for each in expected[len(words) :] if not each.optional}
+    errors |= dict.fromkeys(words[len(expected) :], "unexpected argument")
 
 
-def _not_one(matches: list[Parameter]) -> str:
-    reason = "there is no such option, or its beginning fits several"
-    names = [f"--{each.name}" for each in matches[:6]] + ["…"] * (len(matches) > 6)
-    return f"{reason}: {', '.join(names)}" if matches else reason
-
-
-def _keep_positional(values: Values, faults: dict[str, str], command: Command, plain: list[str]) -> None:
-    last = len(command.positional) - 1
-    if last >= 0 and command.positional[last].kind == "words" and plain[last:]:
-        values[command.positional[last].name] = plain[last:]
-        plain, command = plain[:last], command._replace(positional=command.positional[:last])
-    if plain[last + 1 :] and last >= 0 and command.positional[last].pasted:
-        plain = [*plain[:last], " ".join(plain[last:])]
-    for parameter, word in zip(command.positional, plain, strict=False):
-        _keep(values, faults, parameter, word)
-    for parameter in command.positional[len(plain) :]:
-        if not parameter.optional:
-            faults[parameter.name] = "this argument is missing"
-    for word in plain[len(command.positional) :]:
-        faults[word] = "this argument is one too many"
-
-
-def _keep(values: Values, faults: dict[str, str], parameter: Parameter, word: str) -> None:
-    if parameter.kind == "string" and parameter.choices and word not in parameter.choices:
-        faults[parameter.name] = f"this is one of {', '.join(parameter.choices)}"
+def _store(values: Values, errors: dict[str, str], parameter: Parameter, word: str) -> None:
+    if parameter.choices and word not in parameter.choices:
+        errors[parameter.name] = f"must be one of {', '.join(parameter.choices)}"
     elif parameter.kind == "string":
         values[parameter.name] = word
     elif parameter.kind == "boolean":
-        if word.lower() in TRUE_WORDS + FALSE_WORDS:
+        if word.lower() in BOOLEAN_WORDS:
             values[parameter.name] = word.lower() in TRUE_WORDS
         else:
-            faults[parameter.name] = "this is a switch: 1 or 0, on or off, yes or no, true or false"
+            errors[parameter.name] = "must be a boolean: 1 or 0, on or off, yes or no, true or false"
     elif not (word.isascii() and word.isdigit() and len(word) <= 9):
-        faults[parameter.name] = "this is a whole number"
+        errors[parameter.name] = "must be a non-negative integer of at most 9 digits"
     elif int(word) < parameter.minimum:
-        faults[parameter.name] = f"the smallest value is {parameter.minimum}"
+        errors[parameter.name] = f"must be at least {parameter.minimum}"
     else:
         values[parameter.name] = int(word)
 
 
+# --- help -------------------------------------------------------------------------------------------------------------
+
+
 def usage(command: Command) -> str:
-    """One line."""
     words = [f"[<{each.name}>]" if each.optional else f"<{each.name}>" for each in command.positional]
     return " ".join([command.program, command.name, *words, *(["[OPTIONS]"] if command.options else [])]).strip()
 
 
 def help_text(command: Command) -> str:
-    """The usage, what the command does, and each of its parameters."""
-    lines = [f"USAGE: {usage(command)}", "", f"  {command.text}", ""]
-    for each in command.positional:
-        lines.append(f"  {f'<{each.name}>':<28}{each.text}")
+    rows = [(f"<{each.name}>", each.text) for each in command.positional]
+    if command.settings:
+        rows.append(("--<setting> <value>", "Any guest setting, such as --memory 2048"))
     for text, group in groupby((*command.options, SOCKET), key=lambda each: each.text):
-        first, *others = group  # options that differ in their number only share a line
+        first, *others = group  # numbered options share a line: --link0..7
         value = "" if first.kind == "boolean" else f" <{first.kind}>"
-        upto = f"..{others[-1].name[-1]}" if others else ""
-        lines.append(f"  {f'--{first.name}{upto}{value}':<28}{text}")
-    lines.append(f"  exits: {'; '.join(f'{code} {meaning}' for code, meaning in exit_codes(command))}")
-    return "\n".join(lines) + "\n"
+        up_to = f"..{others[-1].name[-1]}" if others else ""
+        rows.append((f"--{first.name}{up_to}{value}", text))
+    parameters = "".join(f"  {name:<29}  {text}\n" for name, text in rows)
+    return f"USAGE: {usage(command)}\n\n  {command.text}\n\n{parameters}\n  {exit_status(command)}\n"
+
+
+def exit_status(command: Command) -> str:
+    return f"Exit status: {'; '.join(f'{code} {meaning}' for code, meaning in exit_codes(command))}"
 
 
 def exit_codes(command: Command) -> list[tuple[int, str]]:
-    """What a script may rely on, each code once."""
-    known = dict(command.exits)
-    known.setdefault(0, "done")
-    known.setdefault(command.failed, "refused or failed: standard error says why")
-    if command.failed != USAGE_FAILED:
-        known.setdefault(USAGE_FAILED, "wrongly typed")
-    return sorted(known.items())
+    defaults = {0: "success", USAGE_FAILED: "usage error"} | {command.failed: "error"}
+    return sorted((defaults | dict(command.exits)).items())

@@ -1,78 +1,55 @@
-"""`pvecm events`: what all nodes recorded, oldest first as a log is read, as text, data or CSV."""
+"""`pvecm events`: print the event log of all nodes, oldest first."""
 
 from __future__ import annotations
 
 import sys
-import time
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
-from cluster.cli.arguments import FORMATS, Command, Parameter, Values
-from cluster.cli.output import show, style_of
-from cluster.cli.terminal import printable
+from cluster.cli.arguments import FORMATS, Commands, Values, number, option
+from cluster.cli.output import format_time, present
+from cluster.control.blocking import BlockingClient
 
 if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
+    from cluster.control.event_requests import Timeline
 
+COMMANDS = Commands()
 REQUEST_S = 15.0
+QUORUM = {True: "with quorum", False: "without quorum", None: "(quorum unknown)"}
 
 
-def events(values: Values, daemon: BlockingClient) -> int:
-    form = values.get("output-format", "text")
-    asked = {"method": "flight.events", "limit": values.get("limit", 50), "form": "csv" if form == "csv" else ""}
-    for option, name in (("kind", "kinds"), ("node", "nodes")):
-        asked |= {name: [values[option]]} if option in values else {}
-    for option in ("since", "until"):
-        asked |= {f"{option}_s": values[option]} if option in values else {}
-    found = daemon.call(asked, REQUEST_S)
-    if form == "csv":
-        sys.stdout.write(found["text"])
-    elif form == "text":
-        _print(found)
-    else:
-        show(found, style_of(values))
-    return 0
-
-
-def _print(found: dict[str, Any]) -> None:
-    for row in reversed(found["events"]):
-        who = f" ({row['user']}{' via ' + row['door'] if row['door'] else ''})" if row["user"] else ""
-        cause = f" {row['cause']}" if row["cause"] else ""
-        print(printable(f"{_when(row['time'])}  {row['node']:<12} {row['kind']:<10} {row['sentence']}{who}{cause}"))
-    for one in reversed(found["partings"]):
-        parts = "; ".join(f"{', '.join(part['nodes'])} {_quorum(part['quorate'])}" for part in one["parts"])
-        until = _when(one["to_s"]) if one["to_s"] is not None else "now"
-        print(printable(f"In parts from {_when(one['from_s'])} to {until}: {parts}."))
-    for node in found["nodes"]:
-        if not node["known"]:
-            since = f" since {_when(node['since_s'])}" if node["since_s"] is not None else ""
-            print(printable(f"{node['name']}: unknown{since}. {node['reason']}"))
-
-
-def _quorum(quorate: bool | None) -> str:
-    return {True: "with quorum", False: "without quorum", None: "(quorum not known)"}[quorate]
-
-
-def _when(time_s: float) -> str:
-    return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(time_s))
-
-
-COMMANDS = (
-    Command(
-        "events",
-        "What all nodes recorded: membership, quorum, links, locks, changes and tasks, with causes.",
-        events,
-        options=(
-            Parameter("kind", "string", "only membership, quorum, link, store, lock, config, task or node"),
-            Parameter("node", "string", "only what this node recorded"),
-            Parameter("since", "integer", "not before this moment, in seconds since 1970"),
-            Parameter("until", "integer", "not after this moment, in seconds since 1970"),
-            Parameter("limit", "integer", "how many to show at most (default: 50)", minimum=1),
-            Parameter(
-                "output-format",
-                "string",
-                "text (the default), json, json-pretty, yaml or csv",
-                choices=(*FORMATS, "csv"),
-            ),
-        ),
-    ),
+@COMMANDS.add(
+    "events",
+    "Show the event log of all nodes, with the cause of each event.",
+    option("kind", "Filter by kind: membership, quorum, link, store, lock, config, task or node"),
+    option("node", "Show only events recorded by this node"),
+    number("since", "Show only events at or after this Unix time"),
+    number("until", "Show only events at or before this Unix time"),
+    number("limit", "Maximum number of events (default: 50)", minimum=1),
+    option("output-format", "Output format: text (default), json, json-pretty, yaml or csv", (*FORMATS, "csv")),
 )
+def events(values: Values, daemon: BlockingClient) -> None:
+    is_csv = values.get("output-format") == "csv"
+    request = {"method": "flight.events", "limit": values.get("limit", 50), "form": "csv" if is_csv else ""}
+    request |= {f"{name}s": [values[name]] for name in ("kind", "node") if name in values}
+    request |= {f"{name}_s": values[name] for name in ("since", "until") if name in values}
+    timeline: Timeline = daemon.call(request, REQUEST_S)
+    if is_csv:
+        sys.stdout.write(timeline["text"])
+    else:
+        present(timeline, values, _lines(timeline))
+
+
+def _lines(timeline: Timeline) -> Iterator[str]:
+    for row in reversed(timeline["events"]):
+        user = f" ({row['user']}{' via ' + row['door'] if row['door'] else ''})" if row["user"] else ""
+        cause = f" {row['cause']}" if row["cause"] else ""
+        yield f"{format_time(row['time'])}  {row['node']:<12} {row['kind']:<10} {row['sentence']}{user}{cause}"
+    for partition in reversed(timeline["partings"]):
+        sides = "; ".join(f"{', '.join(side['nodes'])} {QUORUM[side['quorate']]}" for side in partition["parts"])
+        until = format_time(partition["to_s"]) if partition["to_s"] is not None else "now"
+        yield f"Network partition from {format_time(partition['from_s'])} to {until}: {sides}."
+    for node in timeline["nodes"]:
+        if not node["known"]:
+            since = f" since {format_time(node['since_s'])}" if node["since_s"] is not None else ""
+            yield f"{node['name']}: unknown{since}. {node['reason']}"

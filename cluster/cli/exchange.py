@@ -1,77 +1,80 @@
-"""`pvecm store export` and `import`: the tree as a config.db of Proxmox VE, out of this node and into it.
+"""`pvecm store export` and `import`: convert the store to and from a Proxmox VE config.db.
 
-Needs root: the file passes through a folder of the daemon that only root can open. A config.db that is in use can be
-imported: what is taken is a consistent copy. So can one that was written down as SQL text, and packed with gzip.
+The file passes through the daemon's exchange directory, which only root can open. The source of an import can be a
+database that is in use, or a gzipped SQL dump.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from cluster.cli.arguments import DRY_RUN, FORMAT, Command, Parameter, Values
-from cluster.cli.output import present, style_of
-from cluster.cli.planned import show_plan
-from cluster.cli.terminal import printable
+from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flag, flags
+from cluster.cli.output import format_revision, present, show_plan
+from cluster.control.blocking import BlockingClient
 from cluster.errors import Conflict, InvalidInput, Unavailable
 
 if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
+    from cluster.control.store_requests import ExchangeFolder, Exported, Imported
 
+COMMANDS = Commands(common=(DRY_RUN, FORMAT))
 EXCHANGE_S = 120.0
+FORCE = flag("force", "Replace the store even if this node has already been configured")
 
 
+@COMMANDS.add(
+    "store export",
+    "Export the store as a config.db that Proxmox VE can open.",
+    argument("file", "Output file, which must not exist"),
+)
 def export(values: Values, daemon: BlockingClient) -> int:
     target = values["file"]
     if os.path.lexists(target):
-        raise Conflict(f"{target} is there already.")
+        raise Conflict(f"{target} already exists.")
     if values.get("dry-run"):
-        return show_plan({"steps": [f"Write the tree to {target}."]}, style_of(values))
-    made = daemon.call({"method": "store.export"}, EXCHANGE_S)
+        return show_plan({"steps": [f"Export the store to {target}."]}, values)
+    exported: Exported = daemon.call({"method": "store.export"}, EXCHANGE_S)
     try:
-        _copy(made["file"], target)
+        _copy(exported["file"], target)
     except OSError as error:
-        raise Unavailable(f"{target} cannot be written: {error.strerror}.") from None
+        raise Unavailable(f"Cannot write {target}: {error.strerror}.") from None
     finally:
         with suppress(OSError):
-            os.unlink(made["file"])
-    told = {"file": target, "entries": made["entries"], "revision": made["revision"]}
-    revision = ".".join(map(str, made["revision"]))
-    present(told, style_of(values), lambda said: [f"{said['entries']} entries, at revision {revision}."])
+            os.unlink(exported["file"])
+    entries, revision = exported["entries"], exported["revision"]
+    summary = f"Exported {entries} entries at revision {format_revision(revision)}."
+    present({"file": target, "entries": entries, "revision": revision}, values, [summary])
     return 0
 
 
+@COMMANDS.add(
+    "store import",
+    "Back up a standalone node's store and replace it with a config.db.",
+    argument("file", "A config.db from Proxmox VE or 'pvecm store export', or a .sql.gz backup of one"),
+    FORCE,
+)
 def import_(values: Values, daemon: BlockingClient) -> int:
     source = os.path.abspath(values["file"])
-    asked = {"method": "store.import", "name": handed_over(source, daemon), "force": values.get("force", False)}
+    request = {"method": "store.import", "name": stage(source, daemon), **flags(values, "force", "dry-run")}
+    imported: Imported = daemon.call(request, EXCHANGE_S)
+    size = f"{imported['entries']} entries ({imported['bytes']} bytes)"
     if values.get("dry-run"):
-        return _planned(daemon.call(asked | {"dry_run": True}, EXCHANGE_S), source, values)
-    present(daemon.call(asked, EXCHANGE_S), style_of(values), _imported)
+        steps = ["Back up this node's store.", f"Replace the store with {source}: {size}."]
+        return show_plan({"steps": steps, "warnings": imported["notes"]}, values)
+    lines = [f"Imported {size}.", f"Backup of the previous store: {imported['backup']}", *imported["notes"]]
+    present(imported, values, lines)
     return 0
 
 
-def handed_over(source: str, daemon: BlockingClient) -> str:
-    """→ the name under which the daemon finds that database. Raises InvalidInput."""
+def stage(source: str, daemon: BlockingClient) -> str:
+    """Copy a database to the exchange directory, and return its name there. Raises InvalidInput."""
     if not os.path.isfile(source):
-        raise InvalidInput(f"There is no file {source}.")
-    folder = daemon.call({"method": "store.exchange"})["folder"]
+        raise InvalidInput(f"File not found: {source}")
+    exchange: ExchangeFolder = daemon.call({"method": "store.exchange"})
     name = f"import-{os.getpid()}.db"
-    _copy_database(source, os.path.join(folder, name))
+    _copy_database(source, os.path.join(exchange["folder"], name))
     return name
-
-
-def _planned(done: dict[str, Any], source: str, values: Values) -> int:
-    count = f"{done['entries']} entries, {done['bytes']} bytes of content"
-    steps = ["Keep a copy of this node's store.", f"Replace it by {source}: {count}."]
-    return show_plan({"steps": steps, "warnings": done["notes"]}, style_of(values))
-
-
-def _imported(done: dict[str, Any]) -> Iterator[str]:
-    yield f"{done['entries']} entries, {done['bytes']} bytes of content."
-    yield f"What was there before: {printable(done['backup'])}"
-    yield from map(printable, done["notes"])
 
 
 def _copy(source: str, target: str) -> None:
@@ -84,7 +87,7 @@ def _copy(source: str, target: str) -> None:
 
 
 def _copy_database(source: str, target: str) -> None:
-    """As one moment of it, also of one that its daemon has open. Raises InvalidInput."""
+    """Take a consistent copy, even of a database that is in use. Raises InvalidInput."""
     import sqlite3
     from pathlib import Path
 
@@ -102,22 +105,4 @@ def _copy_database(source: str, target: str) -> None:
             os.unlink(target)
         if isinstance(error, InvalidInput):
             raise
-        raise InvalidInput(f"{source} cannot be read as a config.db: {error}.") from None
-
-
-COMMANDS = (
-    Command(
-        "store export",
-        "Write the tree as a config.db, which Proxmox VE can open.",
-        export,
-        (Parameter("file", "string", "where; nothing may be there yet"),),
-        (DRY_RUN, FORMAT),
-    ),
-    Command(
-        "store import",
-        "Replace a stand-alone node's store by a config.db; a backup is made first.",
-        import_,
-        (Parameter("file", "string", "a config.db of Proxmox VE, its backup (.sql.gz), or one written by export"),),
-        (Parameter("force", "boolean", "also when this node's store is more than a new node's"), DRY_RUN, FORMAT),
-    ),
-)
+        raise InvalidInput(f"Cannot read {source} as a config.db: {error}.") from None

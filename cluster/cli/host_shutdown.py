@@ -8,18 +8,24 @@ from __future__ import annotations
 import os
 import sys
 import time
+from typing import TYPE_CHECKING
 
 from cluster.control.blocking import BlockingClient
 from cluster.errors import QuireError
 
-ANSWER_S, POLL_S = 120.0, 0.5
+if TYPE_CHECKING:
+    from cluster.control.responses import TaskStarted
+    from cluster.control.task_requests import LogPage
+
+REQUEST_S, POLL_S = 120.0, 0.5
 
 
 def main() -> int:
     state = os.environ.get("QUIRE_STATE") or "/var/lib/quire"
     client = BlockingClient(os.environ.get("QUIRE_SOCKET") or os.path.join(state, "control.sock"))
     try:
-        if upid := client.call({"method": "host.shutdown"}, ANSWER_S)["upid"]:
+        started: TaskStarted = client.call({"method": "host.shutdown"}, REQUEST_S)
+        if upid := started["upid"]:
             _follow(client, upid)
         else:
             print("The host is not shutting down. Guests keep running.")
@@ -33,11 +39,11 @@ def _follow(client: BlockingClient, upid: str) -> None:
     """Until the task has ended; the unit's TimeoutStopSec bounds the wait."""
     printed = 0
     while True:
-        has_ended = client.call({"method": "task.status", "upid": upid}, ANSWER_S)["end_time_s"] is not None
-        lines = client.call({"method": "task.log", "upid": upid, "start": printed, "limit": 0}, ANSWER_S)["lines"]
-        for line in lines:
+        has_ended = client.call({"method": "task.status", "upid": upid}, REQUEST_S)["end_time_s"] is not None
+        page: LogPage = client.call({"method": "task.log", "upid": upid, "start": printed, "limit": 0}, REQUEST_S)
+        for line in page["lines"]:
             print(line["t"], flush=True)
-        printed += len(lines)
+        printed += len(page["lines"])
         if has_ended:
             return
         time.sleep(POLL_S)

@@ -1,44 +1,45 @@
-"""`pvecm links`: what every node measures on its links, as a table or as data; and `links set`, `confirm`, `revert`."""
+"""`pvecm links`: show the measurements of the corosync links, and change the links."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
-from cluster.cli.arguments import DRY_RUN, FORMAT, Command, Parameter, Values
-from cluster.cli.output import present, style_of
-from cluster.cli.planned import show_plan
-from cluster.cli.task import follow
-from cluster.cli.terminal import printable
+from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, flag, flags, number, option, pick
+from cluster.cli.membership import LINKS, given_links
+from cluster.cli.output import present, show_plan
+from cluster.cli.task import run_task
+from cluster.control.blocking import BlockingClient
 
 if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
+    from cluster.control.link_requests import LinkRow
 
-WELL, LINK_DOWN = 0, 1
+COMMANDS = Commands(common=(FORMAT,))
 REQUEST_S = 30.0
+STATES = {True: "up", False: "DOWN", None: "unknown"}
 
 
+@COMMANDS.add(
+    "links",
+    "Show the state, latency and packet loss of every cluster link.",
+    exits=((0, "no link is known to be down"), (1, "a link is down")),
+)
 def links(values: Values, daemon: BlockingClient) -> int:
-    rows = daemon.call({"method": "cluster.links"})
-    present(rows, style_of(values), lines)
-    return LINK_DOWN if any(row["connected"] is False for row in rows) else WELL
+    rows: list[LinkRow] = daemon.call({"method": "cluster.links"})
+    present(rows, values, _lines(rows))
+    return 1 if any(row["connected"] is False for row in rows) else 0
 
 
-def lines(rows: list[dict[str, Any]]) -> list[str]:
-    wide = max([4, *(len(row[end]) for row in rows for end in ("node", "peer"))])
-    head = f"{'Link':<4} {'Node':<{wide}} {'Peer':<{wide}} State    {'Now':>9} {'Average':>9} {'Max':>9} {'Loss':>7} "
-    found = [f"{head}{'Retries':>8} {'Flaps':>6} {'MTU':>6}  Addresses"]
+def _lines(rows: list[LinkRow]) -> Iterator[str]:
+    width = max([4, *(len(name) for row in rows for name in (row["node"], row["peer"]))])
+    head = f"{'Link':<4} {'Node':<{width}} {'Peer':<{width}} State    {'Now':>9} {'Average':>9} {'Max':>9} {'Loss':>7} "
+    yield f"{head}{'Retries':>8} {'Flaps':>6} {'MTU':>6}  Addresses"
     for row in sorted(rows, key=lambda row: (row["link"], row["node"], row["peer"])):
-        ends = f"{row['link']:<4} {printable(row['node']):<{wide}} {printable(row['peer']):<{wide}}"
-        times = " ".join(f"{_ms(row[name]):>9}" for name in ("latency_us", "latency_ave_us", "latency_max_us"))
+        link = f"{row['link']:<4} {row['node']:<{width}} {row['peer']:<{width}} {STATES[row['connected']]:<8}"
+        latency = f"{_ms(row['latency_us']):>9} {_ms(row['latency_ave_us']):>9} {_ms(row['latency_max_us']):>9}"
         loss = "-" if row["loss"] is None else f"{row['loss'] * 100:.1f} %"
-        counts = f"{_or_dash(row['retries']):>8} {_or_dash(row['flaps']):>6} {_or_dash(row['mtu'] or None):>6}"
-        where = f"{printable(row['address'])} - {printable(row['peer_address'])}"
-        found.append(f"{ends} {_word(row['connected']):<8} {times} {loss:>7} {counts}  {where}")
-    return found
-
-
-def _word(connected: bool | None) -> str:
-    return "unknown" if connected is None else "up" if connected else "DOWN"
+        counts = f"{_or_dash(row['retries']):>8} {_or_dash(row['flaps']):>6} {row['mtu'] or '-':>6}"
+        yield f"{link} {latency} {loss:>7} {counts}  {row['address']} - {row['peer_address']}"
 
 
 def _ms(latency_us: int | None) -> str:
@@ -49,62 +50,35 @@ def _or_dash(count: int | None) -> str:
     return "-" if count is None else str(count)
 
 
+@COMMANDS.add(
+    "links set",
+    "Add, change or remove cluster links. The change is reverted unless it is confirmed.",
+    *(option(f"link{link}", "NODE=ADDRESS,NODE=ADDRESS,…[,priority=N], or 'remove'") for link in LINKS),
+    number("confirm-s", "Seconds until an unconfirmed change is reverted (default: 60)", minimum=1),
+    flag("at-once", "Confirm automatically when all nodes reach each other on the changed links"),
+    DRY_RUN,
+    failed=1,
+)
 def change(values: Values, daemon: BlockingClient) -> int:
-    asked = {number: values[f"link{number}"] for number in range(8) if f"link{number}" in values}
     if values.get("dry-run"):
-        return show_plan(daemon.call({"method": "cluster.plan-links", "links": asked}), style_of(values))
-    request = {"method": "cluster.change-links", "links": asked, "at_once": bool(values.get("at-once"))}
-    request |= {"confirm_s": values["confirm-s"]} if "confirm-s" in values else {}
-    return follow(daemon, daemon.call(request)["upid"], style_of(values))
+        return show_plan(daemon.call({"method": "cluster.plan-links", "links": given_links(values)}), values)
+    fields = flags(values, "at-once") | pick(values, "confirm-s")
+    return run_task(values, daemon, {"method": "cluster.change-links", "links": given_links(values), **fields})
 
 
+@COMMANDS.add("links confirm", "Confirm the pending link change.", DRY_RUN, failed=1)
 def confirm(values: Values, daemon: BlockingClient) -> int:
-    return _conclude(values, daemon, "cluster.confirm-links", "Keep the links as they are now.")
+    return _conclude(values, daemon, "cluster.confirm-links", "Confirm the pending link change.")
 
 
+@COMMANDS.add("links revert", "Revert the pending link change.", DRY_RUN, failed=1)
 def revert(values: Values, daemon: BlockingClient) -> int:
     return _conclude(values, daemon, "cluster.revert-links", "Restore the previous links on every node.")
 
 
 def _conclude(values: Values, daemon: BlockingClient, method: str, step: str) -> int:
     if values.get("dry-run"):
-        on_trial = daemon.call({"method": "cluster.link-trial"}) is not None
-        obstacle = "" if on_trial else "No link change is pending."
-        return show_plan({"steps": [step] if on_trial else [], "warnings": [], "obstacle": obstacle}, style_of(values))
+        is_pending = daemon.call({"method": "cluster.link-trial"}) is not None
+        return show_plan({"steps": [step]} if is_pending else {"obstacle": "No link change is pending."}, values)
     daemon.call({"method": method}, REQUEST_S)
-    return WELL
-
-
-LINKS = tuple(
-    Parameter(f"link{number}", "string", "NODE=ADDRESS,NODE=ADDRESS,priority=N, or remove") for number in range(8)
-)
-CHANGING = (
-    *LINKS,
-    Parameter("confirm-s", "integer", "seconds until an unconfirmed change goes back (default: 60)", minimum=1),
-    Parameter("at-once", "boolean", "confirm it as soon as every node hears every peer over it"),
-    DRY_RUN,
-    FORMAT,
-)
-
-COMMANDS = (
-    Command(
-        "links",
-        "Show what every node measures on its links.",
-        links,
-        options=(FORMAT,),
-        exits=((WELL, "no link is known to be down"), (LINK_DOWN, "a link is down")),
-    ),
-    Command(
-        "links set",
-        "Add, change or remove links of the running cluster, on trial: confirm it, or it goes back.",
-        change,
-        options=CHANGING,
-        failed=1,
-    ),
-    Command(
-        "links confirm", "Keep the change of links that is on trial.", confirm, options=(DRY_RUN, FORMAT), failed=1
-    ),
-    Command(
-        "links revert", "Take back the change of links that is on trial.", revert, options=(DRY_RUN, FORMAT), failed=1
-    ),
-)
+    return 0

@@ -1,7 +1,6 @@
-"""pvecm: the cluster from the command line, with the arguments, layouts and exit codes of Proxmox VE's tool.
+"""`pvecm`, and the command dispatch that all programs share. It starts without Django or an event loop.
 
-Finds the command, parses its words, asks the daemon over its control socket, and turns errors into sentences on
-standard error. Unlike there, what failed exits non-zero. Starts without Django and without an event loop.
+Arguments, output and exit codes follow Proxmox VE's tools, except that every failure exits with a non-zero status.
 """
 
 from __future__ import annotations
@@ -23,31 +22,49 @@ from cluster.cli import (
     membership,
     quorum,
     removal,
-    rename,
     shells,
     store,
     tunnel,
-    version,
     what_if,
     witness,
 )
-from cluster.cli.arguments import INTERRUPTED, USAGE_FAILED, Command, help_text, parse, usage
-from cluster.cli.terminal import complain
+from cluster.cli.arguments import (
+    INTERRUPTED,
+    USAGE_FAILED,
+    Command,
+    Commands,
+    Values,
+    argument,
+    help_text,
+    parse,
+    usage,
+)
+from cluster.cli.terminal import print_error
 from cluster.control.blocking import BlockingClient
 from cluster.errors import InvalidInput, QuireError
 
 SOCKET = "/var/lib/quire/control.sock"
 
-COMMANDS = {each.name: each for each in (
-    *membership.COMMANDS, *removal.COMMANDS, *quorum.COMMANDS, *version.COMMANDS, *store.COMMANDS,
-    *api.COMMANDS, *history.COMMANDS, *exchange.COMMANDS, *health.COMMANDS, *what_if.COMMANDS, *links.COMMANDS,
-    *events.COMMANDS, *alerts.COMMANDS, *join_tokens.COMMANDS, *keys.COMMANDS,
-    *tunnel.COMMANDS, *shells.COMMANDS, *witness.COMMANDS, *rename.COMMANDS,
-)}  # fmt: skip
+COMMANDS = Commands()
+_CLUSTER_MODULES = (membership, join_tokens, removal, quorum, witness, links, health, what_if, events, alerts)
+for _module in (*_CLUSTER_MODULES, store, history, exchange, api, keys, tunnel):
+    COMMANDS.update(_module.COMMANDS)
+
+
+@COMMANDS.add(
+    "completion", "Print a shell completion script.", argument("shell", "bash, zsh or fish", choices=shells.SHELLS)
+)
+def completion(values: Values, _daemon: BlockingClient) -> None:
+    print(shells.completion_text(values["shell"], COMMANDS.values()))
+
+
+@COMMANDS.add("manual", "Print the pvecm man page in roff format.")
+def manual(_values: Values, _daemon: BlockingClient) -> None:
+    print(shells.page(COMMANDS.values()), end="")
 
 
 def main(arguments: Sequence[str] | None = None, commands: Mapping[str, Command] = COMMANDS) -> int:
-    """→ the exit code. `commands`: another program's."""
+    """Run one of `commands`, and return its exit code."""
     words = list(sys.argv[1:] if arguments is None else arguments)
     for stream in (sys.stdout, sys.stderr):
         if hasattr(stream, "reconfigure"):
@@ -57,9 +74,15 @@ def main(arguments: Sequence[str] | None = None, commands: Mapping[str, Command]
         sys.stdout.flush()
         return code
     except BrokenPipeError:
-        return USAGE_FAILED  # whoever read the output has left
+        return USAGE_FAILED
     except KeyboardInterrupt:
         return INTERRUPTED
+
+
+def run_single(command: Command) -> int:
+    """The `main` of a program without subcommands."""
+    words = ["--help"] if sys.argv[1:] in (["help"], ["-h"]) else sys.argv[1:]
+    return main([command.name, *words], {command.name: command})
 
 
 def _dispatch(words: list[str], commands: Mapping[str, Command]) -> int:
@@ -75,17 +98,17 @@ def _dispatch(words: list[str], commands: Mapping[str, Command]) -> int:
             print(help_text(command), end="")
             return 0
         path = values.get("socket") or socket or os.environ.get("QUIRE_SOCKET") or SOCKET
-        return command.run(values, BlockingClient(path))
+        return command.run(values, BlockingClient(path)) or 0
     except InvalidInput as error:
-        return _wrong(command, error)
+        return _invalid(command, error)
     except QuireError as error:
         sys.stdout.flush()
-        complain(error.message)
+        print_error(error.message)
         return command.failed
 
 
 def _leading_socket(words: list[str]) -> tuple[str, list[str]]:
-    """`--socket PATH` may also stand before the command."""
+    """`--socket PATH` can also precede the command."""
     if words and words[0] in ("--socket", "-socket") and len(words) > 1:
         return words[1], words[2:]
     if words and words[0].startswith(("--socket=", "-socket=")):
@@ -93,24 +116,24 @@ def _leading_socket(words: list[str]) -> tuple[str, list[str]]:
     return "", words
 
 
-def _wrong(command: Command, error: InvalidInput) -> int:
-    """A fault in what was given, found here or by the daemon."""
+def _invalid(command: Command, error: InvalidInput) -> int:
+    """Report the parameters that the parser or the daemon rejected."""
     names = {each.name for each in (*command.positional, *command.options)}
-    complain(f"400 {error.message}")
-    for name, reason in error.fields.items():
-        typed = name.replace("_", "-")
-        complain(f"{typed if typed in names else name}: {reason}")
-    complain(usage(command))
+    print_error(f"400 {error.message}")
+    for field, reason in error.fields.items():
+        name = field.replace("_", "-")
+        print_error(f"{name if name in names else field}: {reason}")
+    print_error(usage(command))
     return USAGE_FAILED
 
 
 def _unknown(words: list[str], commands: Mapping[str, Command]) -> int:
-    begun = [each for each in commands.values() if words and each.name.startswith(f"{words[0]} ")]
-    if not begun:
-        complain(f"There is no command '{words[0]}'." if words else "A command is missing.")
-    complain(f"USAGE: {_program(commands)} <COMMAND> [ARGS] [OPTIONS]")
-    for each in begun or commands.values():
-        complain(f"       {usage(each)}")
+    subcommands = [each for each in commands.values() if words and each.name.startswith(f"{words[0]} ")]
+    if not subcommands:
+        print_error(f"Unknown command '{words[0]}'." if words else "No command specified.")
+    print_error(f"USAGE: {_program(commands)} <COMMAND> [ARGS] [OPTIONS]")
+    for each in subcommands or commands.values():
+        print_error(f"       {usage(each)}")
     return USAGE_FAILED
 
 
@@ -126,11 +149,13 @@ def _help(words: list[str], commands: Mapping[str, Command]) -> int:
         return _unknown(name.split(), commands)
     if name or verbose:
         print("\n".join(map(help_text, chosen)), end="")
-    else:
-        print(f"USAGE: {_program(commands)} <COMMAND> [ARGS] [OPTIONS]\n")
-        for each in chosen:
-            print(f"       {usage(each):<43} {each.text}")
-        print(f"       {f'{_program(commands)} help [<command>] [--verbose]':<44}Show this, or how a command is used.")
+        return 0
+    rows = sorted((usage(each).removesuffix(" [OPTIONS]"), each.text) for each in chosen)
+    rows.append((f"{_program(commands)} help [<command>] [--verbose]", shells.HELP_TEXT))
+    width = max(len(synopsis) for synopsis, _ in rows)
+    print(f"USAGE: {_program(commands)} <COMMAND> [ARGS] [OPTIONS]\n")
+    for synopsis, text in rows:
+        print(f"  {synopsis:<{width}}  {text}")
     return 0
 
 

@@ -1,203 +1,216 @@
-"""`pvecm create`, `add`, `leave` and `undo join`: how this node becomes a member and ceases to be.
+"""The `pvecm` commands that create, join, leave and rename a cluster.
 
-The daemon does the work as a task; here its log is followed to the end. A peer's certificate is shown and confirmed by
-its fingerprint before the daemon is asked, and the password is typed, never an argument.
+The daemon does the work as a task. Passwords are prompted for, and never passed as arguments. A password is sent only
+after the peer's certificate fingerprint has been confirmed.
 """
 
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Any
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
-from cluster.cli import terminal
-from cluster.cli.arguments import DRY_RUN, FORMAT, WRONG, Command, Parameter, Values
-from cluster.cli.output import present, style_of
-from cluster.cli.planned import show_plan
-from cluster.cli.task import follow
+from cluster.cli.arguments import (
+    DRY_RUN,
+    FORMAT,
+    INVALID,
+    Commands,
+    Values,
+    argument,
+    flag,
+    flags,
+    number,
+    option,
+    pick,
+)
+from cluster.cli.output import present, show_plan
+from cluster.cli.task import run_task
+from cluster.cli.terminal import print_error, printable, prompt, prompt_password
+from cluster.control.blocking import BlockingClient
 from cluster.errors import Conflict, InvalidInput
+from cluster.version import JOIN_API_VERSION
 
 if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
+    from cluster.control.membership_requests import StateBeforeJoin
 
+COMMANDS = Commands()
 LINKS = range(8)
 MOUNT = "/etc/pve"
 REQUEST_S = 60.0
 
 LINK_OPTIONS = tuple(
-    Parameter(f"link{number}", "string", "[address=]<IP or name>[,priority=<0..255>]: address on this link")
-    for number in LINKS
+    option(f"link{link}", "Node's address on this link: [address=]<IP or name>[,priority=<0..255>]") for link in LINKS
 )
+NODE_ID = number("nodeid", "Node ID (default: the lowest free ID)", minimum=1)
+VOTES = number("votes", "Number of votes for the node (default: 1)")
+JOIN_OPTIONS = (
+    *LINK_OPTIONS,
+    flag("import", "Import this node's guests and configuration; preview the result with --dry-run"),
+    NODE_ID,
+    VOTES,
+    flag("force", "Join even if this node's preflight checks fail"),
+    DRY_RUN,
+    FORMAT,
+)
+FORCE_LEAVE = flag("force", "Leave without updating the cluster, for example if it has no quorum")
+NEW_NAME = argument("name", "New name")
 
 
-def create(values: Values, daemon: BlockingClient) -> int:
-    asked = {"method": "cluster.create", "clustername": values["clustername"], "links": given_links(values)}
-    asked |= {name: values[name] for name in ("nodeid", "votes") if name in values}
-    if "token-coefficient" in values:
-        asked["token_coefficient"] = values["token-coefficient"]
-    return begin(values, daemon, asked)
-
-
-def begin(values: Values, daemon: BlockingClient, asked: dict[str, Any]) -> int:
-    """Ask for what a task does and follow it, or with --dry-run for its plan. `asked` is the request of the task."""
+def run_or_plan(values: Values, daemon: BlockingClient, request: Mapping[str, object]) -> int:
+    """Run the request as a task, or show its plan with --dry-run."""
     if values.get("dry-run"):
-        return show_plan(daemon.call({"method": "cluster.plan", "asked": asked}, REQUEST_S), style_of(values))
-    return follow(daemon, daemon.call(asked, REQUEST_S)["upid"], style_of(values))
-
-
-def add(values: Values, daemon: BlockingClient) -> int:
-    refuse_inside_the_mount()
-    if values.get("use_ssh"):
-        reason = "a node joins over HTTPS, without ssh; leave this option out"
-        raise InvalidInput(WRONG, fields={"use_ssh": reason})
-    daemon.call({"method": "version"})  # no password is asked for when nobody is there to use it
-    hostname = values["hostname"]
-    password = terminal.ask_password(f"Password of root@pam on {terminal.printable(hostname)}: ")
-    if not password:
-        raise InvalidInput("A password is needed.", fields={"password": "it was left empty"})
-    fingerprint = values.get("fingerprint") or _confirmed_fingerprint(hostname)
-    asked = {"method": "cluster.join", "hostname": hostname, "password": password, "fingerprint": fingerprint}
-    return begin(values, daemon, asked | joining(values))
-
-
-def joining(values: Values) -> dict[str, Any]:
-    """What both ways of joining may be asked for beside the peer."""
-    given = {name: values[name] for name in ("nodeid", "votes", "force") if name in values}
-    return given | {"links": given_links(values)} | ({"brings": True} if values.get("import") else {})
-
-
-def leave(values: Values, daemon: BlockingClient) -> int:
-    refuse_inside_the_mount()
-    asked = {"method": "cluster.leave", "force": bool(values.get("force"))}
-    return begin(values, daemon, asked | ({"even_if_alive": True} if values.get("even-if-alive") else {}))
-
-
-def addnode(values: Values, daemon: BlockingClient) -> int:
-    """A member's part of a join, without the joiner; says nothing when all is well, as Proxmox VE's."""
-    asked = {"method": "cluster.add-node", "node": values["node"], "links": given_links(values)}
-    asked |= {
-        name: values[name] for name in ("nodeid", "votes", "force", "new_node_ip", "apiversion") if name in values
-    }
-    if values.get("dry-run"):
-        return show_plan(daemon.call({"method": "cluster.plan", "asked": asked}, REQUEST_S), style_of(values))
-    told = daemon.call(asked, REQUEST_S)
-    for warning in told["warnings"]:
-        terminal.complain(warning)
-    open_part = {name: told[name] for name in ("corosync_conf", "warnings")}  # the key is for the joiner alone
-    present(open_part, style_of(values), lambda _: [])
-    return 0
-
-
-def undo_join(values: Values, daemon: BlockingClient) -> int:
-    refuse_inside_the_mount()
-    if values.get("dry-run"):
-        told = daemon.call({"method": "cluster.former-stores"}, REQUEST_S)["joined"]
-        plan = {"steps": [], "warnings": [], "obstacle": "There is no join of the last day to undo."}
-        if told is not None:
-            plan |= {"steps": [f"Leave {told['cluster']}.", f"Put back {told['backup']}."], "obstacle": ""}
-        return show_plan(plan, style_of(values))
-    return begin(values, daemon, {"method": "cluster.undo-join", "force": bool(values.get("force"))})
+        return show_plan(daemon.call({"method": "cluster.plan", "asked": request}, REQUEST_S), values)
+    return run_task(values, daemon, request, REQUEST_S)
 
 
 def given_links(values: Values) -> dict[int, str]:
-    return {number: values[f"link{number}"] for number in LINKS if f"link{number}" in values}
+    return {link: values[f"link{link}"] for link in LINKS if f"link{link}" in values}
 
 
-def refuse_inside_the_mount() -> None:
-    """Joining and leaving replace the store; a shell that stands in its mount would be left in a folder
-    that is gone."""
+@COMMANDS.add(
+    "create",
+    "Create a cluster with this node as its first member.",
+    argument("clustername", "Cluster name: at most 15 letters, digits and hyphens"),
+    *LINK_OPTIONS,
+    number("nodeid", "Node ID (default: 1)", minimum=1),
+    VOTES._replace(minimum=1),
+    number("token-coefficient", "Milliseconds added to corosync's token timeout per node (default: 125)"),
+    DRY_RUN,
+    FORMAT,
+)
+def create(values: Values, daemon: BlockingClient) -> int:
+    fields = pick(values, "clustername", "nodeid", "votes", "token-coefficient")
+    return run_or_plan(values, daemon, {"method": "cluster.create", "links": given_links(values), **fields})
+
+
+@COMMANDS.add(
+    "add",
+    "Join this node to a cluster, using a member's root password.",
+    argument("hostname", "Host name or IP address of a cluster member"),
+    *JOIN_OPTIONS,
+    option("fingerprint", "Expected SHA-256 fingerprint of the member's certificate"),
+    flag("use_ssh", "Not supported: nodes always join over HTTPS"),
+)
+def add(values: Values, daemon: BlockingClient) -> int:
+    refuse_inside_mount()
+    if values.get("use_ssh"):
+        raise InvalidInput(INVALID, fields={"use_ssh": "not supported; nodes join over HTTPS, so omit this option"})
+    daemon.call({"method": "version"})  # fail before the password prompt if the daemon is down
+    hostname = values["hostname"]
+    password = root_password(hostname)
+    fingerprint = values.get("fingerprint") or _confirm_fingerprint(hostname)
+    return join_cluster(values, daemon, {"hostname": hostname, "password": password, "fingerprint": fingerprint})
+
+
+def join_cluster(values: Values, daemon: BlockingClient, credentials: Mapping[str, str]) -> int:
+    fields = pick(values, "nodeid", "votes", "force") | ({"brings": True} if values.get("import") else {})
+    request = {"method": "cluster.join", "links": given_links(values), **credentials, **fields}
+    return run_or_plan(values, daemon, request)
+
+
+def root_password(hostname: str) -> str:
+    password = prompt_password(f"Password for root@pam on {printable(hostname)}: ")
+    if not password:
+        raise InvalidInput("A password is required.", fields={"password": "must not be empty"})
+    return password
+
+
+def _confirm_fingerprint(hostname: str) -> str:
+    from cluster.control.pinned import PORT, probe_fingerprint
+
+    fingerprint = probe_fingerprint(hostname, PORT)
+    print(f"The certificate of {printable(hostname)} has this SHA-256 fingerprint:\n  {fingerprint}", flush=True)
+    if prompt("Does it match the fingerprint shown on that node? Type 'yes' to continue: ") != "yes":
+        raise Conflict("The fingerprint was not confirmed. The password was not sent, and nothing was changed.")
+    return fingerprint
+
+
+def refuse_inside_mount() -> None:
+    """Joining and leaving replace the store, which would leave a shell inside the mount in a deleted directory."""
     mount = os.environ.get("QUIRE_MOUNT", MOUNT)
     if mount == "none":
         return
     try:
-        here = os.getcwd()
+        cwd = os.getcwd()
     except FileNotFoundError:
         return
     mount = os.path.realpath(mount)
-    if here == mount or here.startswith(mount + "/"):
-        raise Conflict(f"The working directory is inside {mount}, which this replaces. Change to another one first.")
+    if cwd == mount or cwd.startswith(mount + "/"):
+        raise Conflict(f"The working directory is inside {mount}, which this command replaces. Change directory first.")
 
 
-def _confirmed_fingerprint(hostname: str) -> str:
-    from cluster.control.pinned import PORT, probe_fingerprint
+@COMMANDS.add(
+    "leave",
+    "Remove this node from its cluster and make it standalone.",
+    FORCE_LEAVE,
+    flag("even-if-alive", "With --force, leave even if a missing node responds"),
+    DRY_RUN,
+    FORMAT,
+    failed=1,
+)
+def leave(values: Values, daemon: BlockingClient) -> int:
+    refuse_inside_mount()
+    return run_or_plan(values, daemon, {"method": "cluster.leave", **flags(values, "force", "even-if-alive")})
 
-    fingerprint = probe_fingerprint(hostname, PORT)
-    print(f"The node at {terminal.printable(hostname)} shows a certificate with the SHA-256 fingerprint")
-    print(f"  {fingerprint}", flush=True)
-    if terminal.ask("Is this the fingerprint of the node you mean to join? Type yes to go on: ") != "yes":
-        raise Conflict("The fingerprint was not confirmed. Nothing was sent to that node, and nothing was changed.")
-    return fingerprint
+
+@COMMANDS.add(
+    "undo join",
+    "Leave the cluster and restore this node's previous configuration, within 24 hours of joining.",
+    FORCE_LEAVE,
+    DRY_RUN,
+    FORMAT,
+    failed=1,
+)
+def undo_join(values: Values, daemon: BlockingClient) -> int:
+    refuse_inside_mount()
+    if not values.get("dry-run"):
+        return run_task(values, daemon, {"method": "cluster.undo-join", **flags(values, "force")}, REQUEST_S)
+    state: StateBeforeJoin = daemon.call({"method": "cluster.former-stores"}, REQUEST_S)
+    if (joined := state["joined"]) is None:
+        return show_plan({"obstacle": "This node has not joined a cluster in the last 24 hours."}, values)
+    return show_plan({"steps": [f"Leave {joined['cluster']}.", f"Restore {joined['backup']}."]}, values)
 
 
-NODE_ID = Parameter("nodeid", "integer", "id of this node (default: the lowest free one)", minimum=1)
-
-JOIN_OPTIONS = (
+@COMMANDS.add(
+    "addnode",
+    "Add a node to corosync.conf, for internal use. Reverted unless the node joins within a few minutes.",
+    argument("node", "Name of the new node"),
     *LINK_OPTIONS,
-    Parameter("import", "boolean", "bring this node's own configuration along; --dry-run shows what becomes of it"),
     NODE_ID,
-    Parameter("votes", "integer", "votes of this node (default: 1)"),
-    Parameter("force", "boolean", "go on where the checks of this node find fault"),
+    VOTES,
+    flag("force", "Add the node even if an offline node has the same name"),
+    option("new_node_ip", "Node's address, if the cluster has one link and no --link option is given"),
+    number("apiversion", "Join API version of the new node"),
     DRY_RUN,
     FORMAT,
 )
+def addnode(values: Values, daemon: BlockingClient) -> int:
+    fields = pick(values, "node", "nodeid", "votes", "force", "new_node_ip", "apiversion")
+    request = {"method": "cluster.add-node", "links": given_links(values), **fields}
+    if values.get("dry-run"):
+        return run_or_plan(values, daemon, request)
+    added = daemon.call(request, REQUEST_S)
+    for warning in added["warnings"]:
+        print_error(warning)
+    present(pick(added, "corosync_conf", "warnings"), values)  # never print the corosync key
+    return 0
 
-FORCE = Parameter("force", "boolean", "go on where the cluster has no quorum to agree")
 
-ALIVE = Parameter("even-if-alive", "boolean", "with force, also where an absent node answers")
-
-COMMANDS = (
-    Command(
-        "create",
-        "Create a cluster with this node as its first member.",
-        create,
-        positional=(Parameter("clustername", "string", "name of the cluster, at most 15 letters, digits and dashes"),),
-        options=(
-            *LINK_OPTIONS,
-            Parameter("nodeid", "integer", "id of this node (default: 1)", minimum=1),
-            Parameter("votes", "integer", "votes of this node (default: 1)", minimum=1),
-            Parameter("token-coefficient", "integer", "ms added to the token timeout per node (default: 125)"),
-            DRY_RUN,
-            FORMAT,
-        ),
-    ),
-    Command(
-        "add",
-        "Make this node a member of the cluster of another node. Asks for that node's password.",
-        add,
-        positional=(Parameter("hostname", "string", "name or IP address of a member"),),
-        options=(
-            *JOIN_OPTIONS,
-            Parameter("fingerprint", "string", "SHA-256 fingerprint the member's certificate must have"),
-            Parameter("use_ssh", "boolean", "known from Proxmox VE and refused: joining needs no ssh"),
-        ),
-    ),
-    Command(
-        "leave",
-        "Take this node out of its cluster and make it stand-alone.",
-        leave,
-        options=(FORCE, ALIVE, DRY_RUN, FORMAT),
-        failed=1,
-    ),
-    Command(
-        "undo join",
-        "Leave the cluster and be again what this node was before it joined, within a day.",
-        undo_join,
-        options=(FORCE, DRY_RUN, FORMAT),
-        failed=1,
-    ),
-    Command(
-        "addnode",
-        "List a node that joins in corosync.conf, as a member does; taken back in a few minutes if it does not come.",
-        addnode,
-        positional=(Parameter("node", "string", "name of the new node"),),
-        options=(
-            *LINK_OPTIONS,
-            Parameter("nodeid", "integer", "id of the new node (default: the lowest free one)", minimum=1),
-            Parameter("votes", "integer", "votes of the new node (default: 1)"),
-            Parameter("force", "boolean", "also where a node of this name is listed and not online"),
-            Parameter("new_node_ip", "string", "its address, where the cluster has a single link and none is given"),
-            Parameter("apiversion", "integer", "version of the join interface the new node speaks"),
-            DRY_RUN,
-            FORMAT,
-        ),
-    ),
+@COMMANDS.add(
+    "rename node",
+    "Rename a node and update all references to it.",
+    argument("node", "Current name of the node"),
+    NEW_NAME,
+    DRY_RUN,
+    FORMAT,
+    failed=1,
 )
+@COMMANDS.add("rename cluster", "Rename the cluster.", NEW_NAME, DRY_RUN, FORMAT, failed=1)
+def rename(values: Values, daemon: BlockingClient) -> int:
+    return run_or_plan(values, daemon, {"method": "cluster.rename", **pick(values, "node", "name")})
+
+
+@COMMANDS.add("apiver", "Show this node's join API version.", FORMAT)
+def apiver(values: Values, daemon: BlockingClient) -> None:
+    daemon.call({"method": "version"})  # a node whose daemon is down cannot be joined with any version
+    present(JOIN_API_VERSION, values, [str(JOIN_API_VERSION)])

@@ -1,20 +1,18 @@
-"""Plain data on the terminal: JSON, YAML, or text, where lists of rows become tables as pvesh draws them.
-
-What a node says is printed with control characters made visible; JSON and YAML escape them by themselves.
-"""
+"""Print results as JSON, YAML or text. In text, lists of records become tables in the style of pvesh."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable
+import time
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from cluster.cli.arguments import Values
-from cluster.cli.terminal import printable
+from cluster.cli.terminal import print_error, printable
 
 
 class Style(NamedTuple):
-    """How to print; `border` and `header` matter to tables."""
+    """`border` and `header` apply to tables."""
 
     format: str = "text"
     border: bool = True
@@ -22,22 +20,46 @@ class Style(NamedTuple):
 
 
 def style_of(values: Values) -> Style:
-    """Of a command that has `FORMAT`; its tables have no lines, so that scripts may cut them."""
+    """Tables have no borders, so that scripts can split their lines."""
     return Style(values.get("output-format", "text"), border=False)
 
 
-def present(data: Any, style: Style, lines: Callable[[Any], Iterable[str]]) -> None:
-    """As data for programs, or as these lines for people."""
-    if style.format != "text":
-        show(data, style)
+def is_text(values: Values) -> bool:
+    return style_of(values).format == "text"
+
+
+def present(data: object, values: Values, lines: Iterable[str] = (), warnings: Iterable[str] = ()) -> None:
+    """Print `data` if the output format is JSON or YAML. Otherwise print `lines`, and `warnings` to standard error."""
+    if not is_text(values):
+        show(data, style_of(values))
         return
-    for line in lines(data):
-        print(line)
+    for line in lines:
+        print(printable(line))
+    for warning in filter(None, warnings):
+        print_error(warning)
 
 
-def show(data: Any, style: Style) -> None:
-    text = render(data, style)
-    if text:
+def show_plan(plan: Mapping[str, Any], values: Values) -> int:
+    """Print the result of --dry-run. The exit code is 1 if an `obstacle` blocks the plan."""
+    plan = {"steps": [], "warnings": [], "obstacle": "", **plan}
+    present(plan, values, numbered(plan["steps"]), [*plan["warnings"], plan["obstacle"]])
+    return 1 if plan["obstacle"] else 0
+
+
+def numbered(steps: Iterable[str]) -> list[str]:
+    return [f"{position}. {step}" for position, step in enumerate(steps, 1)]
+
+
+def format_time(time_s: float) -> str:
+    return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(time_s))
+
+
+def format_revision(revision: Sequence[int] | None) -> str:
+    return ".".join(map(str, revision or ()))
+
+
+def show(data: object, style: Style) -> None:
+    if text := render(data, style):
         print(text)
 
 
@@ -49,13 +71,8 @@ def render(data: Any, style: Style) -> str:
     if style.format == "yaml":
         import yaml
 
-        return (
-            str(yaml.safe_dump(data, allow_unicode=True, default_flow_style=False)).rstrip("\n").removesuffix("\n...")
-        )
-    return _text(data, style)
-
-
-def _text(data: Any, style: Style) -> str:
+        document = str(yaml.safe_dump(data, allow_unicode=True, default_flow_style=False))
+        return document.rstrip("\n").removesuffix("\n...")
     if data is None:
         return ""
     if isinstance(data, dict):
@@ -75,12 +92,12 @@ def table(columns: list[str], rows: list[list[str]], style: Style) -> str:
         return "\n".join(" ".join(line).rstrip() for line in lines[0 if style.header else 1 :])
     drawn = [_rule("┌┬┐", widths, "─")]
     if style.header:
-        drawn += [_between(lines[0]), _rule("╞╪╡", widths, "═")]
-    drawn.append(("\n" + _rule("├┼┤", widths, "─") + "\n").join(map(_between, lines[1:])))
+        drawn += [_row(lines[0]), _rule("╞╪╡", widths, "═")]
+    drawn.append(("\n" + _rule("├┼┤", widths, "─") + "\n").join(map(_row, lines[1:])))
     return "\n".join([*drawn, _rule("└┴┘", widths, "─")])
 
 
-def _between(cells: list[str]) -> str:
+def _row(cells: list[str]) -> str:
     return "│ " + " │ ".join(cells) + " │"
 
 

@@ -1,146 +1,145 @@
-"""`pvesr`: the jobs that copy guests to other nodes, with the words of Proxmox VE's tool."""
+"""`pvesr`: manage replication jobs, with the commands of Proxmox VE's tool."""
 
 from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cluster.cli import main as pvecm
-from cluster.cli.arguments import FORMAT, Command, Parameter, Values
-from cluster.cli.output import Style, present, show, style_of, table
+from cluster.cli.arguments import FORMAT, Commands, Values, argument, config_values, flag, number, option
+from cluster.cli.output import Style, present, show, table
 from cluster.cli.terminal import printable
+from cluster.control.blocking import BlockingClient
 
 if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
+    from cluster.control.replication_requests import JobStatus
 
-JOB = Parameter("id", "string", "the guest's id and a number, like 100-0")
+COMMANDS = Commands("pvesr")
+JOB = argument("id", "Job ID: the guest's ID and a job number, such as 100-0")
 SETTINGS = (
-    Parameter("schedule", "string", "a calendar event (default: */15)"),
-    Parameter("rate", "string", "MB/s at most"),
-    Parameter("comment", "string", "a description"),
-    Parameter("disable", "boolean", "it does not run"),
-    Parameter("source", "string", "the guest's node"),
-    Parameter("remove_job", "string", "remove the job; with `full` its copy too", choices=("local", "full")),
+    option("schedule", "Schedule as a calendar event (default: */15)"),
+    option("rate", "Rate limit in MB/s"),
+    option("comment", "Description of the job"),
+    flag("disable", "Disable the job"),
+    option("source", "Node that the guest is on"),
+    option("remove_job", "Mark the job for removal: local keeps the replica, full deletes it", ("local", "full")),
 )
-OF_SECTION = ("id", "type", "guest", "jobnum", "target", "digest", *(each.name for each in SETTINGS))
-PLAIN = Style(border=False)
+CONFIG_KEYS = ("id", "type", "guest", "jobnum", "target", "digest", *(each.name for each in SETTINGS))
 
 
-def listing(values: Values, daemon: BlockingClient) -> int:
-    def lines(rows: list[dict[str, Any]]) -> Iterable[str]:
-        cells = [
-            [row["id"], _target(row), printable(row.get("schedule", "*/15")), str(row.get("rate", "-")), _enabled(row)]
-            for row in rows
-        ]
-        yield table(["JobID", "Target", "Schedule", "Rate", "Enabled"], cells, PLAIN)
-
-    present([_section(row) for row in daemon.call({"method": "replication"})], style_of(values), lines)
-    return 0
+@COMMANDS.add("list", "List the cluster's replication jobs.", FORMAT)
+def list_(values: Values, daemon: BlockingClient) -> None:
+    jobs: list[JobStatus] = daemon.call({"method": "replication"})
+    rows = [
+        [job["id"], f"local/{job['target']}", job.get("schedule", "*/15"), str(job.get("rate", "-")), _enabled(job)]
+        for job in jobs
+    ]
+    present(list(map(_config, jobs)), values, _table("JobID Target Schedule Rate Enabled", rows))
 
 
-def status(values: Values, daemon: BlockingClient) -> int:
-    def lines(rows: list[dict[str, Any]]) -> Iterable[str]:
-        heads = ["JobID", "Enabled", "Target", "LastSync", "NextSync", "Duration", "FailCount", "State"]
-        yield table(heads, [_status(row) for row in rows], PLAIN)
-
-    here, rows = daemon.call({"method": "status"})["cluster"]["local_node"], daemon.call({"method": "replication"})
-    own = [row for row in rows if row.get("node") == here and values.get("guest") in (None, row["guest"])]
-    present(own, style_of(values), lines)
-    return 0
-
-
-def _status(row: dict[str, Any]) -> list[str]:
-    next_s = row.get("next_sync")
-    return [
-        row["id"], _enabled(row), _target(row), _moment(row["last_sync"]),
-        "pending" if next_s and next_s <= time.time() else _moment(next_s), f"{row['duration']:g}",
-        str(row["fail_count"]), "SYNCING" if "pid" in row else printable(row.get("error", "OK")),
-    ]  # fmt: skip
+@COMMANDS.add(
+    "status",
+    "Show the status of the jobs of this node's guests.",
+    number("guest", "Show only the jobs of this guest", minimum=100),
+    FORMAT,
+)
+def status(values: Values, daemon: BlockingClient) -> None:
+    node = daemon.call({"method": "status"})["cluster"]["local_node"]
+    jobs: list[JobStatus] = daemon.call({"method": "replication"})
+    jobs = [job for job in jobs if job.get("node") == node and values.get("guest") in (None, job["guest"])]
+    columns = "JobID Enabled Target LastSync NextSync Duration FailCount State"
+    present(jobs, values, _table(columns, list(map(_status_row, jobs))))
 
 
-def _moment(at_s: int | None) -> str:
-    return time.strftime("%Y-%m-%d_%H:%M:%S", time.localtime(at_s)) if at_s else "-"
+def _status_row(job: JobStatus) -> list[str]:
+    next_s = job.get("next_sync")
+    times = [_time(job["last_sync"]), "pending" if next_s and next_s <= time.time() else _time(next_s)]
+    result = [f"{job['duration']:g}", str(job["fail_count"]), "SYNCING" if "pid" in job else job.get("error", "OK")]
+    return [job["id"], _enabled(job), f"local/{job['target']}", *times, *result]
 
 
-def _target(row: dict[str, Any]) -> str:
-    return printable(f"local/{row['target']}")
+def _table(columns: str, rows: list[list[str]]) -> list[str]:
+    return table(columns.split(), [list(map(printable, row)) for row in rows], Style(border=False)).splitlines()
 
 
-def _enabled(row: dict[str, Any]) -> str:
-    return "No" if row.get("disable") else "Yes"
+def _time(time_s: int | None) -> str:
+    return time.strftime("%Y-%m-%d_%H:%M:%S", time.localtime(time_s)) if time_s else "-"
 
 
-def _section(row: dict[str, Any]) -> dict[str, Any]:
-    return {key: row[key] for key in OF_SECTION if key in row}
+def _enabled(job: JobStatus) -> str:
+    return "No" if job.get("disable") else "Yes"
 
 
-def read(values: Values, daemon: BlockingClient) -> int:
-    row = _section(daemon.call({"method": "replication.job", "job": values["id"]}))
-    show(row, Style(values.get("output-format", "json-pretty"), border=False))
-    return 0
+def _config(job: JobStatus) -> dict[str, object]:
+    return {key: job.get(key) for key in CONFIG_KEYS if key in job}
 
 
-def log(values: Values, daemon: BlockingClient) -> int:
-    lines = daemon.call({"method": "replication.log", "job": values["id"]})
-    present(lines, style_of(values), lambda found: map(printable, found))
-    return 0
+@COMMANDS.add(
+    "read",
+    "Show the configuration of a job.",
+    JOB,
+    FORMAT._replace(text="Output format: text, json, json-pretty (default) or yaml"),
+)
+def read(values: Values, daemon: BlockingClient) -> None:
+    job: JobStatus = daemon.call({"method": "replication.job", "job": values["id"]})
+    show(_config(job), Style(values.get("output-format", "json-pretty"), border=False))
 
 
-def _settings(values: Values) -> dict[str, str]:
-    given = {each.name: values[each.name] for each in SETTINGS if each.name in values}
-    return {name: str(int(value) if isinstance(value, bool) else value) for name, value in given.items()}
+@COMMANDS.add("log", "Show the log of a job's last run.", JOB, FORMAT)
+def log(values: Values, daemon: BlockingClient) -> None:
+    lines: list[str] = daemon.call({"method": "replication.log", "job": values["id"]})
+    present(lines, values, lines)
 
 
-def create(values: Values, daemon: BlockingClient) -> int:
-    daemon.call(
-        {"method": "replication.add", "job": values["id"], "target": values["target"], "values": _settings(values)}
-    )
-    return 0
+@COMMANDS.add("create-local-job", "Create a replication job.", JOB, argument("target", "Target node"), *SETTINGS)
+def create(values: Values, daemon: BlockingClient) -> None:
+    settings = config_values(values, SETTINGS)
+    daemon.call({"method": "replication.add", "job": values["id"], "target": values["target"], "values": settings})
 
 
-def update(values: Values, daemon: BlockingClient) -> int:
-    more = {"delete": values.get("delete", "").replace(",", " ").split(), "digest": values.get("digest", "")}
-    daemon.call({"method": "replication.change", "job": values["id"], "values": _settings(values), **more})
-    return 0
+@COMMANDS.add(
+    "update",
+    "Change a job.",
+    JOB,
+    *SETTINGS,
+    option("delete", "Comma-separated list of settings to delete"),
+    option("digest", "Apply the change only if the configuration has this digest"),
+)
+def update(values: Values, daemon: BlockingClient) -> None:
+    request = {"method": "replication.change", "job": values["id"], "values": config_values(values, SETTINGS)}
+    delete = values.get("delete", "").replace(",", " ").split()
+    daemon.call(request | {"delete": delete, "digest": values.get("digest", "")})
 
 
-def delete(values: Values, daemon: BlockingClient) -> int:
-    daemon.call(
-        {"method": "replication.remove", "job": values["id"], "keep": bool(values.get("keep") or values.get("force"))}
-    )
-    return 0
+@COMMANDS.add("enable", "Enable a job.", JOB)
+def enable(values: Values, daemon: BlockingClient) -> None:
+    update(values | {"disable": False}, daemon)
 
 
-def schedule_now(values: Values, daemon: BlockingClient) -> int:
+@COMMANDS.add("disable", "Disable a job.", JOB)
+def disable(values: Values, daemon: BlockingClient) -> None:
+    update(values | {"disable": True}, daemon)
+
+
+@COMMANDS.add("schedule-now", "Run a job as soon as possible.", JOB)
+def schedule_now(values: Values, daemon: BlockingClient) -> None:
     daemon.call({"method": "replication.now", "job": values["id"]})
-    return 0
 
 
-_TARGET = Parameter("target", "string", "the node that gets the copy")
-_CHANGES = (Parameter("delete", "string", "settings to take away"), Parameter("digest", "string", "as it was read"))
-_KEEP = (Parameter("keep", "boolean", "leave the copy on its node"), Parameter("force", "boolean", "the same"))
-_GUEST = Parameter("guest", "integer", "only of this guest", minimum=100)
-COMMANDS = {
-    each.name: each._replace(program="pvesr")
-    for each in (
-        Command("list", "List the cluster's jobs.", listing, (), (FORMAT,)),
-        Command("status", "Show how the jobs of this node's guests stand.", status, (), (_GUEST, FORMAT)),
-        Command("read", "Show a job.", read, (JOB,), (FORMAT,)),
-        Command("log", "Show the log of a job's last run.", log, (JOB,), (FORMAT,)),
-        Command("create-local-job", "Have a guest copied to a node.", create, (JOB, _TARGET), SETTINGS),
-        Command("update", "Change a job.", update, (JOB,), (*SETTINGS, *_CHANGES)),
-        Command("enable", "Let a job run.", lambda values, daemon: update(values | {"disable": False}, daemon), (JOB,)),
-        Command("disable", "Pause a job.", lambda values, daemon: update(values | {"disable": True}, daemon), (JOB,)),
-        Command("schedule-now", "Run a job as soon as can be.", schedule_now, (JOB,)),
-        Command("delete", "Remove a job, and its copy.", delete, (JOB,), _KEEP),
-    )
-}
+@COMMANDS.add(
+    "delete",
+    "Delete a job and its replica.",
+    JOB,
+    flag("keep", "Keep the replica on the target node"),
+    flag("force", "Same as --keep"),
+)
+def delete(values: Values, daemon: BlockingClient) -> None:
+    keep = bool(values.get("keep") or values.get("force"))
+    daemon.call({"method": "replication.remove", "job": values["id"], "keep": keep})
 
 
 def main() -> int:
-    """→ the exit code."""
     return pvecm.main(commands=COMMANDS)
 
 

@@ -1,24 +1,26 @@
-"""`python -m cluster.cli.qmrestore` is qmrestore: a machine out of a backup."""
+"""`qmrestore`: restore a VM from a backup."""
 
 from __future__ import annotations
 
 import sys
+from functools import partial
 
-from cluster.cli.arguments import FORMAT, Command, Parameter
-from cluster.cli.machines import VMID
-from cluster.cli.restoring import ARCHIVE, OPTIONS, restore
-from cluster.cli.vzdump import alone
+from cluster.cli.arguments import FORMAT, Command, argument, flag
+from cluster.cli.main import run_single
+from cluster.cli.restore import ARCHIVE, OPTIONS, restore
 
 COMMAND = Command(
-    "qmrestore", "Make a machine of a backup.", lambda values, daemon: restore(values, daemon, "qemu"), (ARCHIVE, VMID),
-    (*OPTIONS, Parameter("live-restore", "boolean", "start it at once, while its disks are copied"), FORMAT),
+    "qmrestore",
+    "Restore a VM from a backup.",
+    partial(restore, "qemu"),
+    positional=(ARCHIVE, argument("vmid", "ID of the restored VM", "integer", minimum=100)),
+    options=(*OPTIONS, flag("live-restore", "Start the VM immediately, and restore its disks while it runs"), FORMAT),
     program="",
-)  # fmt: skip
+)
 
 
 def main() -> int:
-    """→ the exit code."""
-    return alone(COMMAND)
+    return run_single(COMMAND)
 
 
 if __name__ == "__main__":

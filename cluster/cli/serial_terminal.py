@@ -1,4 +1,4 @@
-"""`qm terminal`: this terminal joined to a machine's serial port, until Ctrl+O or the end of either."""
+"""Connect this terminal to a guest's serial port or console, until Ctrl+O is pressed or either side closes."""
 
 from __future__ import annotations
 
@@ -9,23 +9,23 @@ import socket
 import termios
 import tty
 
-LEAVE = b"\x0f"
-KEYS, SCREEN = 0, 1
+ESCAPE = b"\x0f"
+STDIN, STDOUT = 0, 1
 
 
 def attach(serial: socket.socket) -> None:
-    with contextlib.ExitStack() as afterwards, contextlib.suppress(ConnectionError):
-        if os.isatty(KEYS):
-            afterwards.callback(termios.tcsetattr, KEYS, termios.TCSADRAIN, termios.tcgetattr(KEYS))
-            tty.setraw(KEYS)
+    with contextlib.ExitStack() as cleanup, contextlib.suppress(ConnectionError):
+        if os.isatty(STDIN):
+            cleanup.callback(termios.tcsetattr, STDIN, termios.TCSADRAIN, termios.tcgetattr(STDIN))
+            tty.setraw(STDIN)
         while True:
-            ready = select.select([KEYS, serial.fileno()], [], [])[0]
+            ready = select.select([STDIN, serial.fileno()], [], [])[0]
             if serial.fileno() in ready:
-                if not (shown := serial.recv(4096)):
+                if not (output := serial.recv(4096)):
                     return
-                os.write(SCREEN, shown)
-            if KEYS in ready:
-                typed, leaves, _ = os.read(KEYS, 4096).partition(LEAVE)
+                os.write(STDOUT, output)
+            if STDIN in ready:
+                typed, escape, _ = os.read(STDIN, 4096).partition(ESCAPE)
                 serial.sendall(typed)
-                if leaves or not typed:
+                if escape or not typed:
                     return

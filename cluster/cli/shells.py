@@ -1,74 +1,57 @@
-"""What shells and man(1) are told of pvecm, made from the commands themselves: completion for bash, zsh and fish, and
-the manual page.
-
-A parser of argparse is made from the commands for shtab, which writes the completions; nothing is parsed with it. The
-page is written here, because every command's exit codes belong to it. `script/setup` puts both beside the program.
-"""
+"""Generate the shell completions and the man page of pvecm from its commands. `script/setup` installs both."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from cluster.cli.arguments import SOCKET, Command, Parameter, Values, exit_codes, usage
+from cluster.cli.arguments import SOCKET, Command, exit_status, usage
 
 if TYPE_CHECKING:
     import argparse
 
-    from cluster.control.blocking import BlockingClient
-
 SHELLS = ("bash", "zsh", "fish")
-HELP_TEXT = "Show all commands, or how one is used."
-ABOUT = """pvecm creates a cluster, takes nodes in and out of it, and tells how it stands. It asks the daemon of this
-node over its control socket; what is left running when it is interrupted goes on there. Options begin with one dash
-or two, take their value after a blank or an equals sign, and may be shortened as far as they stay unique."""
+HELP_TEXT = "List the commands, or show help for one of them."
+HEADER = r""".TH PVECM 8 "" Quire "System administration"
+.SH NAME
+pvecm \- Quire cluster manager
+.SH SYNOPSIS
+.B pvecm
+COMMAND [ARGUMENTS] [OPTIONS]
+.SH DESCRIPTION
+pvecm creates a cluster, adds and removes nodes, and shows the cluster's status. It connects to the local daemon's
+control socket. Interrupting a command does not stop its task.
+.PP
+Options start with one or two dashes and can be abbreviated to any unique prefix. A value follows its option after a
+space or an equals sign.
+.SH COMMANDS"""
+EXIT_STATUS = "0 on success, 255 after a usage error, and 130 if interrupted. Other codes are listed for each command."
 
 
-def completion(values: Values, _daemon: BlockingClient) -> int:
-    print(completion_text(values["shell"]))
-    return 0
-
-
-def manual(_values: Values, _daemon: BlockingClient) -> int:
-    print(page(_all()), end="")
-    return 0
-
-
-def _all() -> list[Command]:
-    from cluster.cli.main import COMMANDS as known
-
-    return list(known.values())
-
-
-def completion_text(shell: str) -> str:
-    import shtab
-
-    return str(shtab.complete(_parser(_all()), shell))
-
-
-def _parser(commands: Iterable[Command]) -> argparse.ArgumentParser:
+def completion_text(shell: str, commands: Iterable[Command]) -> str:
+    """shtab generates completions from an argparse parser, which is built for this purpose only."""
     import argparse
 
-    top = argparse.ArgumentParser(prog="pvecm", add_help=False)
-    first = top.add_subparsers()
+    import shtab
+
+    root = argparse.ArgumentParser(prog="pvecm", add_help=False)
+    top_level = root.add_subparsers()
     groups: dict[str, argparse._SubParsersAction[argparse.ArgumentParser]] = {}
-    made: dict[str, argparse.ArgumentParser] = {}
+    parsers: dict[str, argparse.ArgumentParser] = {}
     for command in sorted(commands, key=lambda each: each.name):
         head, _, tail = command.name.partition(" ")
-        if head not in made:
-            made[head] = first.add_parser(head, help="" if tail else command.text, add_help=False)
-        if tail:
-            if head not in groups:
-                groups[head] = made[head].add_subparsers()
-            _fill(groups[head].add_parser(tail, help=command.text, add_help=False), command)
-        else:
-            _fill(made[head], command)
-    helping = first.add_parser("help", help=HELP_TEXT, add_help=False)
-    helping.add_argument("command", nargs="?", choices=sorted(made))
-    return top
+        if head not in parsers:
+            parsers[head] = top_level.add_parser(head, help="" if tail else command.text, add_help=False)
+        if tail and head not in groups:
+            groups[head] = parsers[head].add_subparsers()
+        parser = groups[head].add_parser(tail, help=command.text, add_help=False) if tail else parsers[head]
+        _add_parameters(parser, command)
+    help_parser = top_level.add_parser("help", help=HELP_TEXT, add_help=False)
+    help_parser.add_argument("command", nargs="?", choices=sorted(parsers))
+    return str(shtab.complete(root, shell))
 
 
-def _fill(parser: argparse.ArgumentParser, command: Command) -> None:
+def _add_parameters(parser: argparse.ArgumentParser, command: Command) -> None:
     for each in command.positional:
         parser.add_argument(each.name, nargs="?", choices=each.choices or None, help=each.text)
     for each in (*command.options, SOCKET):
@@ -78,50 +61,24 @@ def _fill(parser: argparse.ArgumentParser, command: Command) -> None:
             parser.add_argument(f"--{each.name}", choices=each.choices or None, help=each.text)
 
 
-# --- the manual page --------------------------------------------------------------------------------------------------
-
-
 def page(commands: Iterable[Command]) -> str:
-    """man(7), section 8."""
-    lines = ['.TH PVECM 8 "" Quire "System administration"', ".SH NAME", "pvecm \\- the cluster from the command line",
-             ".SH SYNOPSIS", ".B pvecm", "COMMAND [ARGUMENTS] [OPTIONS]", ".SH DESCRIPTION", *_text(ABOUT),
-             ".SH COMMANDS"]  # fmt: skip
+    lines = [HEADER]
     for command in commands:
-        lines += [".SS " + _plain(usage(command)), *_text(command.text)]
-        lines += [line for each in command.positional for line in _entry(f"<{each.name}>", each.text)]
-        lines += [line for each in command.options for line in _entry(_typed(each), each.text)]
-        lines += [".PP", "Exits " + _plain("; ".join(f"{code}: {said}" for code, said in exit_codes(command))) + "."]
-    lines += [".SS " + _plain("pvecm help [<command>] [--verbose]"), *_text(HELP_TEXT)]
-    lines += [".SH ENVIRONMENT", *_entry("QUIRE_SOCKET", SOCKET.text), ".SH EXIT STATUS",
-              *_text("0 when it is done; 255 when it was wrongly typed; 130 when it was interrupted; else as each "
-                     "command says.")]  # fmt: skip
-    return "\n".join(lines) + "\n"
+        lines += [f".SS {_escape(usage(command))}", _escape(command.text)]
+        lines += [_entry(f"<{each.name}>", each.text) for each in command.positional]
+        for each in command.options:
+            lines.append(_entry(f"--{each.name}" + ("" if each.kind == "boolean" else f" <{each.kind}>"), each.text))
+        lines += [".PP", _escape(exit_status(command))]
+    lines += [f".SS {_escape('pvecm help [<command>] [--verbose]')}", HELP_TEXT]
+    lines += [".SH ENVIRONMENT", _entry("QUIRE_SOCKET", "Control socket of the daemon, unless --socket is given")]
+    return "\n".join([*lines, ".SH EXIT STATUS", EXIT_STATUS, ""])
 
 
-def _entry(term: str, text: str) -> list[str]:
-    return [".TP", f".B {_plain(term)}", *_text(text)]
+def _entry(term: str, text: str) -> str:
+    return f".TP\n.B {_escape(term)}\n{_escape(text)}"
 
 
-def _typed(option: Parameter) -> str:
-    return f"--{option.name}" + ("" if option.kind == "boolean" else f" <{option.kind}>")
-
-
-def _text(text: str) -> list[str]:
-    return [_plain(line) for line in text.splitlines()]
-
-
-def _plain(text: str) -> str:
-    """As roff shows it unchanged: no macro at the start of a line, dashes that can be copied."""
+def _escape(text: str) -> str:
+    """Escape a line for roff, so that it does not start a macro and its dashes can be copied."""
     escaped = text.replace("\\", "\\e").replace("-", "\\-")
     return "\\&" + escaped if escaped.startswith((".", "'")) else escaped
-
-
-COMMANDS = (
-    Command(
-        "completion",
-        "Print the completion of pvecm for a shell.",
-        completion,
-        positional=(Parameter("shell", "string", "bash, zsh or fish", choices=SHELLS),),
-    ),
-    Command("manual", "Print the manual page of pvecm, as man(1) reads it.", manual),
-)

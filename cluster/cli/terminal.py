@@ -1,7 +1,4 @@
-"""The person at the terminal: what is shown to them, and what they are asked.
-
-Text from elsewhere is made harmless before it is shown. Without a terminal, answers are lines of standard input.
-"""
+"""Prompts and error output. If standard input is not a terminal, each prompt reads one line from it."""
 
 from __future__ import annotations
 
@@ -9,30 +6,25 @@ import sys
 
 
 def printable(text: str) -> str:
-    """The text with everything a terminal might obey written out as its code."""
+    """Escape control characters, so that text from other nodes or users cannot control the terminal."""
     return "".join(
         each if each.isprintable() or each == "\t" else each.encode("unicode_escape").decode() for each in text
     )
 
 
-def complain(sentence: str) -> None:
-    print(printable(sentence), file=sys.stderr, flush=True)
+def print_error(message: str) -> None:
+    print(printable(message), file=sys.stderr, flush=True)
 
 
-def ask_password(prompt: str) -> str:
-    """Typed without echo; from a pipe, one line."""
+def prompt_password(text: str) -> str:
     if sys.stdin.isatty():
         import getpass
 
-        return getpass.getpass(prompt)
-    return _line()
+        return getpass.getpass(text)
+    return prompt(text)
 
 
-def ask(question: str) -> str:
+def prompt(text: str) -> str:
     if sys.stdin.isatty():
-        print(question, end="", flush=True)
-    return _line()
-
-
-def _line() -> str:
+        print(text, end="", flush=True)
     return sys.stdin.readline(4096).rstrip("\r\n")

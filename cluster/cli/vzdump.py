@@ -1,4 +1,4 @@
-"""`python -m cluster.cli.vzdump` is vzdump: backups of this node's guests, with the words of Proxmox VE's tool."""
+"""`vzdump`: back up this node's guests, with the options of Proxmox VE's tool."""
 
 from __future__ import annotations
 
@@ -6,66 +6,88 @@ import math
 import sys
 from typing import TYPE_CHECKING
 
-from cluster.backup.options import PARAMETERS
-from cluster.cli import main as pvecm
-from cluster.cli.arguments import FORMAT, Command, Parameter, Values
-from cluster.cli.output import style_of
+from cluster.cli.arguments import FORMAT, Command, Values, argument, config_values, flag, option
+from cluster.cli.main import run_single
 from cluster.cli.task import follow
+from cluster.control.blocking import BlockingClient
 from cluster.errors import InvalidInput
 
 if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
+    from cluster.control.storage_requests import OptionalTask
 
-SWITCHES = {
-    "all": "every guest of this node", "remove": "prune afterwards (on)", "protected": "keep it from pruning",
-    "stdexcludes": "leave a container's temporary files out (on)", "stop": "stop the backup that runs here",
-    "quiet": "print errors only",
-}  # fmt: skip
-TEXTS = {
-    "exclude": "every guest but these", "storage": "where it goes (local)", "dumpdir": "a folder instead",
-    "bwlimit": "KiB/s at most", "lockwait": "minutes to wait for another backup (180)",
-    "stopwait": "minutes to wait for a guest to shut down (10)", "script": "a program that is run at each phase",
-    "stall-timeout": "seconds after which a silent storage is given up (300)", "tmpdir": "a folder for the buffer",
-    "notes-template": "with {{cluster}}, {{guestname}}, {{node}}, {{vmid}}", "zstd": "threads of zstd (1)",
-    "exclude-path": "of a container; may be given several times",
-}  # fmt: skip
+FLAGS = (
+    flag("all", "Back up all guests on this node"),
+    flag("remove", "Prune old backups afterwards (default: 1)"),
+    flag("protected", "Protect the backup from deletion and pruning"),
+    flag("stdexcludes", "Skip a container's temporary files (default: 1)"),
+    flag("stop", "Stop the backup that is running on this node"),
+    flag("quiet", "Print only errors"),
+)
+# Only for --help: the command passes these to the daemon, which validates them.
+BACKUP_OPTIONS = (
+    option("vmid", "Comma-separated IDs of the guests to back up"),
+    option("exclude", "Back up all guests except these"),
+    option("pool", "Back up the guests in this pool"),
+    option("node", "Run only if this is the local node's name"),
+    option("storage", "Target storage (default: local)"),
+    option("dumpdir", "Target directory, instead of a storage"),
+    option("mode", "Backup mode: snapshot (default), suspend or stop"),
+    option("compress", "Compression: 0 (none, the default), zstd, gzip, or lzo (also 1)"),
+    option("zstd", "Number of zstd threads (default: 1)"),
+    option("prune-backups", "Retention, such as keep-last=3,keep-daily=7"),
+    option("maxfiles", "Number of backups to keep; deprecated in favor of --prune-backups"),
+    option("notes-template", "Notes; can contain {{cluster}}, {{guestname}}, {{node}} and {{vmid}}"),
+    option("exclude-path", "Container path or pattern to skip; can be repeated"),
+    option("fleecing", "Storage for the fleecing buffer, such as enabled=1,storage=local"),
+    option("tmpdir", "Directory for temporary files"),
+    option("bwlimit", "Bandwidth limit in KiB/s"),
+    option("ionice", "I/O priority from 0 to 8, where 8 is idle (default: 7)"),
+    option("lockwait", "Minutes to wait for another backup to finish (default: 180)"),
+    option("stopwait", "Minutes to wait for a guest to shut down (default: 10)"),
+    option("stall-timeout", "Seconds without progress after which the backup fails (default: 300)"),
+    option("script", "Hook script to run at each phase of the backup"),
+    option("job-id", "Backup job ID"),
+    option("mailto", "Ignored: configure notification targets instead"),
+    option("mailnotification", "Ignored: always or failure"),
+    option("notification-mode", "Ignored: auto, legacy-sendmail or notification-system"),
+    option("performance", "Ignored: tuning options such as max-workers=16"),
+    option("pigz", "Ignored: number of pigz threads"),
+    option("pbs-change-detection-mode", "Ignored: legacy, data or metadata"),
+)
 
 
 def run(values: Values, daemon: BlockingClient) -> int:
-    given = {key: str(int(values[key])) for key in SWITCHES if key in values}
+    given = config_values(values, FLAGS)
     for key, value in values["given"]:
         given[key] = f"{given[key]}\n{value}" if key == "exclude-path" and key in given else value
     if "stdout" in given:
-        raise InvalidInput("A backup is written to a storage or a folder.", fields={"stdout": "use --dumpdir"})
+        raise InvalidInput("Backups cannot be written to standard output.", fields={"stdout": "use --dumpdir"})
     if "ids" in values:
         given["vmid"] = ",".join(values["ids"])
-    upid = daemon.call({"method": "backup.run", "values": given})["upid"]
-    if upid is None:
-        if not values.get("quiet") and not values.get("stop"):
-            print("None of these guests is on this node.")
-        return 0
-    return follow(daemon, upid, style_of(values), math.inf, quiet=bool(values.get("quiet")))
+    task: OptionalTask = daemon.call({"method": "backup.run", "values": given})
+    if task["upid"] is not None:
+        return follow(values, daemon, task["upid"], math.inf)
+    if not values.get("quiet") and not values.get("stop"):
+        print("None of these guests is on this node.")
+    return 0
 
 
-def alone(command: Command) -> int:
-    """A program that has this one command. → the exit code."""
-    words = ["--help"] if sys.argv[1:] in (["help"], ["-h"]) else sys.argv[1:]
-    return pvecm.main([command.name, *words], {command.name: command})
+COMMAND = Command(
+    "vzdump",
+    "Back up guests, for example: vzdump 100 101 --storage nas --compress zstd",
+    run,
+    positional=(argument("ids", "IDs of the guests to back up", "words", optional=True),),
+    options=(*FLAGS, FORMAT),
+    open=True,
+    program="",
+)
 
 
 def main() -> int:
     if {"--help", "-h", "help"} & set(sys.argv[1:2]):
-        more = (Parameter(key, "string", TEXTS.get(key, words)) for key, (_, words) in PARAMETERS.items())
-        shown = (*COMMAND.options, *(each for each in more if each.name not in SWITCHES))
-        return alone(COMMAND._replace(options=shown))
-    return alone(COMMAND)
+        return run_single(COMMAND._replace(options=(*FLAGS, *BACKUP_OPTIONS, FORMAT)))
+    return run_single(COMMAND)
 
-
-COMMAND = Command(
-    "vzdump", "Back guests up: vzdump 100 101 --storage nas --compress zstd", run,
-    (Parameter("ids", "words", "of guests", optional=True),),
-    (*(Parameter(key, "boolean", text) for key, text in SWITCHES.items()), FORMAT), open=True, program="",
-)  # fmt: skip
 
 if __name__ == "__main__":
     sys.exit(main())

@@ -1,50 +1,48 @@
-"""`pvecm what-if`: which nodes would keep quorum if nodes or links failed. It changes nothing."""
+"""`pvecm what-if`: simulate which nodes would keep quorum after a failure."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
-from cluster.cli.arguments import FORMAT, Command, Parameter, Values
-from cluster.cli.output import present, style_of
-from cluster.cli.terminal import printable
+from cluster.cli.arguments import FORMAT, Commands, Values, flag, flags, option, pick
+from cluster.cli.output import present
+from cluster.control.blocking import BlockingClient
 
 if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
+    from cluster.control.what_if_requests import Simulation
+
+COMMANDS = Commands()
 
 
-def what_if(values: Values, daemon: BlockingClient) -> int:
-    asked = {"method": "cluster.what-if", "witness": values.get("witness", True), "anew": values.get("anew", False)}
-    told = daemon.call(asked | {name: values[name] for name in ("off", "split", "links") if name in values})
-    present(told, style_of(values), lines)
-    return 0
+@COMMANDS.add(
+    "what-if",
+    "Simulate node failures, link failures or a network partition. Changes nothing.",
+    option("off", "Failed nodes, such as beta,gamma"),
+    option("split", "Network partitions, such as alpha,beta/gamma"),
+    option("links", "Failed links, on all nodes or on one node, such as 1,alpha:0"),
+    flag("witness", "Assume that the QDevice is reachable (default: 1)"),
+    flag("anew", "Assume that all nodes have just started, as after a power cut"),
+    FORMAT,
+    failed=1,
+)
+def what_if(values: Values, daemon: BlockingClient) -> None:
+    scenario = {
+        "witness": values.get("witness", True),
+        **flags(values, "anew"),
+        **pick(values, "off", "split", "links"),
+    }
+    simulation: Simulation = daemon.call({"method": "cluster.what-if", **scenario})
+    present(simulation, values, _lines(simulation))
 
 
-def lines(told: dict[str, Any]) -> list[str]:
-    found = [f"Simulation: {printable(told['sentence'])}", ""]
-    for side in told["sides"]:
+def _lines(simulation: Simulation) -> Iterator[str]:
+    yield from (f"Simulation: {simulation['sentence']}", "")
+    for side in simulation["sides"]:
         quorate = {True: "quorate", False: "not quorate", None: "unpredictable"}[side["quorate"]]
         writable = {True: ", writable", False: ", read-only", None: ""}[side["writable"]]
-        found.append(f"{printable(', '.join(side['nodes']))}: {quorate}{writable}")
-        found += [f"  {printable(sentence)}" for sentence in side["sentences"]]
-    if told["off"]:
-        found.append(f"{printable(', '.join(told['off']))}: off")
-    found += ["", *(printable(sentence) for sentence in told["consequences"])]
-    return [*found, f"Next: {printable(told['step'])}"]
-
-
-COMMANDS = (
-    Command(
-        "what-if",
-        "Simulate node failures, link failures or a network partition. Changes nothing.",
-        what_if,
-        options=(
-            Parameter("off", "string", "failed nodes: beta,gamma"),
-            Parameter("split", "string", "network partitions: alpha,beta/gamma"),
-            Parameter("links", "string", "failed links, on all nodes or on one: 1,alpha:0"),
-            Parameter("witness", "boolean", "the QDevice is reachable (default: 1)"),
-            Parameter("anew", "boolean", "all nodes have just started, as after a power cut"),
-            FORMAT,
-        ),
-        failed=1,
-    ),
-)
+        yield f"{', '.join(side['nodes'])}: {quorate}{writable}"
+        yield from (f"  {sentence}" for sentence in side["sentences"])
+    if simulation["off"]:
+        yield f"{', '.join(simulation['off'])}: off"
+    yield from ("", *simulation["consequences"], f"Next: {simulation['step']}")

@@ -1,104 +1,76 @@
-"""`pvecm qdevice setup`, `remove` and `status`: the cluster's witness.
+"""`pvecm qdevice`: set up, remove and show the cluster's QDevice.
 
-Setting up takes the line that script/witness printed on the witness's host in the place of Proxmox VE's address: no
-SSH is used, so an address alone says too little, and what is missing is told.
+Quire does not use SSH, so `setup` takes the token that `script/witness` prints, where Proxmox VE takes an address.
 """
 
 from __future__ import annotations
 
-import time
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import Any
 
-from cluster.cli.arguments import DRY_RUN, FORMAT, WRONG, Command, Parameter, Values
-from cluster.cli.output import present, style_of
-from cluster.cli.planned import show_plan
-from cluster.cli.task import follow
-from cluster.cli.terminal import printable
+from cluster.cli.arguments import DRY_RUN, FORMAT, INVALID, Commands, Values, argument, flag, flags, option
+from cluster.cli.output import format_time, present, show_plan
+from cluster.cli.task import run_task
+from cluster.control.blocking import BlockingClient
 from cluster.errors import InvalidInput
 
-if TYPE_CHECKING:
-    from cluster.control.blocking import BlockingClient
-
+COMMANDS = Commands(common=(FORMAT,))
 PREFIX = "quire-witness:"
-VOTING, NOT_VOTING, FAILED = 0, 2, 1
 REQUEST_S = 30.0
 
 
+@COMMANDS.add(
+    "qdevice setup",
+    "Add a QDevice, which provides a tie-breaking vote for an even number of nodes.",
+    argument("address", "Setup token printed by script/witness on the QDevice host", pasted=True),
+    flag("force", "Use the QDevice even with an odd number of nodes"),
+    option("network", "Ignored; accepted for compatibility with Proxmox VE"),
+    DRY_RUN,
+    failed=1,
+)
 def set_up(values: Values, daemon: BlockingClient) -> int:
-    given = values["address"]
-    if PREFIX not in given:
-        reason = (
-            "nothing here uses ssh: run script/witness as root on that host, and give the line it prints, which "
-            f"begins with {PREFIX}"
-        )
-        raise InvalidInput(WRONG, fields={"address": reason})
-    asked = {"invitation": given, "force": bool(values.get("force"))}
+    if PREFIX not in values["address"]:
+        reason = f"must be a setup token ({PREFIX}…); run script/witness as root on the QDevice host to get one"
+        raise InvalidInput(INVALID, fields={"address": reason})
+    fields = {"invitation": values["address"], **flags(values, "force")}
     if values.get("dry-run"):
-        return show_plan(daemon.call({"method": "cluster.plan-witness", **asked}, REQUEST_S), style_of(values))
-    return follow(
-        daemon, daemon.call({"method": "cluster.witness-set-up", **asked}, REQUEST_S)["upid"], style_of(values)
-    )
+        return show_plan(daemon.call({"method": "cluster.plan-witness", **fields}, REQUEST_S), values)
+    return run_task(values, daemon, {"method": "cluster.witness-set-up", **fields}, REQUEST_S)
 
 
+@COMMANDS.add("qdevice remove", "Remove the QDevice.", DRY_RUN, failed=1)
 def remove(values: Values, daemon: BlockingClient) -> int:
     if values.get("dry-run"):
-        return show_plan(daemon.call({"method": "cluster.plan-witness", "remove": True}, REQUEST_S), style_of(values))
-    return follow(daemon, daemon.call({"method": "cluster.witness-remove"}, REQUEST_S)["upid"], style_of(values))
+        return show_plan(daemon.call({"method": "cluster.plan-witness", "remove": True}, REQUEST_S), values)
+    return run_task(values, daemon, {"method": "cluster.witness-remove"}, REQUEST_S)
 
 
-def status(values: Values, daemon: BlockingClient) -> int:
-    told = daemon.call({"method": "cluster.witness"})
-    present(told, style_of(values), lines)
-    return VOTING if told["votes"] else NOT_VOTING
-
-
-def lines(told: dict[str, Any]) -> list[str]:
-    if not told["host"]:
-        return ["This cluster has no QDevice.", *([told["advice"]] if told["advice"] else [])]
-    rests = "  rests: the number of nodes is odd" if told["resting"] else ""
-    found = [
-        f"Witness:    {printable(told['host'])}",
-        f"Algorithm:  {printable(told['algorithm'])}",
-        f"Votes:      {told['votes']} of {told['configured_votes']}{rests}",
-        "",
-    ]
-    wide = max([4, *(len(node) for node, _ in told["seen"])])
-    found.append(f"{'Node':<{wide}} {'State':<22} Since")
-    for node, seen in told["seen"]:
-        since = time.strftime("%F %T", time.localtime(seen["since_s"])) if seen["since_s"] else "-"
-        found.append(f"{printable(node):<{wide}} {_state(seen):<22} {since}")
-        found += [f"{'':<{wide}} {printable(seen['trouble'])}"] if seen["trouble"] else []
-    return [*found, *(["", told["advice"]] if told["advice"] else [])]
-
-
-def _state(seen: dict[str, Any]) -> str:
-    tls = {True: ", TLS active", False: ", no TLS"}.get(seen["tls"], "")
-    return printable(seen["state"] or "not running") + tls
-
-
-COMMANDS = (
-    Command(
-        "qdevice setup",
-        "Give the cluster a witness: one vote more, for an even number of nodes.",
-        set_up,
-        positional=(
-            Parameter("address", "string", "the line that script/witness printed on the witness's host", pasted=True),
-        ),
-        options=(
-            Parameter("force", "boolean", "also for an odd number of nodes, where it gains nothing"),
-            Parameter("network", "string", "known from Proxmox VE, and of no use there either"),
-            DRY_RUN,
-            FORMAT,
-        ),
-        failed=FAILED,
-    ),
-    Command("qdevice remove", "Take the cluster's witness away.", remove, options=(DRY_RUN, FORMAT), failed=FAILED),
-    Command(
-        "qdevice status",
-        "Show the witness and who is connected to it.",
-        status,
-        options=(FORMAT,),
-        failed=FAILED,
-        exits=((VOTING, "its votes count"), (NOT_VOTING, "they do not")),
-    ),
+@COMMANDS.add(
+    "qdevice status",
+    "Show the QDevice and each node's connection to it.",
+    failed=1,
+    exits=((0, "the QDevice is voting"), (2, "the QDevice is not voting")),
 )
+def status(values: Values, daemon: BlockingClient) -> int:
+    witness = daemon.call({"method": "cluster.witness"})
+    present(witness, values, lines(witness))
+    return 0 if witness["votes"] else 2
+
+
+def lines(witness: dict[str, Any]) -> Iterator[str]:
+    if not witness["host"]:
+        yield from filter(None, ("This cluster has no QDevice.", witness["advice"]))
+        return
+    inactive = "  inactive: the number of nodes is odd" if witness["resting"] else ""
+    width = max([4, *(len(node) for node, _ in witness["seen"])])
+    yield f"Witness:    {witness['host']}"
+    yield f"Algorithm:  {witness['algorithm']}"
+    yield f"Votes:      {witness['votes']} of {witness['configured_votes']}{inactive}"
+    yield from ("", f"{'Node':<{width}} {'State':<22} Since")
+    for node, client in witness["seen"]:
+        state = (client["state"] or "not running") + {True: ", TLS active", False: ", no TLS"}.get(client["tls"], "")
+        yield f"{node:<{width}} {state:<22} {format_time(client['since_s']) if client['since_s'] else '-'}"
+        if client["trouble"]:
+            yield f"{'':<{width}} {client['trouble']}"
+    if witness["advice"]:
+        yield from ("", witness["advice"])

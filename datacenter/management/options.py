@@ -48,7 +48,7 @@ def variable_of(name: str) -> str:
 def node_name(text: str) -> str:
     name = text or socket.gethostname().partition(".")[0]
     if not NODE_NAME.fullmatch(name):
-        raise CommandError(f"--name: {name!r} is no node name: letters, digits and dashes, at most 63.")
+        raise CommandError(f"--name: {name!r} is not a valid node name. Use 1 to 63 letters, digits and hyphens.")
     return name
 
 
@@ -59,24 +59,24 @@ def address(text: str, host_name: str) -> str:
     try:
         return str(ipaddress.ip_address(unbracketed(text)))
     except ValueError:
-        raise CommandError(f"--address: {text!r} is no IP address.") from None
+        raise CommandError(f"--address: {text!r} is not an IP address.") from None
 
 
 def port(text: str) -> int:
     if not (text.isascii() and text.isdecimal()) or not 1 <= int(text) <= 65535:
-        raise CommandError(f"--port: {text!r} is no port; say a number from 1 to 65535.")
+        raise CommandError(f"--port: {text!r} is not a port number from 1 to 65535.")
     return int(text)
 
 
 def seconds(name: str, text: str) -> float:
     if not (text.isascii() and text.isdecimal()):
-        raise CommandError(f"--{name}: {text!r} is no number of seconds.")
+        raise CommandError(f"--{name}: {text!r} is not a number of seconds.")
     return float(text)
 
 
 def whole(name: str, text: str, low: int, high: int) -> int:
     if not (text.isascii() and text.isdecimal()) or not low <= int(text) <= high:
-        raise CommandError(f"--{name}: {text!r} is no number from {low} to {high}.")
+        raise CommandError(f"--{name}: {text!r} is not a number from {low} to {high}.")
     return int(text)
 
 
@@ -97,13 +97,13 @@ def web_user(text: str) -> tuple[int, int] | None:
     try:
         found = pwd.getpwnam(text)
     except KeyError:
-        raise CommandError(f"--web-user: there is no user {text!r}; make one with adduser --system --group.") from None
+        raise CommandError(f"--web-user: no such user {text!r}. Create it with adduser --system --group.") from None
     return found.pw_uid, found.pw_gid
 
 
 def redis_url(text: str) -> str:
     if text and not text.startswith(("redis://", "rediss://", "unix://")):
-        raise CommandError("--redis-url: write it as redis://127.0.0.1:6379/0 or unix:///run/redis/redis.sock.")
+        raise CommandError("--redis-url: use a URL such as redis://127.0.0.1:6379/0 or unix:///run/redis/redis.sock.")
     return text
 
 
@@ -117,10 +117,10 @@ def _resolved(host_name: str) -> str:
             return found
         if is_final and not is_service():
             raise CommandError(
-                f"--address: this host's name, {host_name}, resolves to no address others can reach, and there is no "
-                "default route. Say which one to use."
+                f"--address: the host name {host_name} does not resolve to a routable address, and there is no "
+                "default route. Specify the address to use."
             )
-        sentence = f"waiting for the network: no address of this host, {host_name}, is known yet (or give --address)"
+        sentence = f"waiting for the network: {host_name} has no address yet (set --address to skip the wait)"
         if not said:
             print(sentence, file=sys.stderr, flush=True)
         said = True

@@ -6,6 +6,8 @@ from typing import Any
 
 import pytest
 
+from cluster.backup.options import PARAMETERS
+from cluster.cli import ha_manager, pct, pvesr, qm, qmrestore, vzdump
 from cluster.cli.arguments import Command, Parameter, help_text, parse, usage
 from cluster.cli.main import COMMANDS
 from cluster.errors import InvalidInput
@@ -144,3 +146,15 @@ def test_names_of_parameters_are_those_of_the_interface() -> None:
         "use_ssh",
     ]
     assert isinstance(ADD.positional[0], Parameter)
+
+
+def test_vzdump_documents_every_backup_option() -> None:
+    assert {each.name for each in (*vzdump.FLAGS, *vzdump.BACKUP_OPTIONS)} == PARAMETERS.keys()
+
+
+def test_the_help_of_the_other_programs_lists_every_option_within_120_columns() -> None:
+    commands = [command for program in (qm, pct, pvesr, ha_manager) for command in program.COMMANDS.values()]
+    for command in (*commands, qmrestore.COMMAND, vzdump.COMMAND._replace(options=vzdump.BACKUP_OPTIONS)):
+        text = help_text(command)
+        assert all(f"  --{each.name} " in text for each in command.options), text
+        assert all(len(line) <= 120 for line in text.splitlines()), text

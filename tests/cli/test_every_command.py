@@ -58,7 +58,7 @@ def test_it_has_an_entry_in_the_manual(command: Command) -> None:
     page = shells.page(COMMANDS.values())
     begin = page.index(f".SS {usage(command)}\n".replace("-", "\\-"))
     entry = page[begin:].partition("\n.SS ")[0]
-    assert command.text.splitlines()[0].replace("-", "\\-") in entry and "Exits 0" in entry
+    assert command.text.splitlines()[0].replace("-", "\\-") in entry and "Exit status: 0" in entry
     for each in command.options:
         assert f"--{each.name}".replace("-", "\\-") in entry
 
@@ -143,7 +143,7 @@ async def test_a_key_is_made_once_for_root_alone(tmp_path: Path) -> None:
     first, again = await pvecm("keygen", str(path)), await pvecm("keygen", str(path))
     assert first == Ran(0, "", "")
     assert len(path.read_bytes()) == 256 and stat.S_IMODE(path.stat().st_mode) == 0o400
-    assert again.code == 255 and "is there already" in again.err
+    assert again.code == 255 and "already exists" in again.err
 
 
 async def test_without_quorum_silent_certificates_are_no_failure(tmp_path: Path) -> None:
@@ -193,7 +193,7 @@ async def test_every_shell_is_told_of_every_command(shell: str) -> None:
 
 def test_bash_completes_a_command_and_its_options(tmp_path: Path) -> None:
     script = tmp_path / "pvecm.bash"
-    script.write_text(shells.completion_text("bash"))
+    script.write_text(shells.completion_text("bash", COMMANDS.values()))
     asked = f'source {script}; COMP_WORDS=(pvecm expected --d); COMP_CWORD=2; _shtab_pvecm; echo "${{COMPREPLY[@]}}"'
     ran = subprocess.run(["bash", "-c", asked], capture_output=True, text=True, timeout=20, check=True)
     assert "--dry-run" in ran.stdout.split()

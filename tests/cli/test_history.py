@@ -55,7 +55,7 @@ async def test_an_old_revision_is_shown_byte_for_byte(node: Alone, tmp_path: Pat
         assert (tmp_path / "out").read_bytes() == data
     assert (await run(node, "show", "odd"))[0] == 255
     code, out, err = await run(node, "show", f"nothing@{revision}")
-    assert (code, out, err) == (1, "", f"nothing was not there at revision {revision}.\n")
+    assert (code, out, err) == (1, "", f"nothing did not exist at revision {revision}.\n")
 
 
 async def test_a_revision_is_compared_with_now_or_a_later_one(node: Alone) -> None:
@@ -71,7 +71,7 @@ async def test_a_file_and_the_whole_tree_are_restored(node: Alone) -> None:
     await node.change(Write("a.cfg", b"two\n"), Write("b.cfg", b"new\n"))
     code, out, _ = await run(node, "restore", "a.cfg", first)
     assert code == 0 and re.fullmatch(r"a\.cfg\nRestored in revision \d+\.\d+\.\n", out)
-    assert (await run(node, "restore", "a.cfg", first))[1] == "Nothing differs; nothing was changed.\n"
+    assert (await run(node, "restore", "a.cfg", first))[1] == "No differences; nothing to restore.\n"
     assert "b.cfg" in (await run(node, "restore", "/", first))[1]
     assert (await run(node, "read", "a.cfg"))[1] == "one\n"
     assert (await run(node, "read", "b.cfg"))[0] == 255

@@ -47,8 +47,8 @@ async def test_a_wrong_parameter_is_told_with_the_usage() -> None:
     ran = await pvecm("create", "demo", "--votes", "many")
     assert (ran.code, ran.out) == (255, "")
     assert ran.err.splitlines() == [
-        "400 The command cannot be run as it was typed.",
-        "votes: this is a whole number",
+        "400 Parameter verification failed.",
+        "votes: must be a non-negative integer of at most 9 digits",
         "pvecm create <clustername> [OPTIONS]",
     ]
 
@@ -103,4 +103,4 @@ async def test_leaving_leaves_the_task_running_and_says_its_name(tmp_path: Path)
         process.send_signal(signal.SIGINT)
         _, err = await asyncio.wait_for(process.communicate(), 20)
     assert process.returncode == 130
-    assert err.decode() == f"The task goes on without this terminal: {UPID}\n"
+    assert err.decode() == f"The task continues in the background: {UPID}\n"

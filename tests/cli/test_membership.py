@@ -113,7 +113,7 @@ async def test_a_daemon_that_stays_away_leaves_the_outcome_unknown(
     task.looks_in_vain = 1000
     async with node(tmp_path, task.handlers()) as socket:
         with pytest.raises(OutcomeUnknown, match=UPID):
-            await asyncio.to_thread(task_module.follow, BlockingClient(socket), UPID)
+            await asyncio.to_thread(task_module.follow, {}, BlockingClient(socket), UPID)
 
 
 async def test_what_the_daemon_finds_wrong_is_told_by_parameter_with_the_usage(tmp_path: Path) -> None:
@@ -203,7 +203,7 @@ async def test_on_a_terminal_the_password_is_asked_for_and_not_shown(tmp_path: P
                 env=environment(socket),
             )  # fmt: skip
             os.close(theirs)
-            shown = await asyncio.to_thread(read_until, ours, b"Password of root@pam on 127.0.0.1: ")
+            shown = await asyncio.to_thread(read_until, ours, b"Password for root@pam on 127.0.0.1: ")
             os.write(ours, f"{PASSWORD}\n".encode())
             shown += await asyncio.to_thread(read_until, ours, b"joined")
             assert await asyncio.wait_for(process.wait(), 20) == 0
@@ -225,7 +225,7 @@ async def test_without_a_password_nobody_is_asked(tmp_path: Path) -> None:
     async with node(tmp_path, task.handlers()) as socket:
         ran = await pvecm(*ADD, socket=socket)
     assert (ran.code, task.asked) == (255, [])
-    assert "password: it was left empty" in ran.err
+    assert "password: must not be empty" in ran.err
 
 
 async def test_without_a_daemon_no_password_is_asked_for(tmp_path: Path) -> None:
@@ -238,7 +238,7 @@ async def test_ssh_is_refused(tmp_path: Path) -> None:
     async with node(tmp_path, {}) as socket:
         ran = await pvecm(*ADD, "--use_ssh", socket=socket, stdin=b"x\n")
     assert ran.code == 255
-    assert "use_ssh: a node joins over HTTPS" in ran.err
+    assert "use_ssh: not supported; nodes join over HTTPS" in ran.err
 
 
 async def test_a_join_from_inside_the_mount_is_refused(tmp_path: Path) -> None:

@@ -122,7 +122,7 @@ async def test_a_node_whose_store_does_not_keep_up_is_named_beside_the_status(tm
     async with node(tmp_path, handlers(report={**REPORT, "lagging": ["gamma"]})) as socket:
         ran = await pvecm("status", socket=socket)
     assert DATE.sub(r"\1DATE", ran.out) == CLUSTER + SEEN_BY_ALPHA and ran.code == 0
-    assert ran.err == "gamma has not confirmed for more than 10 s what the others have written.\n"
+    assert ran.err == "gamma is lagging: it has not acknowledged the latest writes for more than 10 s.\n"
 
 
 async def test_reasons_and_advice_stand_beside_the_status(tmp_path: Path) -> None:
@@ -227,7 +227,7 @@ async def test_without_corosync_the_configuration_is_shown_and_the_rest_is_an_er
         ran = await pvecm("status", socket=socket)
         nodes = await pvecm("nodes", socket=socket)
     assert (ran.code, ran.out) == (1, CLUSTER)
-    assert "Corosync does not answer" in ran.err
+    assert "corosync is not responding" in ran.err
     assert (nodes.code, nodes.out, nodes.err) == (1, "", ran.err)
 
 

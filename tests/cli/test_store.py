@@ -22,7 +22,7 @@ async def test_verify_says_what_was_checked(tmp_path: Path) -> None:
     ) as socket:
         ran = await pvecm("store", "verify", socket=socket)
     assert ran.out.splitlines() == [
-        "Revision: 2.17", "Entries:  12", f"Digest:   {'ab' * 32}", "Scrub:    not since the daemon started",
+        "Revision: 2.17", "Entries:  12", f"Digest:   {'ab' * 32}", "Scrub:    none since the daemon started",
         "Result:   OK",
     ]  # fmt: skip
     assert (ran.code, ran.err) == (0, "")
@@ -36,7 +36,7 @@ async def test_verify_tells_of_the_last_scrub_of_what_was_set_aside_and_of_troub
         tmp_path, {store_requests.StoreVerify: answering(FOUND), store_requests.StoreHealth: answering(health)}
     ) as socket:
         ran = await pvecm("store", "verify", socket=socket)
-    assert "34 rows, 0 findings" in ran.out and "Aside:    /x/store-7: Rows are missing." in ran.out
+    assert "34 rows, 0 findings" in ran.out and "Quarantined: /x/store-7: Rows are missing." in ran.out
     assert (ran.code, ran.err) == (1, "The disk is full.\n")
 
 

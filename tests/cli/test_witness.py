@@ -30,10 +30,6 @@ class Daemon:
         return self.answer
 
 
-def command(name):
-    return next(each for each in COMMANDS if each.name == name)
-
-
 def test_the_status_says_who_is_connected():
     said = "\n".join(lines(TOLD))
     assert "Witness:    10.0.0.9" in said and "Votes:      1 of 1" in said
@@ -46,15 +42,15 @@ def test_a_line_without_tls_is_told():
 
 def test_without_one_there_is_the_advice():
     advice = "With two nodes, a QDevice keeps one node quorate when the other fails."
-    assert lines({**TOLD, "host": "", "advice": advice}) == ["This cluster has no QDevice.", advice]
+    assert list(lines({**TOLD, "host": "", "advice": advice})) == ["This cluster has no QDevice.", advice]
 
 
 def test_one_that_rests_says_why():
-    assert "rests: the number of nodes is odd" in "\n".join(lines({**TOLD, "resting": True, "votes": 0}))
+    assert "inactive: the number of nodes is odd" in "\n".join(lines({**TOLD, "resting": True, "votes": 0}))
 
 
 def test_the_status_exits_by_whether_it_votes(capsys):
-    status = command("qdevice status")
+    status = COMMANDS["qdevice status"]
     assert status.run({}, Daemon(TOLD)) == 0
     assert status.run({"output-format": "json"}, Daemon({**TOLD, "votes": 0})) == 2
     assert '"host":"10.0.0.9"' in capsys.readouterr().out

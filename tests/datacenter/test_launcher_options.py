@@ -71,7 +71,7 @@ def test_a_name_without_an_address_others_can_reach_stands_for_that_of_the_defau
 
 def test_without_a_default_route_either_an_address_has_to_be_said(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(opt, "of_default_route", lambda: "")
-    with pytest.raises(CommandError, match="Say which one to use"):
+    with pytest.raises(CommandError, match="Specify the address to use"):
         opt.address("", "localhost")
 
 

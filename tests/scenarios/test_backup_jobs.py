@@ -104,7 +104,7 @@ def test_a_new_node_rescues_the_cluster_from_a_job_and_restores_a_guest(visit: V
 
     assert "100 (from alpha), 101 (from beta)" in rescue("--dry-run")
     assert gamma.get("/cluster/backup") == []
-    assert "This node stands alone" in rescue()
+    assert "on this standalone node" in rescue()
     eventually("root signs in again", gamma.sign_in, SOON_S)
     assert gamma.post("/access/ticket", username="alice@pve", password="correct horse")["username"] == "alice@pve"
     assert "nightly" in [each["id"] for each in gamma.get("/cluster/backup")]

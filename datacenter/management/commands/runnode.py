@@ -35,31 +35,31 @@ READY_AFTER_S = 20.0  # without a certificate there are no pages yet, but the da
 
 
 class Command(BaseCommand):
-    help = "Run this node of the cluster."
+    help = "Run this node's daemon."
     requires_system_checks: list[str] = []
 
     def add_arguments(self, parser: argparse.ArgumentParser) -> None:
-        opt.add(parser, "name", "this node's name (default: the host's)")
-        opt.add(parser, "state", "where this node keeps its own state", "/var/lib/quire")
-        opt.add(parser, "socket", "the control socket (default: control.sock in the state directory)")
-        opt.add(parser, "engine", "corosync, loopback for several nodes on one machine, or simulated", "corosync")
-        opt.add(parser, "simulated", "simulated: how many nodes the cluster has", "3")
-        opt.add(parser, "simulated-links", "simulated: how many links each of its nodes has", "2")
-        opt.add_flag(parser, "simulated-stable", "simulated: no node or link fails")
+        opt.add(parser, "name", "node name (default: the host name)")
+        opt.add(parser, "state", "directory for the node's store, tasks and certificate", "/var/lib/quire")
+        opt.add(parser, "socket", "control socket (default: control.sock in the state directory)")
+        opt.add(parser, "engine", "cluster engine: corosync, loopback (for demos) or simulated", "corosync")
+        opt.add(parser, "simulated", "number of nodes in a simulated cluster", "3")
+        opt.add(parser, "simulated-links", "number of links per simulated node", "2")
+        opt.add_flag(parser, "simulated-stable", "disable simulated node and link failures")
         opt.add_flag(parser, "simulated-hardware", "report simulated CPU, memory and storage sizes, for demos")
-        opt.add(parser, "seed", "simulated: what loads and faults are drawn from", "1")
-        opt.add(parser, "hypervisor", "what runs machines: libvirt, simulated or none (default: as the engine allows)")
-        opt.add(parser, "watchdog", "the device that resets this host for high availability, or none", "none")
-        opt.add(parser, "address", "where pages are served and what the name stands for (default: the name's address)")
-        opt.add(parser, "port", "the port of pages and API", str(opt.PORT))
-        opt.add(parser, "wire", "loopback: the socket that joins the nodes of one machine")
-        opt.add(parser, "corosync-dir", "where corosync.conf is (default: /etc/corosync; loopback: in the state)")
-        opt.add(parser, "mount", "where the configuration tree appears as files, or none", "none")
-        opt.add(parser, "password-hash-file", "an argon2 hash of root@pam's password, instead of asking PAM")
-        opt.add(parser, "web-user", "the user that runweb runs as, when that is not root")
-        opt.add(parser, "scrub-every", "seconds between two readings of the whole store, 0 for never", "3600")
-        opt.add(parser, "redis-url", "tell changes to a web service of its own through this Redis")
-        opt.add_flag(parser, "web", "serve pages and API in this process")
+        opt.add(parser, "seed", "random seed for simulated load and failures", "1")
+        opt.add(parser, "hypervisor", "libvirt, simulated or none (default: depends on the engine)")
+        opt.add(parser, "watchdog", "watchdog device for high availability, or none", "none")
+        opt.add(parser, "address", "address for the web server and other nodes (default: the node name's address)")
+        opt.add(parser, "port", "HTTPS port", str(opt.PORT))
+        opt.add(parser, "wire", "socket that connects the nodes of the loopback engine")
+        opt.add(parser, "corosync-dir", "directory of corosync.conf (default with corosync: /etc/corosync)")
+        opt.add(parser, "mount", "mount point of the configuration store, or none", "none")
+        opt.add(parser, "password-hash-file", "file with an Argon2 hash that authenticates root@pam instead of PAM")
+        opt.add(parser, "web-user", "user of the separate web service, if it is not root")
+        opt.add(parser, "scrub-every", "seconds between integrity checks of the store; 0 disables them", "3600")
+        opt.add(parser, "redis-url", "Redis server that relays live updates to a separate web service")
+        opt.add_flag(parser, "web", "run the web server in this process")
 
     def handle(self, *_args: Any, **given: Any) -> None:
         node = read_options(given)
@@ -77,7 +77,7 @@ def read_options(given: dict[str, Any]) -> Options:
     engine = opt.choice("engine", given["engine"], ENGINES)
     state = opt.path(given["state"])
     if state is None:
-        raise CommandError("--state: say a directory.")
+        raise CommandError("--state: a directory is required.")
     web_user = opt.web_user(given["web_user"])
     if given["simulated_hardware"] and given["hypervisor"] != "simulated":
         raise CommandError("--simulated-hardware requires --hypervisor simulated.")
@@ -127,7 +127,7 @@ async def run(node: Options, web: bool, redis_url: str) -> None:
     if daemon.renaming.changed and not stop.is_set():
         begin_anew()
     if not stop.is_set():
-        raise CommandError("The daemon has ended by itself; the lines before say why.")
+        raise CommandError("The daemon stopped unexpectedly. See the preceding log messages.")
 
 
 def begin_anew() -> None:

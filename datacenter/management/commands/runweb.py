@@ -23,23 +23,23 @@ from datacenter.web.running import stop_requested, until_first
 
 
 class Command(BaseCommand):
-    help = "Serve this node's pages and API; its daemon runs by itself."
+    help = "Run the web UI and API as a service separate from the daemon."
     requires_system_checks: list[str] = []
 
     def add_arguments(self, parser: argparse.ArgumentParser) -> None:
-        opt.add(parser, "state", "where this node keeps its own state", "/var/lib/quire")
+        opt.add(parser, "state", "the daemon's state directory", "/var/lib/quire")
         opt.add(parser, "socket", "the daemon's control socket (default: control.sock in the state directory)")
-        opt.add(parser, "name", "this node's name (default: the host's)")
-        opt.add(parser, "address", "where pages are served (default: the name's address)")
-        opt.add(parser, "port", "the port of pages and API", str(opt.PORT))
-        opt.add(parser, "redis-url", "hear of changes through this Redis")
+        opt.add(parser, "name", "node name (default: the host name)")
+        opt.add(parser, "address", "address to listen on (default: the node name's address)")
+        opt.add(parser, "port", "HTTPS port", str(opt.PORT))
+        opt.add(parser, "redis-url", "Redis server that relays live updates from the daemon")
 
     def handle(self, *_args: Any, **given: Any) -> None:
         address = opt.address(given["address"], opt.node_name(given["name"]))
         state, socket = opt.path(given["state"]), opt.path(given["socket"])
         if socket is None:
             if state is None:
-                raise CommandError("--socket: say where the daemon's control socket is.")
+                raise CommandError("--socket: the path of the daemon's control socket is required.")
             socket = state / "control.sock"
         site.adopt(socket, opt.redis_url(given["redis_url"]))
         try:
