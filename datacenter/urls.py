@@ -7,6 +7,8 @@ from django.urls import include, path
 from datacenter.account import views as account
 from datacenter.alerts import views as alerts
 from datacenter.api import browser as api
+from datacenter.api.permission import AUDIT
+from datacenter.availability import views as availability
 from datacenter.configs import journal
 from datacenter.configs import views as configs
 from datacenter.consoles import views as consoles
@@ -18,10 +20,14 @@ from datacenter.log import views as log
 from datacenter.membership import checks, expected, join_tokens, link_dialog, link_history, removal, renaming, witness
 from datacenter.membership import views as membership
 from datacenter.metrics.views import metrics
+from datacenter.networks import bridges
 from datacenter.options import views as options
 from datacenter.permissions import views as permissions
+from datacenter.replication import sheets as replication
 from datacenter.session import openid
 from datacenter.session import views as session
+from datacenter.session.page import moved_to
+from datacenter.sheet_urls import sheet_urls
 from datacenter.tasks import views as tasks
 from datacenter.what_if import views as ahead
 
@@ -62,29 +68,22 @@ urlpatterns = [
     path("datacenter/config/conflicts/<str:conflict_id>", journal.conflict, name="config-conflict"),
     path("datacenter/config/conflicts/<str:conflict_id>/again", journal.make_again, name="config-make-again"),
     path("datacenter/config/restore", configs.restore, name="config-restore"),
-    path("datacenter/permissions", permissions.sheet_page, name="permissions"),
     path("datacenter/permissions/rights", permissions.rights_page, name="rights"),
-    path("datacenter/permissions/<str:name>", permissions.sheet_page, name="permissions-sheet"),
-    path("datacenter/permissions/<str:name>/<str:act>", permissions.act),
-    path("datacenter/options", options.options_page, name="options"),
-    path("datacenter/options/<str:name>", options.options_page, name="options-sheet"),
-    path("datacenter/options/<str:name>/<str:act>", options.act),
+    *sheet_urls(permissions.ROOM),
+    *sheet_urls(options.ROOM, AUDIT),
     path("datacenter/tasks", tasks.tasks_page, name="tasks"),
     path("datacenter/log", log.log_page, name="log"),
-    path("", include("datacenter.networks.urls")),  # before the guest list, which would match its former URL
+    *sheet_urls(bridges.ROOM),
+    path("datacenter/machines/bridges", moved_to("networks")),  # before the guest list, which would match it
     path("", include("datacenter.machines.urls")),
     path("", include("datacenter.guest_forms.urls")),
     path("", include("datacenter.backups.urls")),
-    path("", include("datacenter.replication.urls")),
-    path("", include("datacenter.availability.urls")),
-    path("datacenter/firewall", firewall.firewall_page, name="firewall"),
+    *sheet_urls(replication.ROOM),
+    *sheet_urls(availability.ROOM, AUDIT),
     path("datacenter/firewall/reach", firewall.reach, name="firewall-reach"),
-    path("datacenter/firewall/<str:name>", firewall.firewall_page, name="firewall-sheet"),
-    path("datacenter/firewall/<str:name>/<str:act>", firewall.act),
+    *sheet_urls(firewall.ROOM, AUDIT, dialog=firewall.act),
     path("", include("datacenter.storage.urls")),
-    path("datacenter/alerts", alerts.alerts_page, name="alerts"),
-    path("datacenter/alerts/<str:name>", alerts.alerts_page, name="alerts-sheet"),
-    path("datacenter/alerts/<str:name>/<str:act>", alerts.act),
+    *sheet_urls(alerts.ROOM, AUDIT),
     path("datacenter/events", events.events_page, name="events"),
     path("datacenter/events/shown", events.shown, name="events-shown"),
     path("datacenter/events/file.<str:form>", events.export, name="events-file"),

@@ -101,11 +101,6 @@ def await_task(page: Page, timeout_s: float) -> None:
 # --- what is shown ----------------------------------------------------------------------------------------------------
 
 
-def listed_nodes(page: Page) -> list[str]:
-    """The names in the table of nodes, without the words beside them."""
-    return [name.strip() for name in page.locator("#cluster-nodes tbody th a").all_inner_texts()]
-
-
 def expect_nodes(page: Page, names: list[str], timeout_s: float) -> None:
     expect(page.locator("#cluster-nodes tbody th a")).to_have_text(names, timeout=timeout_s * 1000)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import NotRequired, TypedDict
+from typing import Literal, NotRequired, TypedDict
 
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
@@ -51,7 +51,7 @@ class PruneMark(TypedDict):
     volid: str
     ctime: int
     type: str
-    mark: str
+    mark: Literal["keep", "remove", "protected", "renamed"]
     vmid: NotRequired[int]
 
 

@@ -126,10 +126,12 @@ class AnalyzeSchedule(Request[list[int]], tag="jobs.schedule"):
 
 
 class RetainedDay(TypedDict):
+    """Backup retention for one day. `by` is the retention option that keeps the newest backup of that day."""
+
     day: str
     made: int
     kept: int
-    by: str  # the retention option
+    by: str
 
 
 class AnalyzeRetention(Request[list[RetainedDay]], tag="jobs.retention"):
@@ -141,9 +143,11 @@ class AnalyzeRetention(Request[list[RetainedDay]], tag="jobs.retention"):
 
 
 class BusyHour(TypedDict):
+    """The scheduled jobs forecast for one hour. `busy` is the expected run time on each node, in seconds."""
+
     day: str
     hour: int
-    busy: dict[str, int]  # seconds, by node
+    busy: dict[str, int]
     jobs: list[dict[str, str]]
 
 

@@ -7,11 +7,10 @@ any that is safe without a token, is marked `csrf_exempt`.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from asgiref.sync import iscoroutinefunction, markcoroutinefunction
 from django.http import HttpRequest, HttpResponse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
@@ -20,6 +19,7 @@ from cluster.errors import QuireError, Unauthenticated
 from datacenter import gateway
 from datacenter.access import cookie, reverse_proxy, tickets
 from datacenter.access.sign_in import SignedIn
+from datacenter.middleware import AsyncMiddleware
 from datacenter.problems import problem
 
 SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
@@ -29,16 +29,8 @@ API, METRICS = "/api2/", "/metrics"  # the only places where API tokens and the 
 REFUSED = _("The page has expired, or the request came from another site. Reload the page and try again.")
 
 
-class TicketMiddleware:
+class TicketMiddleware(AsyncMiddleware):
     """One pass: read the ticket, ask about it, and let the view run."""
-
-    async_capable = True
-    sync_capable = False
-
-    def __init__(self, get_response: Callable[[HttpRequest], Awaitable[HttpResponse]]) -> None:
-        self.get_response = get_response
-        if iscoroutinefunction(get_response):
-            markcoroutinefunction(self)
 
     async def __call__(self, request: Any) -> HttpResponse:
         request.quire_user = request.quire_problem = None

@@ -53,14 +53,6 @@ class PieceOfFile(OfFile, kw_only=True):
     offset: Offset = 0
 
 
-class PrunedRow(Row, kw_only=True):
-    volid: str
-    ctime: int
-    type: str
-    mark: Literal["keep", "remove", "protected", "renamed"]
-    vmid: int | UnsetType = UNSET
-
-
 class BackedUpFile(Row, kw_only=True):
     """An entry in a backup. `type` is d (directory), f (file), v (disk or file system) or l (link or other)."""
 
@@ -131,7 +123,7 @@ _PRUNE = Within(
 ENDPOINTS = (
     Endpoint(
         "GET", f"{STORAGE}/prunebackups", "Preview which backups the retention settings would prune.", plan, SEES,
-        PruneParameters, list[PrunedRow], on_node=True,
+        PruneParameters, list[ask.PruneMark], on_node=True,
     ),
     Endpoint(
         "DELETE", f"{STORAGE}/prunebackups", "Prune backups according to the retention settings.", prune, _PRUNE,

@@ -19,7 +19,7 @@ from cluster.formats.sections import is_true
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
-from datacenter.api.firewall_parameters import texts
+from datacenter.api.parameter_tables import texts
 from datacenter.api.pass_through import asks, listed
 from datacenter.api.permission import AUDIT, SIGNED_IN, Within, perm
 from datacenter.api.types import Digest, Filter, Flag, GuestId, NodeName, Text, Time, WordList
@@ -110,12 +110,6 @@ class JobRow(OpenRow):
     enabled: Flag
 
 
-class Begun(Row, kw_only=True):
-    node: str
-    upid: str | UnsetType = UNSET
-    error: str | UnsetType = UNSET
-
-
 class IncludedVolume(Row):
     id: str
     name: str
@@ -158,24 +152,6 @@ class ScheduledTime(Row):
     utc: str
 
 
-class RetainedDay(Row):
-    """Backup retention for one day. `by` is the retention option that keeps the newest backup of that day."""
-
-    day: str
-    made: int
-    kept: int
-    by: str
-
-
-class BusyHour(Row):
-    """The scheduled jobs forecast for one hour. `busy` is the expected run time on each node, in seconds."""
-
-    day: str
-    hour: int
-    busy: dict[str, int]
-    jobs: list[dict[str, str]]
-
-
 def _typed(key: str, text: str) -> Any:
     """As programs know it. What somebody wrote otherwise is told as it stands."""
     if key in OBJECTS:
@@ -201,7 +177,7 @@ def _row(job: ask.JobRow, kind: str, digest: str) -> dict[str, Any]:
 
 def _values(asked: JobParameters) -> dict[str, str]:
     """`starttime` and `dow` are the older words for a schedule."""
-    values = values_of(asked) | {key: text for key, text in texts(asked).items() if key in OF_JOBS}
+    values = values_of(asked) | texts(asked, OF_JOBS)
     older = f"{','.join(listed(asked.dow or ''))} {asked.starttime}".strip()
     return {"schedule": older, **values} if asked.starttime else values
 
@@ -224,10 +200,6 @@ async def add(call: Call, asked: NewJob) -> None:
 async def change(call: Call, asked: ChangedJob) -> None:
     delete = listed(asked.delete or "")
     await gateway.call(ask.ChangeBackupJob(asked.id, _values(asked), delete, asked.digest or "", call.user))
-
-
-async def run(call: Call, asked: OneJob) -> list[ask.NodeRun]:
-    return await gateway.call(ask.RunBackupJob(asked.job_id, call.user), RUN_S)
 
 
 async def included(call: Call, asked: OneJob) -> dict[str, list[ask.JobGuest]]:
@@ -261,8 +233,8 @@ MODIFY = perm("/", "Sys.Modify")
 _ALL, _ONE, _INFO = "/cluster/backup", "/cluster/backup/{id}", "/cluster/backup-info"
 _EXCUSE = f"{_INFO}/excuses/{{vmid}}"
 OWN = (
-    Endpoint("POST", f"{_ONE}/run", "Run a backup job now on all nodes involved.", run, MODIFY, OneJob,
-             list[Begun]),
+    Endpoint("POST", f"{_ONE}/run", "Run a backup job now on all nodes involved.", asks(ask.RunBackupJob, RUN_S),
+             MODIFY, OneJob, list[ask.NodeRun]),
     Endpoint(
         "GET", f"{_INFO}/coverage", "List the backup coverage of guests.", asks(ask.BackupCoverage),
         Within("Only guests on which the caller has VM.Audit or VM.Backup are listed."), CoverageParameters,
@@ -275,11 +247,11 @@ OWN = (
     Endpoint(
         "GET", "/cluster/jobs/retention-analyze",
         "Simulate which backups the retention settings would keep for a schedule.", asks(ask.AnalyzeRetention),
-        SIGNED_IN, RetentionParameters, list[RetainedDay],
+        SIGNED_IN, RetentionParameters, list[ask.RetainedDay],
     ),
     Endpoint(
         "GET", "/cluster/jobs/calendar", "Forecast the hours in which scheduled jobs will run on each node.",
-        asks(ask.JobCalendar), AUDIT, CalendarParameters, list[BusyHour],
+        asks(ask.JobCalendar), AUDIT, CalendarParameters, list[ask.BusyHour],
     ),
 )  # fmt: skip
 ENDPOINTS: tuple[Endpoint, ...] = (

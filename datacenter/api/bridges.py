@@ -11,6 +11,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint
 from datacenter.api.guests import TASK_TIMEOUT_S, OfNode
+from datacenter.api.pass_through import asks
 from datacenter.api.permission import NODE_AUDIT, perm
 from datacenter.api.types import Upid
 
@@ -31,25 +32,15 @@ class NewBridge(OfBridge, kw_only=True):
     timeout: Annotated[int, Meta(ge=1, le=600)] = 60
 
 
-async def listing(call: Call, _asked: OfNode) -> list[BridgeRow]:
-    return await gateway.call(BridgeList(call.user))
-
-
 async def make(call: Call, asked: NewBridge) -> str:
     request = BridgeMake(call.user, asked.bridge, asked.port, asked.timeout)
     return (await gateway.call(request, timeout_s=TASK_TIMEOUT_S))["upid"]
 
 
-async def confirm(call: Call, asked: OfBridge) -> None:
-    await gateway.call(BridgeConfirm(call.user, asked.bridge))
-
-
-async def remove(call: Call, asked: OfBridge) -> None:
-    await gateway.call(BridgeRemove(call.user, asked.bridge), timeout_s=TASK_TIMEOUT_S)
-
-
 ENDPOINTS = (
-    Endpoint("GET", PATH, "List the bridges on a node.", listing, NODE_AUDIT, OfNode, list[BridgeRow], on_node=True),
+    Endpoint(
+        "GET", PATH, "List the bridges on a node.", asks(BridgeList), NODE_AUDIT, OfNode, list[BridgeRow], on_node=True
+    ),
     Endpoint(
         "POST",
         PATH,
@@ -61,9 +52,21 @@ ENDPOINTS = (
         on_node=True,
     ),
     Endpoint(
-        "POST", f"{PATH}/{{bridge}}/confirm", "Confirm a newly created bridge.", confirm, MODIFY, OfBridge, on_node=True
+        "POST",
+        f"{PATH}/{{bridge}}/confirm",
+        "Confirm a newly created bridge.",
+        asks(BridgeConfirm),
+        MODIFY,
+        OfBridge,
+        on_node=True,
     ),
     Endpoint(
-        "DELETE", f"{PATH}/{{bridge}}", "Delete a bridge that Quire created.", remove, MODIFY, OfBridge, on_node=True
+        "DELETE",
+        f"{PATH}/{{bridge}}",
+        "Delete a bridge that Quire created.",
+        asks(BridgeRemove, TASK_TIMEOUT_S),
+        MODIFY,
+        OfBridge,
+        on_node=True,
     ),
 )

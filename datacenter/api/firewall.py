@@ -13,8 +13,8 @@ from datacenter import gateway
 from datacenter.api import firewall_parameters as takes
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Handler, OpenRow, Parameters
-from datacenter.api.firewall_parameters import Fields, parameters, texts
 from datacenter.api.guests import OfGuest, OfNode
+from datacenter.api.parameter_tables import Fields, parameters, texts
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import SIGNED_IN, Permission, perm
 from datacenter.api.types import Count, Filter, Text

@@ -13,6 +13,7 @@ from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, OpenRow, Parameters
 from datacenter.api.firewall import CLUSTER, GUESTS, NODE, endpoint
 from datacenter.api.guests import TASK_TIMEOUT_S
+from datacenter.api.pass_through import asks
 from datacenter.api.permission import AUDIT, SIGNED_IN, Within, perm
 from datacenter.api.types import Address, Count, Filter, GuestId, ObjectPath, Text, Time
 
@@ -50,14 +51,6 @@ def _text(line: requests.LoggedPacket) -> str:
     return f"{line['vmid']} {line['level']} {line['way']} {when} {line['verdict']}: {details}"
 
 
-async def status(call: Call, _asked: Any) -> requests.FirewallState:
-    return await gateway.call(requests.FirewallStatus(call.user), timeout_s=TASK_TIMEOUT_S)
-
-
-async def trials(call: Call, _asked: Any) -> list[requests.PendingChange]:
-    return await gateway.call(requests.FirewallTrials(call.user))
-
-
 async def confirm(call: Call, asked: Any) -> None:
     await gateway.call(requests.EndFirewallTrial(asked.place or "/", True, call.user))
 
@@ -70,12 +63,6 @@ async def reach(call: Call, asked: ReachParameters) -> requests.Reachability:
     return await gateway.call(requests.ExplainReach(asked.sender, asked.to, asked.proto, asked.dport, call.user))
 
 
-async def attempt(call: Call, asked: Any) -> str:
-    return await gateway.call(
-        requests.TryReach(asked.dest, asked.dport, asked.vmid or 0, call.user), timeout_s=TASK_TIMEOUT_S
-    )
-
-
 ENDPOINTS = (
     *(
         endpoint(scope, "GET", "/log", "Read the firewall log.", log, LOG, list[OpenRow],
@@ -83,14 +70,15 @@ ENDPOINTS = (
         for scope in (NODE, *GUESTS)
     ),
     endpoint(
-        NODE, "GET", "/status", "Check whether the firewall rules are active on a node.", status, {}, OpenRow,
-        on_node=True,
+        NODE, "GET", "/status", "Check whether the firewall rules are active on a node.",
+        asks(requests.FirewallStatus, TASK_TIMEOUT_S), {}, OpenRow, on_node=True,
     ),
-    endpoint(NODE, "POST", "/try", "Test a TCP connection from a node or one of its containers.", attempt,
+    endpoint(NODE, "POST", "/try", "Test a TCP connection from a node or one of its containers.",
+             asks(requests.TryReach, TASK_TIMEOUT_S),
              {"dest*": Address, "dport*": Port, "vmid": GuestId}, str, CONNECT, on_node=True),
     endpoint(
-        CLUSTER, "GET", "/trials", "List the firewall changes that are pending confirmation.", trials, {},
-        list[OpenRow], SIGNED_IN,
+        CLUSTER, "GET", "/trials", "List the firewall changes that are pending confirmation.",
+        asks(requests.FirewallTrials), {}, list[OpenRow], SIGNED_IN,
     ),
     endpoint(
         CLUSTER, "POST", "/trials", "Confirm a pending firewall change.", confirm, {"place": ObjectPath}, None, CHANGE,

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
+from typing import Annotated, Literal
 
-import msgspec
 from msgspec import Meta
 
-from cluster import codec
-from datacenter.api.endpoint import Parameters
+from datacenter.api.parameter_tables import Fields
 from datacenter.api.types import Count, Digest, Filter, Text, WordList
 
-Fields = dict[str, Any]  # the type by the name; a name that ends in * is required
 Seconds = Annotated[int, Meta(ge=5, le=3600, description="a number of seconds from 5 to 3600")]
 Direction = Literal["in", "out", "forward", "group"]
 
@@ -45,23 +42,3 @@ NODE_OPTIONS = _options(
 GUEST_OPTIONS = _options(
     "enable dhcp ndp radv macfilter ipfilter", "", "policy_in policy_out log_level_in log_level_out"
 )
-
-
-def parameters(title: str, base: type[Parameters], fields: Fields) -> Any:
-    needed = [
-        (name[:-1].replace("-", "_"), type_, msgspec.field(name=name[:-1]))
-        for name, type_ in fields.items()
-        if name.endswith("*")
-    ]
-    others = [
-        (name.replace("-", "_"), type_ | None, msgspec.field(default=None, name=name))
-        for name, type_ in fields.items()
-        if not name.endswith("*")
-    ]
-    return msgspec.defstruct(title, [*needed, *others], bases=(base,), kw_only=True)
-
-
-def texts(asked: Any) -> dict[str, str]:
-    """What was given, by its name on the wire."""
-    given = ((name, value) for name, value in codec.to_builtins(asked).items() if value is not None)
-    return {name: str(int(value) if isinstance(value, bool) else value) for name, value in given}

@@ -12,7 +12,7 @@ from cluster.message import joined
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters
-from datacenter.api.firewall_parameters import Fields, parameters, texts
+from datacenter.api.parameter_tables import Fields, parameters, texts
 from datacenter.api.permission import AUDIT, perm
 from datacenter.api.types import Digest, Filter, NodeName, Text, WordList
 

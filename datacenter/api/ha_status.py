@@ -12,6 +12,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import OpenRow
 from datacenter.api.ha import Listing, endpoint
+from datacenter.api.pass_through import asks
 from datacenter.api.permission import ROOT
 from datacenter.api.types import Count, Filter, LongText, NodeName, Password
 
@@ -23,10 +24,6 @@ class HaRow(OpenRow, kw_only=True):
     type: Literal["quorum", "master", "lrm", "service", "fencing"]
     node: str
     status: str
-
-
-async def current(call: Call, _asked: Any) -> list[dict[str, str | int]]:
-    return await gateway.call(ask.StatusLines(call.user))
 
 
 async def manager_status(call: Call, _asked: Any) -> dict[str, Any]:
@@ -66,18 +63,6 @@ async def what_if(call: Call, asked: Any) -> list[ask.Failover]:
     return await gateway.call(ask.SimulateFailure(asked.off.replace(",", " ").split(), call.user))
 
 
-async def decisions(call: Call, _asked: Any) -> list[ask.Decision]:
-    return await gateway.call(ask.Decisions(call.user))
-
-
-async def replay(call: Call, asked: Any) -> ask.ReplayedDecision:
-    return await gateway.call(ask.Replay(asked.serial, call.user))
-
-
-async def devices(call: Call, _asked: Any) -> list[ask.FenceDevice]:
-    return await gateway.call(ask.FenceDevices(call.user))
-
-
 async def change_device(call: Call, asked: Any) -> None:
     secrets = Secret(asked.options or ""), Secret(asked.password or "")
     await gateway.call(ask.ChangeFenceDevice(asked.name, asked.agent, *secrets, call.user))
@@ -94,8 +79,8 @@ async def try_device(call: Call, asked: Any) -> str:
 NODE, DEVICE, NAME = "/nodes/{name}", "/fence-devices/{name}", {"name*": NodeName}
 ENDPOINTS = (
     endpoint(
-        "GET", "/status/current", "Get the status of the quorum, HA master, agents and resources.", current, {},
-        list[HaRow],
+        "GET", "/status/current", "Get the status of the quorum, HA master, agents and resources.",
+        asks(ask.StatusLines), {}, list[HaRow],
     ),
     endpoint(
         "GET", "/status/manager_status", "Get the raw status written by the HA master and agents.", manager_status, {},
@@ -126,12 +111,14 @@ ENDPOINTS = (
         "GET", "/what-if", "Simulate the failure of the given nodes and list where each guest would start.", what_if,
         {"off*": Listing}, list[OpenRow],
     ),
-    endpoint("GET", "/decisions", "List the HA placement decisions and their reasons.", decisions, {}, list[OpenRow]),
+    endpoint("GET", "/decisions", "List the HA placement decisions and their reasons.", asks(ask.Decisions), {},
+             list[OpenRow]),
     endpoint(
-        "GET", "/decisions/{serial}", "Get an HA decision with its inputs, and replay it.", replay, {"serial*": Count},
-        OpenRow,
+        "GET", "/decisions/{serial}", "Get an HA decision with its inputs, and replay it.", asks(ask.Replay),
+        {"serial*": Count}, OpenRow,
     ),
-    endpoint("GET", "/fence-devices", "List the fence devices of all nodes.", devices, {}, list[OpenRow]),
+    endpoint("GET", "/fence-devices", "List the fence devices of all nodes.", asks(ask.FenceDevices), {},
+             list[OpenRow]),
     endpoint("PUT", DEVICE, "Set the fence device of a node.", change_device,
              NAME | {"agent*": Filter, "options": LongText, "password": Password}, permission=ROOT),
     endpoint("DELETE", DEVICE, "Delete the fence device of a node.", remove_device, NAME, permission=ROOT),

@@ -19,6 +19,7 @@ from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, OpenRow, Parameters, Row
 from datacenter.api.nodes import Interface, NodeParameters, interface_row
 from datacenter.api.parameters import HEADLINE
+from datacenter.api.pass_through import asks
 from datacenter.api.permission import NODE_AUDIT, SIGNED_IN, perm
 from datacenter.api.tasks import LogLine
 from datacenter.api.types import Count, Cursor, Filter, InterfaceName, Moment, NodeName, Pem, ServiceName, Time
@@ -91,30 +92,6 @@ class NodeConfig(OpenRow):
     description: str | UnsetType = UNSET
 
 
-async def clock(_call: Call, _asked: NodeParameters) -> Clock:
-    return await gateway.call(requests.HostTime())
-
-
-async def dns(_call: Call, _asked: NodeParameters) -> dict[str, str]:
-    return await gateway.call(requests.HostDns())
-
-
-async def names(_call: Call, _asked: NodeParameters) -> Names:
-    return await gateway.call(requests.HostNames())
-
-
-async def services(_call: Call, _asked: NodeParameters) -> list[Service]:
-    return await gateway.call(requests.HostServices())
-
-
-async def updates(_call: Call, _asked: NodeParameters) -> list[PackageRow]:
-    return await gateway.call(requests.HostUpdates(), PACKAGES_TIMEOUT_S)
-
-
-async def versions(_call: Call, _asked: NodeParameters) -> list[InstalledPackage]:
-    return await gateway.call(requests.HostVersions(), PACKAGES_TIMEOUT_S)
-
-
 async def service_state(_call: Call, asked: ServiceParameters) -> Service:
     rows = await gateway.call(requests.HostServices())
     found = next((row for row in rows if asked.service in (row["name"], row["service"])), None)
@@ -157,10 +134,6 @@ async def journal(call: Call, asked: JournalParameters) -> list[str]:
     )  # fmt: skip
     read = await gateway.call(wanted)
     return [read["first"], *read["lines"], read["last"]]
-
-
-async def certificates(_call: Call, _asked: NodeParameters) -> list[Certificate]:
-    return await gateway.call(requests.NodeCertificates())
 
 
 async def set_certificate(call: Call, asked: CustomCertificateParameters) -> Certificate:
@@ -206,26 +179,28 @@ ENDPOINTS = (
         "DELETE", _CUSTOM, "Delete the custom TLS certificate and revert to the cluster's certificate.",
         remove_certificate, _CHANGE, RestartParameters,
     ),
-    _on_node("time", "Get the time and time zone of a node.", clock, NODE_AUDIT, Clock),
-    _on_node("dns", "Get the DNS settings of a node.", dns, NODE_AUDIT, Dns),
-    _on_node("hosts", "Get the contents of /etc/hosts on a node.", names, NODE_AUDIT, Names),
-    _on_node("services", "List the system services that the cluster depends on.", services, NODE_AUDIT, list[Service]),
+    _on_node("time", "Get the time and time zone of a node.", asks(requests.HostTime), NODE_AUDIT, Clock),
+    _on_node("dns", "Get the DNS settings of a node.", asks(requests.HostDns), NODE_AUDIT, Dns),
+    _on_node("hosts", "Get the contents of /etc/hosts on a node.", asks(requests.HostNames), NODE_AUDIT, Names),
+    _on_node("services", "List the system services that the cluster depends on.", asks(requests.HostServices),
+             NODE_AUDIT, list[Service]),
     _on_node(
         "services/{service}/state", "Get the state of a service.", service_state, NODE_AUDIT, Service,
         ServiceParameters,
     ),
     _on_node(
-        "apt/update", "List the available package updates.", updates, _CHANGE,
+        "apt/update", "List the available package updates.", asks(requests.HostUpdates, PACKAGES_TIMEOUT_S), _CHANGE,
         list[PackageRow],
     ),
     _on_node(
-        "apt/versions", "List the versions of the packages that the cluster depends on.", versions, NODE_AUDIT,
-        list[InstalledPackage],
+        "apt/versions", "List the versions of the packages that the cluster depends on.",
+        asks(requests.HostVersions, PACKAGES_TIMEOUT_S), NODE_AUDIT, list[InstalledPackage],
     ),
     _on_node("network/{iface}", "Get a network interface.", interface, NODE_AUDIT, Interface, InterfaceParameters),
     _on_node("syslog", "Read the system journal with pagination.", syslog, SYSLOG, list[LogLine], SyslogParameters),
     _on_node("journal", "Read the system journal.", journal, SYSLOG, list[str], JournalParameters),
-    _on_node("certificates/info", "List the certificates of a node.", certificates, SIGNED_IN, list[Certificate]),
+    _on_node("certificates/info", "List the certificates of a node.", asks(requests.NodeCertificates), SIGNED_IN,
+             list[Certificate]),
     _on_node(
         "subscription",
         "Get the subscription status. Always `notfound`, because Quire does not require a subscription.", subscription,

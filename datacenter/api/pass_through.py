@@ -16,25 +16,23 @@ from datacenter.api.call import Call
 from datacenter.api.endpoint import Handler, Parameters
 
 SEPARATORS = re.compile(r"[,; ]+")
+OF_CALLER = ("user", "address", "origin", "in_browser")
 
 
-def asks(kind: type[Request]) -> Handler:
+def asks(kind: type[Request], timeout_s: float | None = None) -> Handler:
     fields = {field.name: field.type for field in msgspec.structs.fields(kind)}
+    if "in_browser" in fields:
+        timeout_s = gateway.PASSWORD_TIMEOUT_S  # a password check is delayed after failed attempts
 
     async def handler(call: Call, asked: Parameters) -> Any:
         given = {name: value for name, value in msgspec.structs.asdict(asked).items() if value is not None}
+        if "node" not in fields:
+            given.pop("node", None)  # it only selects the node that handles the call
         for name, value in given.items():
             if isinstance(value, str) and "list" in str(fields[name]):
                 given[name] = listed(value)
-        if "address" in fields:
-            given["address"] = call.address
-        if "origin" in fields:
-            given["origin"] = call.origin
-        if "in_browser" in fields:
-            given["in_browser"] = call.in_browser
-        # Whoever guessed before waits for their turn.
-        timeout_s = gateway.PASSWORD_TIMEOUT_S if "in_browser" in fields else None
-        return await gateway.call(kind(user=call.user, **given), timeout_s)
+        caller = {name: getattr(call, name) for name in OF_CALLER if name in fields}
+        return await gateway.call(kind(**given, **caller), timeout_s)
 
     return handler
 

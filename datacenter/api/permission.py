@@ -96,10 +96,6 @@ def perm(path: str, *privileges: str, any: bool = False) -> Privileged:
     return Privileged(path, privileges, any)
 
 
-def either(*parts: Permission) -> Combined:
-    return Combined("or", parts)
-
-
 def both(*parts: Permission) -> Combined:
     return Combined("and", parts)
 

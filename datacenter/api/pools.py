@@ -13,7 +13,7 @@ from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
-from datacenter.api.pass_through import listed
+from datacenter.api.pass_through import asks
 from datacenter.api.permission import SIGNED_IN, Within, perm
 from datacenter.api.storage import resource_storages
 from datacenter.api.types import NameList, PoolId, Text
@@ -77,21 +77,6 @@ async def one_pool(call: Call, asked: PoolParameters) -> dict[str, Any]:
     return _told(found) | {"members": await _members(call, found, asked.type)}
 
 
-async def add(call: Call, asked: NewPool) -> None:
-    await gateway.call(PoolAdd(call.user, asked.poolid, asked.comment or ""))
-
-
-async def change(call: Call, asked: ChangedPool) -> None:
-    guests, storages = listed(asked.vms or ""), listed(asked.storage or "")
-    await gateway.call(
-        PoolChange(call.user, asked.poolid, asked.comment, guests, storages, asked.delete, asked.allow_move)
-    )
-
-
-async def remove(call: Call, asked: OnePool) -> None:
-    await gateway.call(PoolRemove(call.user, asked.poolid))
-
-
 def _told(pool: Pool) -> dict[str, Any]:
     return {"poolid": pool["poolid"], **({"comment": pool["comment"]} if pool["comment"] else {})}
 
@@ -123,9 +108,9 @@ _NAMED = Within(
 
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint("GET", "/pools", "List the pools.", pools, SIGNED_IN, PoolListParameters, list[PoolRow]),
-    Endpoint("POST", "/pools", "Create a pool.", add, _NAMED, NewPool),
-    Endpoint("PUT", "/pools", "Update a pool or its members.", change, _NAMED, ChangedPool),
-    Endpoint("DELETE", "/pools", "Delete an empty pool.", remove, _NAMED, OnePool),
+    Endpoint("POST", "/pools", "Create a pool.", asks(PoolAdd), _NAMED, NewPool),
+    Endpoint("PUT", "/pools", "Update a pool or its members.", asks(PoolChange), _NAMED, ChangedPool),
+    Endpoint("DELETE", "/pools", "Delete an empty pool.", asks(PoolRemove), _NAMED, OnePool),
     Endpoint(
         "GET",
         _ONE,
@@ -136,6 +121,6 @@ ENDPOINTS: tuple[Endpoint, ...] = (
         PoolRow,
         deep=True,
     ),
-    Endpoint("PUT", _ONE, "Update a pool or its members.", change, _ALLOCATE, ChangedPool, deep=True),
-    Endpoint("DELETE", _ONE, "Delete an empty pool.", remove, _ALLOCATE, OnePool, deep=True),
+    Endpoint("PUT", _ONE, "Update a pool or its members.", asks(PoolChange), _ALLOCATE, ChangedPool, deep=True),
+    Endpoint("DELETE", _ONE, "Delete an empty pool.", asks(PoolRemove), _ALLOCATE, OnePool, deep=True),
 )

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Literal
 
-import msgspec
 from msgspec import Meta
 
 from cluster.control import realm_requests
 from cluster.control.realm_requests import RealmRow
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, NoParameters, OpenRow, Parameters
+from datacenter.api.endpoint import Endpoint, OpenRow, Parameters
+from datacenter.api.parameter_tables import parameters, texts
 from datacenter.api.pass_through import asks, listed
 from datacenter.api.permission import PUBLIC, both, perm
 from datacenter.api.types import Digest, Realm, RemoveVanished, Text, TicketOrPassword, WordList
@@ -26,7 +26,7 @@ _TRUTHS = (
     "autocreate", "case-sensitive", "default", "groups-autocreate", "groups-overwrite", "query-userinfo", "secure",
     "verify",
 )  # fmt: skip
-SYNC_OPTIONS = ("scope", "remove_vanished", "enable_new", "full", "purge")
+SYNC_OPTIONS = ("scope", "remove-vanished", "enable-new", "full", "purge")
 _PORT = Annotated[int, Meta(ge=1, le=65535, description="a port number from 1 to 65535")]
 _SETTINGS: dict[str, Any] = {**dict.fromkeys(_TEXTS, Text), **dict.fromkeys(_TRUTHS, bool), "port": _PORT}
 
@@ -35,24 +35,14 @@ class OneRealm(Parameters, kw_only=True):
     realm: Realm
 
 
-def _with_settings(name: str, *more: tuple[str, Any] | tuple[str, Any, Any]) -> type[Parameters]:
-    settings = [
-        (key.replace("-", "_"), kind | None, msgspec.field(default=None, name=key)) for key, kind in _SETTINGS.items()
-    ]
-    made = msgspec.defstruct(name, [*more, *settings], bases=(OneRealm,), kw_only=True, module=__name__)
-    assert issubclass(made, Parameters)
-    return made
+class RealmUpdate(OneRealm, kw_only=True):
+    delete: WordList = ""
+    digest: Digest | None = None
 
 
-NewRealm = _with_settings(
-    "NewRealm", ("type", Literal["ldap", "ad", "openid"]), ("password", TicketOrPassword | None, None)
-)
-ChangedRealm = _with_settings(
-    "ChangedRealm",
-    ("delete", WordList, ""),
-    ("digest", Digest | None, None),
-    ("password", TicketOrPassword | None, None),
-)
+_FIELDS = {"password": TicketOrPassword, **_SETTINGS}
+NewRealm = parameters("NewRealm", OneRealm, {"type*": Literal["ldap", "ad", "openid"], **_FIELDS})
+ChangedRealm = parameters("ChangedRealm", RealmUpdate, _FIELDS)
 
 
 class RealmShown(OpenRow, kw_only=True):
@@ -60,26 +50,15 @@ class RealmShown(OpenRow, kw_only=True):
     digest: str
 
 
-async def realms(_call: Call, _asked: NoParameters) -> list[RealmRow]:
-    return await gateway.call(realm_requests.RealmList())
-
-
-def _settings(asked: Any) -> dict[str, str]:
-    given = {key: getattr(asked, key.replace("-", "_")) for key in _SETTINGS}
-    return {key: _written(value) for key, value in given.items() if value is not None}
-
-
-def _written(value: Any) -> str:
-    return str(int(value)) if isinstance(value, bool) else str(value)
-
-
 async def add(call: Call, asked: Any) -> None:
-    await gateway.call(realm_requests.RealmAdd(call.user, asked.realm, asked.type, _settings(asked), asked.password))
+    await gateway.call(
+        realm_requests.RealmAdd(call.user, asked.realm, asked.type, texts(asked, _SETTINGS), asked.password)
+    )
 
 
 async def change(call: Call, asked: Any) -> None:
     wanted = realm_requests.RealmChange(
-        call.user, asked.realm, _settings(asked), listed(asked.delete), asked.digest, asked.password
+        call.user, asked.realm, texts(asked, _SETTINGS), listed(asked.delete), asked.digest, asked.password
     )
     await gateway.call(wanted)
 
@@ -96,15 +75,21 @@ class SyncParameters(OneRealm, kw_only=True, rename="kebab"):
 
 
 async def sync(call: Call, asked: SyncParameters) -> str:
-    given = {name.replace("_", "-"): getattr(asked, name) for name in SYNC_OPTIONS}
-    options = {name: _written(value) for name, value in given.items() if value is not None}
+    options = texts(asked, SYNC_OPTIONS)
     return (await gateway.call(realm_requests.RealmSync(call.user, asked.realm, options, asked.dry_run)))["upid"]
 
 
 _MAY = perm("/access/realm", "Realm.Allocate")
 
 ENDPOINTS: tuple[Endpoint, ...] = (
-    Endpoint("GET", "/access/domains", "List the authentication realms.", realms, PUBLIC, returns=list[RealmRow]),
+    Endpoint(
+        "GET",
+        "/access/domains",
+        "List the authentication realms.",
+        asks(realm_requests.RealmList),
+        PUBLIC,
+        returns=list[RealmRow],
+    ),
     Endpoint("POST", "/access/domains", "Create a realm.", add, _MAY, NewRealm),
     Endpoint(
         "GET",

@@ -7,10 +7,12 @@ from typing import Annotated, Any, Literal
 from msgspec import Meta
 
 from cluster.control import replication_requests as ask
+from cluster.control.task_requests import LogLine
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, Listed, NoParameters, OpenRow, Parameters, Row
+from datacenter.api.endpoint import Endpoint, Listed, NoParameters, OpenRow, Parameters
 from datacenter.api.guests import OfNode
+from datacenter.api.parameter_tables import texts
 from datacenter.api.permission import Within
 from datacenter.api.types import Count, Digest, Filter, GuestId, NameList, NodeName
 
@@ -94,18 +96,8 @@ class StatusRow(JobRow, kw_only=True):
     fail_count: int
 
 
-class LogRow(Row, kw_only=True):
-    n: int
-    t: str
-
-
 def _section(row: ask.JobStatus) -> dict[str, object]:
     return {key: value for key, value in row.items() if key in OF_SECTION}
-
-
-def _values(asked: Settings) -> dict[str, str]:
-    given = {key: getattr(asked, key) for key in SETTINGS}
-    return {key: str(int(one) if isinstance(one, bool) else one) for key, one in given.items() if one is not None}
 
 
 async def every_status(call: Call, asked: NoParameters) -> list[ask.JobStatus]:
@@ -121,12 +113,12 @@ async def one(call: Call, asked: OfJob) -> Any:
 
 
 async def add(call: Call, asked: AddParameters) -> None:
-    await gateway.call(ask.AddReplication(asked.id, asked.target, _values(asked), call.user))
+    await gateway.call(ask.AddReplication(asked.id, asked.target, texts(asked, SETTINGS), call.user))
 
 
 async def change(call: Call, asked: ChangeParameters) -> None:
     delete = (asked.delete or "").replace(",", " ").replace(";", " ").split()
-    await gateway.call(ask.ChangeReplication(asked.id, _values(asked), delete, asked.digest or "", call.user))
+    await gateway.call(ask.ChangeReplication(asked.id, texts(asked, SETTINGS), delete, asked.digest or "", call.user))
 
 
 async def remove(call: Call, asked: RemoveParameters) -> None:
@@ -181,7 +173,7 @@ ENDPOINTS = (
     ),
     Endpoint(
         "GET", f"{JOB_AT_NODE}/log", "Read the log of a replication job's last run.", log, AUDIT, LogParameters,
-        list[LogRow], on_node=True,
+        list[LogLine], on_node=True,
     ),
     Endpoint(
         "POST", f"{JOB_AT_NODE}/schedule_now", "Schedule a replication job to run as soon as possible.", now, REPLICATE,

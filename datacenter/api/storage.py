@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-import msgspec
 from msgspec import UNSET, UnsetType
 
 from cluster.control import storage_requests as requests
+from cluster.control.access_requests import flag
 from cluster.control.storage_requests import (
     StorageAdd,
     StorageChange,
@@ -24,8 +24,9 @@ from cluster.errors import InvalidInput, NotFound
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
+from datacenter.api.parameter_tables import parameters, texts
 from datacenter.api.parameters import HEADLINE
-from datacenter.api.pass_through import listed
+from datacenter.api.pass_through import asks, listed
 from datacenter.api.permission import SIGNED_IN, perm
 from datacenter.api.types import Digest, Filter, Flag, NameList, NodeName, StorageId, Text, WordList
 
@@ -61,17 +62,8 @@ class RemovedStorage(StorageParameters, kw_only=True):
     digest: Digest | None = None
 
 
-def _with_settings(name: str, *more: tuple[str, Any] | tuple[str, Any, Any]) -> type[Parameters]:
-    settings = [
-        (key.replace("-", "_"), kind | None, msgspec.field(default=None, name=key)) for key, kind in _SETTINGS.items()
-    ]
-    made = msgspec.defstruct(name, [*more, *settings], bases=(StorageParameters,), kw_only=True, module=__name__)
-    assert issubclass(made, Parameters)
-    return made
-
-
-NewStorage = _with_settings("NewStorage", ("type", Filter))
-ChangedStorage = _with_settings("ChangedStorage", ("delete", WordList | None, None), ("digest", Digest | None, None))
+NewStorage = parameters("NewStorage", StorageParameters, {"type*": Filter, **_SETTINGS})
+ChangedStorage = parameters("ChangedStorage", StorageParameters, {"delete": WordList, "digest": Digest, **_SETTINGS})
 
 
 class NodeStorageParameters(Parameters, kw_only=True):
@@ -100,11 +92,6 @@ class MadeStorage(Row):
     type: str
 
 
-class Formats(Row):
-    supported: list[str]
-    default: str
-
-
 class StorageStatus(Row, kw_only=True):
     """The storage status. Sizes are in bytes. While the storage is inactive, sizes are 0, `reason` contains the cause
     and `since` the time it became inactive."""
@@ -124,7 +111,7 @@ class StorageStatus(Row, kw_only=True):
 class NodeStorage(StorageStatus, kw_only=True):
     storage: str
     used_fraction: float | UnsetType = UNSET
-    formats: Formats | UnsetType = UNSET
+    formats: requests.ImageFormats | UnsetType = UNSET
 
 
 class ResourceStorage(Row, kw_only=True):
@@ -146,10 +133,6 @@ async def storages(call: Call, asked: StorageListParameters) -> list[StorageConf
     return [each for each in await gateway.call(Storages(call.user)) if asked.type in (None, each["type"])]
 
 
-async def one_storage(call: Call, asked: StorageParameters) -> StorageConfig:
-    return await gateway.call(StorageShow(call.user, asked.storage))
-
-
 async def add(call: Call, asked: Any) -> MadeStorage:
     await gateway.call(StorageAdd(call.user, asked.storage, asked.type, _settings(asked)))
     return MadeStorage(storage=asked.storage, type=asked.type)
@@ -161,19 +144,11 @@ async def change(call: Call, asked: Any) -> MadeStorage:
     return MadeStorage(storage=asked.storage, type=response["type"])
 
 
-async def remove(call: Call, asked: RemovedStorage) -> None:
-    await gateway.call(StorageRemove(call.user, asked.storage, asked.digest))
-
-
 def _settings(asked: Any) -> dict[str, str]:
     """As they stand in the file. An empty list is none."""
-    given = {key: getattr(asked, key.replace("-", "_")) for key in _SETTINGS}
-    given |= {key: ",".join(listed(given[key])) or None for key in _LISTS if given[key] is not None}
-    return {
-        key: str(int(value)) if isinstance(value, bool) else str(value)
-        for key, value in given.items()
-        if value is not None
-    }
+    given = texts(asked, _SETTINGS)
+    given |= {key: ",".join(listed(given[key])) for key in _LISTS if key in given}
+    return {key: text for key, text in given.items() if text or key not in _LISTS}
 
 
 async def node_storages(call: Call, asked: NodeStorageParameters) -> list[NodeStorage]:
@@ -203,7 +178,7 @@ async def resource_storages(call: Call) -> list[ResourceStorage]:
     return [
         ResourceStorage(
             id=f"storage/{each['node']}/{each['storage']}", type="storage", storage=each["storage"], node=each["node"],
-            plugintype=each["type"], content=each["content"], shared=_flag(each["shared"]),
+            plugintype=each["type"], content=each["content"], shared=flag(each["shared"]),
             status="available" if each["active"] else "unknown",
             disk=each["used"] if each["active"] else UNSET, maxdisk=each["total"] if each["active"] else UNSET,
             **_trouble(each),
@@ -221,7 +196,7 @@ def _node_row(state: requests.StorageStatus, with_formats: bool) -> NodeStorage:
     return NodeStorage(
         storage=state["storage"],
         used_fraction=state["used"] / state["total"] if state["total"] else UNSET,
-        formats=Formats(**state["formats"]) if with_formats and "formats" in state else UNSET,
+        formats=state.get("formats", UNSET) if with_formats else UNSET,
         **_figures(state),
     )
 
@@ -229,7 +204,7 @@ def _node_row(state: requests.StorageStatus, with_formats: bool) -> NodeStorage:
 def _figures(state: requests.StorageStatus) -> dict[str, Any]:
     return {
         **{name: value for name, value in state.items() if name in ("type", "content", "total", "used", "avail")},
-        **{name: _flag(bool(state.get(name))) for name in ("enabled", "active", "shared")},
+        **{name: flag(state.get(name)) for name in ("enabled", "active", "shared")},
         **_trouble(state),
     }
 
@@ -239,10 +214,6 @@ def _trouble(state: requests.StorageStatus) -> dict[str, Any]:
     if state["active"]:
         return {}
     return {"reason": state["reason"], **({"since": state["since_s"]} if state["since_s"] else {})}
-
-
-def _flag(value: bool) -> Flag:
-    return 1 if value else 0
 
 
 ALLOCATE = perm("/storage", "Datastore.Allocate")
@@ -256,12 +227,12 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     ),
     Endpoint("POST", "/storage", "Add a storage of type `dir` or `nfs`.", add, ALLOCATE, NewStorage, MadeStorage),
     Endpoint(
-        "GET", _ONE, "Get the configuration of a storage.", one_storage, perm(_ONE, "Datastore.Allocate"),
+        "GET", _ONE, "Get the configuration of a storage.", asks(StorageShow), perm(_ONE, "Datastore.Allocate"),
         StorageParameters, StorageRow,
     ),
     Endpoint("PUT", _ONE, "Update the configuration of a storage.", change, ALLOCATE, ChangedStorage, MadeStorage),
     Endpoint(
-        "DELETE", _ONE, "Delete a storage definition. The data on the storage is kept.", remove, ALLOCATE,
+        "DELETE", _ONE, "Delete a storage definition. The data on the storage is kept.", asks(StorageRemove), ALLOCATE,
         RemovedStorage,
     ),
     Endpoint(

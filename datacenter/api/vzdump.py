@@ -18,6 +18,7 @@ from datacenter.api.backup_content import READ, Keep
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
 from datacenter.api.guests import GUEST, TASK_TIMEOUT_S, OfGuest, OfNode, begun
+from datacenter.api.pass_through import asks
 from datacenter.api.permission import SIGNED_IN, Within, perm
 from datacenter.api.types import Count, Filter, NodeName, PoolId, StorageId, Text, Upid
 from datacenter.api.volumes import VolumeName
@@ -170,14 +171,6 @@ async def defaults(call: Call, asked: DefaultsParameters) -> dict[str, Any]:
     }
 
 
-async def settings(call: Call, asked: OfBackup) -> str:
-    return await gateway.call(ask.BackupSettings(asked.volume, call.user), TASK_TIMEOUT_S)
-
-
-async def records(call: Call, _asked: Parameters) -> list[ask.BackupRecord]:
-    return await gateway.call(ask.BackupRecords(call.user))
-
-
 async def drill(call: Call, asked: DrillParameters) -> str:
     return await begun(
         ask.RunRestoreTest(asked.vmid, asked.volume or "", asked.storage or "", asked.timeout, asked.still, call.user)
@@ -204,8 +197,8 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint("GET", f"{PATH}/defaults", "Get the default backup settings.", defaults, _SEES,
              DefaultsParameters, DefaultsRow, on_node=True),
     Endpoint(
-        "GET", f"{PATH}/extractconfig", "Get the guest configuration stored in a backup.", settings, READ, OfBackup,
-        str, on_node=True,
+        "GET", f"{PATH}/extractconfig", "Get the guest configuration stored in a backup.",
+        asks(ask.BackupSettings, TASK_TIMEOUT_S), READ, OfBackup, str, on_node=True,
     ),
     Endpoint(
         "POST", f"{PATH}/drill",
@@ -217,8 +210,8 @@ ENDPOINTS: tuple[Endpoint, ...] = (
         _PICTURE, OfGuest, DrillPicture, on_node=True,
     ),
     Endpoint(
-        "GET", "/cluster/backup-info/guests", "List the last backup and restore test of each guest.", records,
-        SIGNED_IN, returns=list[BackupRecord],
+        "GET", "/cluster/backup-info/guests", "List the last backup and restore test of each guest.",
+        asks(ask.BackupRecords), SIGNED_IN, returns=list[BackupRecord],
     ),
     Endpoint("POST", f"{GUEST}/restore-disk", "Restore a single VM disk from a backup.", restore_disk,
              perm("/vms/{vmid}", "VM.Backup", "VM.Config.Disk"), DiskParameters, Upid, on_node=True),

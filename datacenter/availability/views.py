@@ -4,17 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.http import HttpResponse
 from django.utils.translation import gettext_noop as _
-from django.views.decorators.http import require_GET, require_http_methods
 
 from cluster.message import joined
 from datacenter.api import internal_call
 from datacenter.api.ha import PATH
-from datacenter.api.permission import AUDIT
 from datacenter.availability import guests, nodes, rules
-from datacenter.pages import needs
-from datacenter.session.page import page
 from datacenter.sheets.sheet import Act, Column, Sheet, Values
 from datacenter.sheets.tab import Room
 
@@ -85,17 +80,3 @@ ROOM = Room(
     {each.name: each for each in (guests.GUESTS, rules.RULES, nodes.NODES, DECISIONS)},
     above={"guests": (guests.LAMPS, nodes.SILENT), "nodes": (nodes.SILENT,)},
 )
-
-
-@require_GET
-@page
-@needs(AUDIT)
-async def availability_page(request: Any, name: str = "guests") -> HttpResponse:
-    return await ROOM.page(request, name)
-
-
-@require_http_methods(["GET", "POST"])
-@page
-@needs(AUDIT)
-async def act(request: Any, name: str, act: str) -> HttpResponse:
-    return await ROOM.act(request, name, act)

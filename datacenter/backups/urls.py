@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from django.urls import path
 
+from datacenter.api.permission import AUDIT
 from datacenter.backups import previews, views
+from datacenter.sheet_urls import sheet_urls
 
 urlpatterns = [
-    path("datacenter/backup", views.backup_page, name="backup"),
     path("datacenter/backup/next-runs", previews.next_runs, name="backup-next-runs"),
     path("datacenter/backup/retention", previews.retention, name="backup-retention"),
     path("datacenter/backup/pruning", previews.pruning, name="backup-pruning"),
     path("datacenter/backup/files", views.files, name="backup-files"),
     path("datacenter/backup/picture", views.picture, name="backup-picture"),
-    path("datacenter/backup/<str:name>", views.backup_page, name="backup-sheet"),
-    path("datacenter/backup/<str:name>/<str:act>", views.act),
+    *sheet_urls(views.ROOM, AUDIT, dialog=views.act),
 ]

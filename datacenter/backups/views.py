@@ -14,9 +14,8 @@ from django.views.decorators.http import require_GET, require_http_methods
 from cluster import codec
 from cluster.errors import Busy, QuireError
 from datacenter.api import internal_call
-from datacenter.api.permission import AUDIT
 from datacenter.backups import archives, guests, jobs, week
-from datacenter.pages import fragment, needs
+from datacenter.pages import fragment
 from datacenter.session.page import page
 from datacenter.sheets import views
 from datacenter.sheets.tab import Room
@@ -29,13 +28,6 @@ ROOM = Room(
 OF_ONE_BACKUP = replace(archives.ARCHIVES, of_row=archives.ACTS)
 FILES_SHOWN = 1000
 NO_PICTURE = b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 4 3"/>'
-
-
-@require_GET
-@page
-@needs(AUDIT)
-async def backup_page(request: Any, name: str = "jobs") -> HttpResponse:
-    return await ROOM.page(request, name)
 
 
 @require_http_methods(["GET", "POST"])

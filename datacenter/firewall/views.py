@@ -54,13 +54,6 @@ OF_GUEST = (
 )  # fmt: skip
 
 
-@require_GET
-@page
-@needs(AUDIT)
-async def firewall_page(request: Any, name: str = "rules") -> HttpResponse:
-    return await ROOM.page(request, name)
-
-
 @require_http_methods(["GET", "POST"])
 @page
 @needs(AUDIT)

@@ -11,6 +11,7 @@ from cluster.errors import InvalidInput
 from datacenter.api.internal_call import ask_nodes
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.sheets.tab import Room
 
 PATH, KEYS = "/nodes/{node}/bridges", ("node", "bridge")
 WHY = _("Requires Sys.Modify on the node.")
@@ -114,3 +115,4 @@ BRIDGES = Sheet(
     choices=_choices,
     sortable=True,
 )
+ROOM = Room("networks", _("Networks"), "networks-sheet", {BRIDGES.name: BRIDGES}, about="@machines")

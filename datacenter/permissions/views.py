@@ -6,7 +6,7 @@ from typing import Any
 
 from django.http import HttpResponse
 from django.utils.translation import gettext_noop as _
-from django.views.decorators.http import require_GET, require_http_methods
+from django.views.decorators.http import require_GET
 
 from datacenter.pages import load_picture, show
 from datacenter.permissions import auth_methods, people, pools, realms, rights
@@ -22,18 +22,6 @@ SHEETS = {
     )
 }  # fmt: skip
 ROOM = Room("permissions", _("Permissions"), "permissions-sheet", SHEETS)
-
-
-@require_GET
-@page
-async def sheet_page(request: Any, name: str = "users") -> HttpResponse:
-    return await ROOM.page(request, name)
-
-
-@require_http_methods(["GET", "POST"])
-@page
-async def act(request: Any, name: str, act: str) -> HttpResponse:
-    return await ROOM.act(request, name, act)
 
 
 @require_GET

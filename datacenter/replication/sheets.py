@@ -14,6 +14,7 @@ from datacenter.api import internal_call
 from datacenter.api.replication import JOB, JOB_AT_NODE, JOBS, STATUS
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.sheets.tab import Room
 
 USUAL = "*/15"
 WHY = _("Requires VM.Replicate on the guest.")
@@ -159,3 +160,4 @@ OF_GUEST = replace(
     OF_CLUSTER, columns=_COLUMNS,
     acts=(replace(ADD, fields=(*_NEW, Field("id", "", "hidden"))),),
 )  # fmt: skip
+ROOM = Room("replication", _("Replication"), "replication-sheet", {OF_CLUSTER.name: OF_CLUSTER})

@@ -10,8 +10,10 @@ from pathlib import Path
 
 from cluster.errors import Unavailable
 from cluster.node.access.tickets import TicketKeys
-from cluster.node.certificates import first_start
 from cluster.replica.tree import Tree
+
+TICKET_KEY, TICKET_PUBLIC_KEY, CSRF_KEY = "priv/authkey.key", "authkey.pub", "pve-www.key"
+TICKET_FORMER_KEY = "authkey.pub.old"
 
 
 class Keys:
@@ -21,19 +23,19 @@ class Keys:
 
     def tickets(self) -> TicketKeys:
         tree = self._tree()
-        private, public = tree.read(first_start.TICKET_KEY), tree.read(first_start.TICKET_PUBLIC_KEY)
+        private, public = tree.read(TICKET_KEY), tree.read(TICKET_PUBLIC_KEY)
         if private is None or public is None:
             if self._parsed is not None:
                 return self._parsed[1]
             raise Unavailable("This node has no ticket keys yet.")
-        found = (private, public, tree.read(first_start.TICKET_FORMER_KEY))
+        found = (private, public, tree.read(TICKET_FORMER_KEY))
         if self._parsed is None or self._parsed[0] != found:
-            entry = tree.find(first_start.TICKET_KEY)
+            entry = tree.find(TICKET_KEY)
             self._parsed = (found, TicketKeys(*found, entry.mtime_s if entry is not None else None))
         return self._parsed[1]
 
     def csrf(self) -> bytes:
-        key = self._tree().read(first_start.CSRF_KEY)
+        key = self._tree().read(CSRF_KEY)
         if key is None:
             raise Unavailable("This node has no CSRF key yet.")
         return key

@@ -11,6 +11,7 @@ import json
 import os
 import secrets
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -20,7 +21,6 @@ from cluster.errors import Unavailable
 from cluster.node.access import require, tickets
 from cluster.node.access.keys import Keys
 from cluster.node.access.sessions import SessionRegistry
-from cluster.node.certificates.served import ServedCertificate
 from cluster.node.dispatch import handles
 from cluster.node.options import Options
 
@@ -32,11 +32,11 @@ class RootSessionHandlers:
     options: Options
     sessions: SessionRegistry
     keys: Keys
-    served: ServedCertificate
+    fingerprint: Callable[[], str]  # of the certificate that this node serves
 
     @handles(RootSession, require.root)
     async def create(self, request: RootSession) -> RootSessionFile:
-        if not self.served.fingerprint:
+        if not (fingerprint := self.fingerprint()):
             raise Unavailable("This node has no TLS certificate yet. Try again in a moment.")
         options, now_s = self.options, time.time()
         session = {
@@ -44,7 +44,7 @@ class RootSessionHandlers:
             "CSRFPreventionToken": tickets.issue_csrf_token(self.keys.csrf(), ROOT, now_s),
         }
         file = await asyncio.to_thread(_write, options.state_dir / "sessions", json.dumps(session), now_s)
-        return {"file": file, "address": options.address, "port": options.port, "fingerprint": self.served.fingerprint}
+        return {"file": file, "address": options.address, "port": options.port, "fingerprint": fingerprint}
 
 
 def _write(folder: Path, text: str, now_s: float) -> str:

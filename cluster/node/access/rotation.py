@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 from cluster.errors import QuireError, StoreRefusal
 from cluster.node.access import tickets
-from cluster.node.certificates import first_start
+from cluster.node.access.keys import CSRF_KEY, TICKET_FORMER_KEY, TICKET_KEY, TICKET_PUBLIC_KEY
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import Expect, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation
@@ -38,25 +38,25 @@ class Rotation:
                     log.info("The ticket key cannot be rotated now: %s", error.message)
 
     def is_due(self) -> bool:
-        entry = self._store.tree.find(first_start.TICKET_KEY)
+        entry = self._store.tree.find(TICKET_KEY)
         return entry is not None and self._now_s() - entry.mtime_s >= AGE_S_MAX
 
     async def rotate(self, *, forget_former: bool = False) -> None:
         tree = self._store.tree
-        private, public = tree.read(first_start.TICKET_KEY), tree.read(first_start.TICKET_PUBLIC_KEY)
+        private, public = tree.read(TICKET_KEY), tree.read(TICKET_PUBLIC_KEY)
         if private is None or public is None:
             return
         new_private, new_public = await asyncio.to_thread(tickets.new_ticket_keys)
         operations: list[AnyOperation] = [
-            Expect(first_start.TICKET_KEY, digest_of(private)),
-            Write(first_start.TICKET_KEY, new_private),
-            Write(first_start.TICKET_PUBLIC_KEY, new_public),
+            Expect(TICKET_KEY, digest_of(private)),
+            Write(TICKET_KEY, new_private),
+            Write(TICKET_PUBLIC_KEY, new_public),
         ]
         if forget_former:
-            operations += [Remove(first_start.TICKET_FORMER_KEY, missing_ok=True)]
-            operations += [Write(first_start.CSRF_KEY, tickets.new_csrf_key())]
+            operations += [Remove(TICKET_FORMER_KEY, missing_ok=True)]
+            operations += [Write(CSRF_KEY, tickets.new_csrf_key())]
         else:
-            operations += [Write(first_start.TICKET_FORMER_KEY, public)]
+            operations += [Write(TICKET_FORMER_KEY, public)]
         try:
             await self._store.driver.propose(operations, user="root@pam", door="node")
         except StoreRefusal as error:

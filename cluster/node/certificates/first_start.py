@@ -13,12 +13,11 @@ from cluster.access import sessions
 from cluster.membership.removal.tombstone import KEYS
 from cluster.membership.votes.witness_rule import PATH as WITNESS
 from cluster.node.access import tickets
+from cluster.node.access.keys import CSRF_KEY, TICKET_FORMER_KEY, TICKET_KEY, TICKET_PUBLIC_KEY
 from cluster.node.certificates import certificate_authority
 from cluster.replica.tree import Tree
 
 AUTHORITY, AUTHORITY_KEY = "pve-root-ca.pem", "priv/pve-root-ca.key"
-TICKET_KEY, TICKET_PUBLIC_KEY, CSRF_KEY = "priv/authkey.key", "authkey.pub", "pve-www.key"
-TICKET_FORMER_KEY = "authkey.pub.old"
 _SHARED = (AUTHORITY, AUTHORITY_KEY, TICKET_KEY, TICKET_PUBLIC_KEY, TICKET_FORMER_KEY, CSRF_KEY)
 
 

@@ -10,6 +10,7 @@ from cluster.control.host_requests import Certificate, CustomCertificateRemove, 
 from cluster.control.session_requests import ClusterMark, Mark, TlsFiles, WebFiles
 from cluster.errors import Conflict, InvalidInput, Unauthenticated, Unavailable
 from cluster.node.access import require
+from cluster.node.access.keys import TICKET_KEY
 from cluster.node.access.rights import Rights
 from cluster.node.certificates import custom, first_start
 from cluster.node.certificates.listing import certificate_row, list_certificates
@@ -64,6 +65,6 @@ class CertificateHandlers:
 
     @handles(WebFiles, require.no_user)
     async def tls_files(self, request: WebFiles) -> TlsFiles:
-        if self.store.tree.read(first_start.TICKET_KEY) is None:
+        if self.store.tree.read(TICKET_KEY) is None:
             raise Unauthenticated(NO_KEYS)
         return {"certificate": str(self.served.certificate), "key": str(self.served.key), "secret_key": ""}

@@ -34,7 +34,7 @@ def handlers(node: Parts) -> list[object]:
             cluster_log=node.cluster_log,
         ),
         SessionHandlers(access.sessions, access.verify, node.keys, access.rights, access.confirmation),
-        RootSessionHandlers(node.options, access.sessions, node.keys, node.served),
+        RootSessionHandlers(node.options, access.sessions, node.keys, lambda: node.served.fingerprint),
         UserHandlers(access.directory, access.rights, access.realms, access.sessions, access.confirmation),
         TokenHandlers(access.directory, access.tokens, access.confirmation),
         FactorHandlers(access.directory, access.rights, access.enrolment, access.confirmation),

@@ -25,7 +25,7 @@ from cluster.storage.worker_calls import command, environment
 from cluster.store import exchange
 
 TIMEOUT_S = 600.0
-_COMMAND = command("cluster.storage.config_backups")
+_COMMAND = command("cluster.backup.config_backups")
 
 
 class ConfigBackups:

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.storage.config_backups import put
+from cluster.backup.config_backups import put
 
 NOW_S, DAY_S = 1_800_000_000, 86_400
 
