@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import os
 import re
+from typing import TYPE_CHECKING
 
 from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flags
 from cluster.cli.exchange import EXCHANGE_S, FORCE, stage
 from cluster.cli.output import format_time, present, show_plan
 from cluster.control.blocking import BlockingClient
 from cluster.errors import InvalidInput
+
+if TYPE_CHECKING:
+    from cluster.control.store_requests import Rescued
 
 COMMANDS = Commands("quire")
 BACKUP_NAME = re.compile(r"quire-store-.+-(\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d)\.db\.gz")
@@ -26,7 +30,7 @@ BACKUP_NAME = re.compile(r"quire-store-.+-(\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d)\.db\.
 def rescue(values: Values, daemon: BlockingClient) -> int:
     source = _newest(os.path.abspath(values["file"]))
     request = {"method": "store.rescue", "name": stage(source, daemon), **flags(values, "force", "dry-run")}
-    result = daemon.call(request, EXCHANGE_S)
+    result: Rescued = daemon.call(request, EXCHANGE_S)
     backup = f"{source} (last changed {format_time(result['time'])})"
     guests = ", ".join(f"{guest_id} (from {node})" for guest_id, node in result["guests"].items())
     if values.get("dry-run"):
