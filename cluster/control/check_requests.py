@@ -2,7 +2,7 @@
 
 A check that returns an ID runs in the background, and publishes its progress under the topic `check`."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import NotRequired, Required, TypedDict
 
 from cluster.control.request import Request
@@ -63,8 +63,8 @@ class CheckMembers(Request[CheckStarted], tag="check.members"):
 class CheckProgress:
     id: str
     kind: str
-    done: bool = False
-    findings: list[Finding] = field(default_factory=list)
+    done: bool
+    findings: list[Finding]
 
 
 class CheckState(Request[CheckProgress], tag="check.state"):

@@ -77,7 +77,7 @@ def document(endpoints: tuple[Endpoint, ...], version: str) -> bytes:
             "servers": [{"url": "/api2/json"}],
             "paths": paths,
             "components": {
-                "schemas": {name: schema for name, schema in components.items() if name not in used},
+                "schemas": {name: _as_returned(schema) for name, schema in components.items() if name not in used},
                 "responses": _refusals(),
                 "securitySchemes": {
                     "ticket": {"type": "apiKey", "in": "cookie", "name": "PVEAuthCookie"},
@@ -136,6 +136,12 @@ def _refusals() -> dict[str, Any]:
     content = {ANSWER_TYPE: {"schema": {"$ref": REFERENCE.format(name="Refusal")}}}
     at_the_door = {status: {"description": text} for status, text in AT_THE_DOOR.items()}
     return {status: {"description": text, "content": content} for status, text in REFUSALS.items()} | at_the_door
+
+
+def _as_returned(schema: dict[str, Any]) -> dict[str, Any]:
+    """A response always contains the fields that have a default."""
+    defaults = [name for name, field in schema.get("properties", {}).items() if "default" in field]
+    return {**schema, "required": [*schema.get("required", ()), *defaults]} if defaults else schema
 
 
 def _on_the_wire(schema: Any) -> Any:

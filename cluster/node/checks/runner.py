@@ -37,7 +37,7 @@ class Checks:
         """Returns the check's ID. Raises Busy."""
         if len(self._running) >= RUNNING_MAX:
             raise Busy(Message("Too many checks are running on this node. Try again in a few seconds."))
-        state = CheckProgress(secrets.token_hex(8), kind)
+        state = CheckProgress(secrets.token_hex(8), kind, done=False, findings=[])
         self._kept[state.id] = state
         while len(self._kept) > KEPT_MAX:
             self._kept.popitem(last=False)

@@ -55,7 +55,7 @@ async def test_a_check_is_followed_to_its_end_and_an_unknown_one_is_not_found(tm
     async with alone(tmp_path / "alpha") as node:
         asking = node.daemon.handlers
         id_ = (await asking[CheckCreate](CheckCreate()))["id"]
-        state = CheckProgress(id_, "create")
+        state = CheckProgress(id_, "create", done=False, findings=[])
         while not state.done:
             state = await asking[CheckState](CheckState(id_, after=len(state.findings), wait_s=10))
         assert {"membership", "space", "bond"} <= {one.code for one in state.findings}
