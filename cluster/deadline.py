@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections.abc import Awaitable
 from types import TracebackType
 from typing import TypeVar
@@ -29,6 +30,13 @@ def time_limit(timeout_s: float | None) -> TimeLimit:
 def time_limit_at(loop_time_s: float | None) -> TimeLimit:
     """As `asyncio.timeout_at`."""
     return TimeLimit(asyncio.timeout_at(loop_time_s))
+
+
+async def wait_for_event(event: asyncio.Event, timeout_s: float) -> None:
+    """Returns when the event is set or the time is up."""
+    with contextlib.suppress(TimeoutError):
+        async with time_limit(timeout_s):
+            await event.wait()
 
 
 class TimeLimit:

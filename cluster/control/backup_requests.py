@@ -21,16 +21,45 @@ class BackupDefaults(Request[dict[str, str]], tag="backup.defaults"):
     user: str = "root@pam"
 
 
+class GoodBackup(TypedDict):
+    time: int
+    volid: str
+    node: str
+    seconds: int
+    size: int
+    written: int
+    upid: str
+
+
+class FailedBackup(TypedDict):
+    time: int
+    node: str
+    reason: str
+    upid: str
+
+
+class DrillResult(TypedDict):
+    time: int
+    volid: str
+    node: str
+    outcome: str
+    seconds: int
+    reason: str
+    upid: str
+
+
 class RecordParts(TypedDict, total=False):
     """The parts of a `cluster.backup.record.Record` that are set."""
 
-    good: dict[str, str | int]
-    failure: dict[str, str | int]
-    drill: dict[str, str | int]
-    proof: dict[str, str | int]
+    good: GoodBackup
+    failure: FailedBackup
+    drill: DrillResult
+    proof: DrillResult
 
 
 class BackupRecord(RecordParts):
+    """The backup record of a guest. `drill` is the latest restore test; `proof` is the latest one that did not fail."""
+
     vmid: int
 
 

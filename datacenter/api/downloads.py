@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Annotated
 
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
 from cluster.control.container_requests import PullImage
 from cluster.control.storage_requests import Download, LookAtAddress
-from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters, Row
-from datacenter.api.parameters import HEADLINE
 from datacenter.api.permission import Within
 from datacenter.api.storage import OneNodeStorage
 from datacenter.api.types import NodeName, Text, Upid
+from datacenter.api.uploads import UploadParameters
 
 LOOK_S = 60.0
 Url = Annotated[str, Meta(pattern=r"\Ahttps?://[^\s]+\Z", max_length=4096, description="an http:// or https:// URL")]
@@ -28,14 +27,8 @@ class LookParameters(Parameters, kw_only=True):
     verify_certificates: bool = msgspec.field(default=True, name="verify-certificates")
 
 
-class DownloadParameters(OneNodeStorage, kw_only=True):
+class DownloadParameters(UploadParameters, kw_only=True):
     url: Url
-    content: Literal["iso", "vztmpl", "import"]
-    filename: Text
-    checksum: Text | None = None
-    checksum_algorithm: Literal["md5", "sha1", "sha224", "sha256", "sha384", "sha512"] | None = msgspec.field(
-        default=None, name="checksum-algorithm"
-    )
     compression: Text | None = None
     verify_certificates: bool = msgspec.field(default=True, name="verify-certificates")
 
@@ -60,8 +53,7 @@ async def look(call: Call, asked: LookParameters) -> FileRow:
 
 
 async def download(call: Call, asked: DownloadParameters) -> str:
-    if (asked.checksum is None) != (asked.checksum_algorithm is None):
-        raise InvalidInput(HEADLINE, fields={"checksum": "must be given together with checksum-algorithm"})
+    asked.check_checksum()
     begun = await gateway.call(
         Download(
             call.user, asked.storage, asked.url, asked.content, asked.filename, asked.checksum or "",

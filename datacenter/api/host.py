@@ -11,6 +11,7 @@ from cluster.control import host_requests as requests
 from cluster.control.host_requests import Certificate, Clock, InstalledPackage, Names, PackageRow, Service
 from cluster.control.status_requests import Interfaces
 from cluster.control.store_requests import StoreRead
+from cluster.control.task_requests import LogLine
 from cluster.errors import InvalidInput, NotFound
 from cluster.formats.key_values import read_key_values
 from cluster.secret import Secret
@@ -21,7 +22,6 @@ from datacenter.api.nodes import Interface, NodeParameters, interface_row
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import NODE_AUDIT, SIGNED_IN, perm
-from datacenter.api.tasks import LogLine
 from datacenter.api.types import Count, Cursor, Filter, InterfaceName, Moment, NodeName, Pem, ServiceName, Time
 
 PACKAGES_TIMEOUT_S = 60.0  # on a busy host

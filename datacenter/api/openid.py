@@ -6,9 +6,8 @@ import msgspec
 
 from cluster.control.realm_requests import OpenIdAddress, OpenIdLogin
 from cluster.control.session_requests import TicketRow
-from datacenter import gateway
-from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters
+from datacenter.api.pass_through import asks
 from datacenter.api.permission import PUBLIC
 from datacenter.api.types import LongText, Realm, Text
 
@@ -26,22 +25,13 @@ class LoginParameters(Parameters, kw_only=True):
     redirect_url: Text = msgspec.field(name="redirect-url")
 
 
-async def address(_call: Call, asked: AddressParameters) -> str:
-    return await gateway.call(OpenIdAddress(asked.realm, asked.redirect_url), timeout_s=TIMEOUT_S)
-
-
-async def login(call: Call, asked: LoginParameters) -> TicketRow:
-    wanted = OpenIdLogin(asked.state, asked.code, asked.redirect_url, call.address)
-    return await gateway.call(wanted, timeout_s=TIMEOUT_S)
-
-
 ENDPOINTS = (
     Endpoint(
         "POST", "/access/openid/auth-url", "Get the OpenID Connect authorization URL to redirect the browser to.",
-        address, PUBLIC, AddressParameters, str, secret=True,
+        asks(OpenIdAddress, TIMEOUT_S), PUBLIC, AddressParameters, str, secret=True,
     ),
     Endpoint(
         "POST", "/access/openid/login", "Sign in with the authorization code returned by the OpenID Connect provider.",
-        login, PUBLIC, LoginParameters, TicketRow, secret=True,
+        asks(OpenIdLogin, TIMEOUT_S), PUBLIC, LoginParameters, TicketRow, secret=True,
     ),
 )  # fmt: skip

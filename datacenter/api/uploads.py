@@ -36,6 +36,10 @@ class UploadParameters(OneNodeStorage, kw_only=True):
         default=None, name="checksum-algorithm"
     )
 
+    def check_checksum(self) -> None:
+        if (self.checksum is None) != (self.checksum_algorithm is None):
+            raise InvalidInput(HEADLINE, fields={"checksum": "must be given together with checksum-algorithm"})
+
 
 class Part(Parameters, kw_only=True):
     """In the address of a request whose body is a part of the form: `upload` is the sender's name for the whole."""
@@ -74,8 +78,7 @@ async def _taken(request: Any, call: Call, in_path: dict[str, str], elsewhere: b
     except Malformed as error:
         raise WrongBody(400, str(error)) from None
     asked = read(UploadParameters, {**form.fields, **in_path, "filename": form.name})
-    if (asked.checksum is None) != (asked.checksum_algorithm is None):
-        raise InvalidInput(HEADLINE, fields={"checksum": "must be given together with checksum-algorithm"})
+    asked.check_checksum()
     taken = await gateway.call(
         UploadTake(
             call.user, asked.storage, arrived["file"], asked.content, form.name, form.start, form.size,

@@ -9,7 +9,7 @@ import base64
 from typing import Annotated, Any, Literal
 
 import msgspec
-from msgspec import UNSET, Meta, UnsetType
+from msgspec import Meta
 
 from cluster.control import backup_requests as ask
 from datacenter import gateway
@@ -104,43 +104,6 @@ class DefaultsRow(OpenRow, kw_only=True):
     mode: str
 
 
-class GoodBackup(Row, kw_only=True):
-    time: int
-    volid: str
-    node: str
-    seconds: int
-    size: int
-    written: int
-    upid: str
-
-
-class FailedBackup(Row, kw_only=True):
-    time: int
-    node: str
-    reason: str
-    upid: str
-
-
-class DrillResult(Row, kw_only=True):
-    time: int
-    volid: str
-    node: str
-    outcome: str
-    seconds: int
-    reason: str
-    upid: str
-
-
-class BackupRecord(Row, kw_only=True):
-    """The backup record of a guest. `drill` is the latest restore test; `proof` is the latest one that did not fail."""
-
-    vmid: int
-    good: GoodBackup | UnsetType = UNSET
-    failure: FailedBackup | UnsetType = UNSET
-    drill: DrillResult | UnsetType = UNSET
-    proof: DrillResult | UnsetType = UNSET
-
-
 class DrillPicture(Row, kw_only=True):
     """A screenshot of a VM as a base64-encoded PNG, or the terminal output of a container."""
 
@@ -211,7 +174,7 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     ),
     Endpoint(
         "GET", "/cluster/backup-info/guests", "List the last backup and restore test of each guest.",
-        asks(ask.BackupRecords), SIGNED_IN, returns=list[BackupRecord],
+        asks(ask.BackupRecords), SIGNED_IN, returns=list[ask.BackupRecord],
     ),
     Endpoint("POST", f"{GUEST}/restore-disk", "Restore a single VM disk from a backup.", restore_disk,
              perm("/vms/{vmid}", "VM.Backup", "VM.Config.Disk"), DiskParameters, Upid, on_node=True),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 from django.utils.translation import gettext
@@ -197,6 +198,7 @@ async def _drill_filled(request: Any, _row: Values) -> Values:
 
 
 _FORM = "backups/_job.html"
+_job_act = partial(Act, may=may, why=WHY)
 JOBS = Sheet(
     "jobs",
     _("Jobs"),
@@ -212,7 +214,7 @@ JOBS = Sheet(
     _jobs,
     (_("No backup jobs"), _("Add a job to back up guests on a schedule.")),
     (
-        Act(
+        _job_act(
             "add",
             _("Add job"),
             _("Add backup job"),
@@ -223,13 +225,11 @@ JOBS = Sheet(
             given=_made,
             fill=_new,
             submit=_("Add"),
-            may=may,
-            why=WHY,
             icon="plus",
         ),
     ),
     (
-        Act(
+        _job_act(
             "run",
             _("Run now"),
             _("Run backup job"),
@@ -237,13 +237,11 @@ JOBS = Sheet(
             f"{ONE}/run",
             (),
             ("id",),
-            may=may,
-            why=WHY,
             fill=_volumes,
             template="backups/_run.html",
             shows=lambda answer: "backups/_begun.html",
         ),
-        Act(
+        _job_act(
             "edit",
             _("Edit"),
             _("Edit backup job"),
@@ -254,10 +252,8 @@ JOBS = Sheet(
             template=_FORM,
             given=_changed,
             fill=_filled,
-            may=may,
-            why=WHY,
         ),
-        Act(
+        _job_act(
             "remove",
             _("Remove"),
             _("Remove backup job"),
@@ -266,8 +262,6 @@ JOBS = Sheet(
             (),
             ("id",),
             dangerous=True,
-            may=may,
-            why=WHY,
             lead=_("Existing backups are kept."),
         ),
     ),
@@ -284,7 +278,7 @@ DRILL = Sheet(
     ("", ""),
     (),
     (
-        Act(
+        _job_act(
             "edit",
             _("Edit"),
             _("Edit restore test schedule"),
@@ -303,8 +297,6 @@ DRILL = Sheet(
             fill=_drill_filled,
             lead=_("Restores each guest's latest backup to a temporary guest and boots it without a network."),
             submit=_("Save"),
-            may=may,
-            why=WHY,
             plan="backup-next-runs",
         ),
     ),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 from django.utils.translation import gettext
@@ -54,7 +55,8 @@ def _may(own: Own, row: Values) -> bool:
     return own.holds("Sys.Modify", f"/nodes/{row['node']}") if row else own.somewhere("Sys.Modify", "/nodes")
 
 
-CREATE = Act(
+_bridge_act = partial(Act, may=_may, why=WHY)
+CREATE = _bridge_act(
     "add",
     _("Create bridge"),
     _("Create bridge"),
@@ -68,11 +70,9 @@ CREATE = Act(
     ),
     lead=_("The interface's addresses move to the bridge. Confirm it within 60 seconds, or the change is reverted."),
     given=_parameters,
-    may=_may,
-    why=WHY,
     icon="plus",
 )
-CONFIRM = Act(
+CONFIRM = _bridge_act(
     "keep",
     _("Confirm"),
     _("Confirm bridge"),
@@ -81,10 +81,8 @@ CONFIRM = Act(
     keys=KEYS,
     lead=_("The bridge becomes permanent and is restored at every boot."),
     applies=lambda row: bool(row["until"]),
-    may=_may,
-    why=WHY,
 )
-REMOVE = Act(
+REMOVE = _bridge_act(
     "remove",
     _("Remove"),
     _("Remove bridge"),
@@ -94,8 +92,6 @@ REMOVE = Act(
     dangerous=True,
     lead=_("The bridge's addresses move back to its interface."),
     applies=lambda row: bool(row["own"]),
-    may=_may,
-    why=WHY,
 )
 BRIDGES = Sheet(
     "bridges",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 from django.utils.translation import gettext_noop as _
@@ -52,6 +53,7 @@ _MEMBERS = (
     Field("storage", _("Storage"), "several", choices="storage_choices"),
 )
 
+_pool_act = partial(Act, may=_may, why=WHY)
 POOLS = Sheet(
     "pools",
     _("Pools"),
@@ -60,7 +62,7 @@ POOLS = Sheet(
     pools,
     (_("No pools"), _("A permission on a pool applies to all of its guests and storages.")),
     (
-        Act(
+        _pool_act(
             "add",
             _("Add pool"),
             _("Add pool"),
@@ -68,14 +70,12 @@ POOLS = Sheet(
             "/pools",
             (_NAME, _COMMENT),
             given=_given,
-            may=_may,
-            why=WHY,
             icon="plus",
         ),
     ),
     (
-        Act("edit", _("Edit"), _("Edit pool"), "PUT", _ONE, (_COMMENT,), ("poolid",), may=_may, why=WHY),
-        Act(
+        _pool_act("edit", _("Edit"), _("Edit pool"), "PUT", _ONE, (_COMMENT,), ("poolid",)),
+        _pool_act(
             "put-in",
             _("Add members"),
             _("Add pool members"),
@@ -86,10 +86,8 @@ POOLS = Sheet(
             given=_given,
             fill=_candidates,
             submit=_("Add"),
-            may=_may,
-            why=WHY,
         ),
-        Act(
+        _pool_act(
             "take-out",
             _("Remove members"),
             _("Remove pool members"),
@@ -100,11 +98,9 @@ POOLS = Sheet(
             fixed={"delete": "1"},
             given=_given,
             submit=_("Remove"),
-            may=_may,
-            why=WHY,
             applies=lambda row: bool(row["members"]),
         ),
-        Act(
+        _pool_act(
             "remove",
             _("Remove"),
             _("Remove pool"),
@@ -113,8 +109,6 @@ POOLS = Sheet(
             (),
             ("poolid",),
             dangerous=True,
-            may=_may,
-            why=WHY,
             lead=_("Only an empty pool can be removed."),
         ),
     ),

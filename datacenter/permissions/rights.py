@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 from django.utils.translation import gettext
@@ -41,6 +42,7 @@ def _may_roles(own: Own, _row: Values) -> bool:
 _PRIVILEGES = Field("privs", _("Privileges"), "several", choices="privileges")
 _ROLE = "/access/roles/{roleid}"
 
+_role_act = partial(Act, may=_may_roles, why=_SYS)
 ROLES = Sheet(
     "roles",
     _("Roles"),
@@ -53,20 +55,18 @@ ROLES = Sheet(
     roles,
     (_("No roles"), _("A role is a named set of privileges.")),
     (
-        Act(
+        _role_act(
             "add",
             _("Add role"),
             _("Add role"),
             "POST",
             "/access/roles",
             (Field("roleid", _("Name")), _PRIVILEGES),
-            may=_may_roles,
-            why=_SYS,
             icon="plus",
         ),
     ),
     (
-        Act(
+        _role_act(
             "edit",
             _("Edit"),
             _("Edit role"),
@@ -75,10 +75,8 @@ ROLES = Sheet(
             (_PRIVILEGES,),
             ("roleid",),
             applies=lambda row: not row["special"],
-            may=_may_roles,
-            why=_SYS,
         ),
-        Act(
+        _role_act(
             "remove",
             _("Remove"),
             _("Remove role"),
@@ -88,8 +86,6 @@ ROLES = Sheet(
             ("roleid",),
             dangerous=True,
             applies=lambda row: not row["special"],
-            may=_may_roles,
-            why=_SYS,
             lead=_("A role that is in use cannot be removed."),
         ),
     ),

@@ -6,6 +6,7 @@ A shared storage is listed through one node, a local storage through each.
 from __future__ import annotations
 
 import asyncio
+from functools import partial
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
@@ -106,7 +107,8 @@ def _may_remove(own: Own, row: Values) -> bool:
 
 WHY = _("Requires Datastore.AllocateTemplate on a storage.")
 _STORAGE = Field("place", _("Storage"), "choice", choices="places")
-DOWNLOAD = Act(
+_fetch_act = partial(Act, may=_may_fetch, why=WHY)
+DOWNLOAD = _fetch_act(
     "fetch",
     _("Download from URL"),
     _("Download from URL"),
@@ -119,11 +121,9 @@ DOWNLOAD = Act(
     ),
     given=_wanted,
     submit=_("Download"),
-    may=_may_fetch,
-    why=WHY,
     icon="download",
 )
-PULL = Act(
+PULL = _fetch_act(
     "pull",
     _("Pull OCI image"),
     _("Pull OCI image"),
@@ -131,10 +131,8 @@ PULL = Act(
     "/nodes/{node}/storage/{storage}/oci-registry-pull",
     fields=(Field("reference", _("Image reference"), hint=_("Example: docker.io/library/nginx:latest")), _STORAGE),
     given=_pulled,
-    may=_may_fetch,
-    why=WHY,
 )
-UPLOAD = Act(
+UPLOAD = _fetch_act(
     "upload",
     _("Upload"),
     _("Upload image"),
@@ -142,8 +140,6 @@ UPLOAD = Act(
     "/nodes/{node}/storage/{storage}/upload",
     fields=(_STORAGE,),
     template="storage/_upload.html",
-    may=_may_fetch,
-    why=WHY,
     icon="upload",
 )
 DELETE = Act(

@@ -106,8 +106,11 @@ def _changed(kind: str, values: dict[str, Any]) -> dict[str, Any]:
     return {**kept, "delete": ",".join(name for name in names if name not in kept)}
 
 
+_storage_act = partial(Act, may=_may, why=WHY)
+
+
 def _add(kind: str, title: str, lead: str = "") -> Act:
-    return Act(
+    return _storage_act(
         f"add-{kind}",
         KINDS[kind],
         title,
@@ -119,13 +122,11 @@ def _add(kind: str, title: str, lead: str = "") -> Act:
         menu=_("Add storage"),
         submit=_("Add"),
         given=_given,
-        may=_may,
-        why=WHY,
     )
 
 
 def _edit(kind: str) -> Act:
-    return Act(
+    return _storage_act(
         f"edit-{kind}",
         _("Edit"),
         _("Edit storage"),
@@ -134,13 +135,11 @@ def _edit(kind: str) -> Act:
         fields=(*_FIELDS[kind], Field("digest", "", "hidden")),
         keys=("storage",),
         given=partial(_changed, kind),
-        may=_may,
-        why=WHY,
         applies=lambda row: kind == (LOCAL if row["storage"] == LOCAL else row["type"]),
     )
 
 
-REMOVE = Act(
+REMOVE = _storage_act(
     "remove",
     _("Remove"),
     _("Remove storage"),
@@ -150,8 +149,6 @@ REMOVE = Act(
     dangerous=True,
     lead=_("The data on the storage is kept. Its permissions and pool memberships are removed."),
     applies=lambda row: row["storage"] != LOCAL,
-    may=_may,
-    why=WHY,
 )
 STORAGES = Sheet(
     "storages",

@@ -15,7 +15,7 @@ from cluster.availability.effects import Effect, Ended, Guard, Propose, Renew, S
 from cluster.availability.files import Files
 from cluster.availability.member import Member
 from cluster.availability.resources import guest_of
-from cluster.deadline import time_limit, within
+from cluster.deadline import time_limit, wait_for_event, within
 from cluster.errors import Conflict, NotFound, QuireError
 from cluster.formats.sections import Section
 from cluster.message import Message
@@ -163,9 +163,7 @@ class Driver:
                 await self.watchdog.look()
             is_calm = not self._files.status.fences and sight.writable
             await asyncio.sleep(HURRY_S / 5 if self._admitting or self.member.agent.leaving else BREATH_S)
-            with contextlib.suppress(TimeoutError):
-                async with time_limit(TICK_S if is_calm else HURRY_S):
-                    await self._woken.wait()
+            await wait_for_event(self._woken, TICK_S if is_calm else HURRY_S)
         self._tell_step()
 
     def _tell_step(self) -> None:

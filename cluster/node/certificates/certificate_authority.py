@@ -85,7 +85,6 @@ def fingerprint(certificate_pem: bytes) -> str:
 
 
 def ends_s(certificate_pem: bytes) -> float:
-    """The expiry time."""
     return _load(certificate_pem).not_valid_after_utc.timestamp()
 
 

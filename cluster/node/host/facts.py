@@ -10,6 +10,8 @@ import platform
 from pathlib import Path
 from typing import Any
 
+from cluster.node.host.files import text_of
+
 CPUINFO = Path("/proc/cpuinfo")
 EFI = Path("/sys/firmware/efi")
 _SECURE_BOOT = "efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c"
@@ -51,11 +53,7 @@ def _cpuinfo() -> dict[str, Any]:
 
 
 def _processors() -> list[dict[str, str]]:
-    try:
-        text = CPUINFO.read_text(encoding="utf-8", errors="replace")
-    except OSError:
-        return []
-    blocks = [block for block in text.split("\n\n") if block.strip()]
+    blocks = [block for block in text_of(CPUINFO).split("\n\n") if block.strip()]
     described = [dict(_pair(line) for line in block.splitlines() if ":" in line) for block in blocks]
     return [one for one in described if "processor" in one]
 

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from cluster.node.host.files import text_of
+
 FOLDER = Path("/etc/network")
 FILES_MAX = 100  # of those that files name in turn
 
@@ -45,10 +47,6 @@ def _is_below(pattern: str, folder: Path) -> bool:
 
 
 def _lines(path: Path) -> Iterator[list[str]]:
-    try:
-        text = path.read_text(encoding="utf-8", errors="replace")
-    except OSError:
-        return
-    for line in text.replace("\\\n", " ").splitlines():
+    for line in text_of(path).replace("\\\n", " ").splitlines():
         if (words := line.split()) and not words[0].startswith("#"):
             yield words

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from cluster.node.host.files import text_of
 from cluster.node.host.ifupdown import Asked
 
 METHODS = ("loopback", "dhcp", "manual", "static", "auto")
@@ -71,22 +72,22 @@ def _stands_on(device: Path, vlans: Path) -> dict[str, Any]:
         spans = _word(device / "bridge/stp_state") in ("1", "2")
         return {"bridge_ports": ports, "bridge_stp": "on" if spans else "off", **tagged}
     if (device / "bonding").exists():
-        slaves = " ".join(sorted(_text(device / "bonding/slaves").split()))
+        slaves = " ".join(sorted(text_of(device / "bonding/slaves").split()))
         return {"slaves": slaves, "bond_mode": _word(device / "bonding/mode")}
-    number, below = _VLAN_ID.search(told := _text(vlans / device.name)), _VLAN_DEVICE.search(told)
+    number, below = _VLAN_ID.search(told := text_of(vlans / device.name)), _VLAN_DEVICE.search(told)
     return {"vlan-id": int(number[1]), "vlan-raw-device": below[1]} if number and below else {}
 
 
 def default_gateways(proc: Path) -> Gateways:
     """As proc(5) has them: IPv4 in the processor's byte order."""
     four: dict[str, str] = {}
-    for line in _text(proc / "route").splitlines()[1:]:
+    for line in text_of(proc / "route").splitlines()[1:]:
         fields = line.split()
         if len(fields) > 7 and fields[1] == fields[7] == "0" * 8:
             address = ipaddress.IPv4Address(bytes.fromhex(fields[2])[::-1])
             four.setdefault(fields[0], str(address) if int(fields[3], 16) & _GATEWAY_FLAG else "")
     six: dict[str, str] = {}
-    for line in _text(proc / "ipv6_route").splitlines():
+    for line in text_of(proc / "ipv6_route").splitlines():
         fields = line.split()
         if len(fields) == 10 and fields[0] == "0" * 32 and fields[1] == "00" and fields[9] != "lo":
             has_gateway = int(fields[8], 16) & _GATEWAY_FLAG
@@ -95,11 +96,4 @@ def default_gateways(proc: Path) -> Gateways:
 
 
 def _word(path: Path) -> str:
-    return (_text(path).split() or [""])[0]
-
-
-def _text(path: Path) -> str:
-    try:
-        return path.read_text(encoding="utf-8", errors="replace")
-    except OSError:
-        return ""
+    return (text_of(path).split() or [""])[0]

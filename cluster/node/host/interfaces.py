@@ -21,6 +21,7 @@ from cluster.message import Message
 from cluster.node.bridges import vlan_plan
 from cluster.node.bridges.nat import is_nat
 from cluster.node.host import ifupdown
+from cluster.node.host.files import text_of
 from cluster.node.host.interface_settings import default_gateways, settings_of
 from cluster.node.host.leased_addresses import loaned_addresses
 
@@ -228,7 +229,4 @@ def _kernel_address(text: str) -> str:
 
 
 def _lines(path: Path) -> list[str]:
-    try:
-        return path.read_text(encoding="utf-8", errors="replace").splitlines()
-    except OSError:
-        return []
+    return text_of(path).splitlines()

@@ -107,7 +107,6 @@ def _read(_stamp: tuple[int, ...]) -> tuple[Mapping[str, Package], Mapping[str, 
 
 
 def _origins(lines: Iterable[str]) -> dict[str, str]:
-    """The origin of each repository."""
     found: dict[str, str] = {}
     place = ""
     for line in lines:

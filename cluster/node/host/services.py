@@ -12,6 +12,7 @@ from pathlib import Path
 import psutil
 
 from cluster.control.host_requests import Service
+from cluster.node.host.files import text_of
 
 UNITS = (
     Path("/etc/systemd/system"),
@@ -81,7 +82,4 @@ def find_unit(name: str, folders: tuple[Path, ...]) -> Unit:
 
 
 def _has_processes(group: Path) -> bool:
-    try:
-        return bool((group / "cgroup.procs").read_text().strip())
-    except OSError:
-        return False
+    return bool(text_of(group / "cgroup.procs").strip())

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cluster.control.host_requests import Clock, Names
 from cluster.errors import Unavailable
+from cluster.node.host.files import text_of
 
 ETC = Path("/etc")
 NAME_SERVERS_MAX = 3
@@ -43,10 +44,7 @@ def _zone(etc: Path) -> str:
     _, found, name = os.path.realpath(etc / "localtime").partition("/zoneinfo/")
     if found:
         return name
-    try:
-        return (etc / "timezone").read_text().strip() or "UTC"
-    except OSError:
-        return "UTC"
+    return text_of(etc / "timezone").strip() or "UTC"
 
 
 def _read(path: Path) -> str:

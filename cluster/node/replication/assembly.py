@@ -6,13 +6,12 @@ A guest's node sends replicas (`runs.py`, `run.py`, `snapshots.py`), and a job's
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 from collections.abc import Callable
 
 from cluster.alerts.condition import Condition
 from cluster.control.line import Line
-from cluster.deadline import time_limit
+from cluster.deadline import wait_for_event
 from cluster.errors import Conflict, QuireError
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
@@ -96,9 +95,7 @@ class Replication(NodeService):
                         await self._look()
                         if sweeping is None or sweeping.done():  # a storage that hangs holds up no job
                             sweeping = group.create_task(self._receiver.sweep(self._is_held))
-                    with contextlib.suppress(TimeoutError):
-                        async with time_limit(LOOK_EVERY_S):
-                            await self._wake.wait()
+                    await wait_for_event(self._wake, LOOK_EVERY_S)
         finally:
             await self.runs.close()
 

@@ -28,7 +28,6 @@ def present_disks(tree: Tree, guest_id: int) -> tuple[LocalDisk, ...]:
 
 
 def shared(tree: Tree) -> frozenset[str]:
-    """The names of the shared storages."""
     return _shared(tree.read(definition.PATH) or b"")
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import time
 from collections.abc import Mapping
 
@@ -13,7 +12,7 @@ from cluster.availability.effects import Effect, Ended, Guard, Propose, Renew, S
 from cluster.availability.files import Files
 from cluster.availability.resources import guest_of
 from cluster.availability.timing import Timing
-from cluster.deadline import time_limit
+from cluster.deadline import wait_for_event
 from cluster.errors import QuireError, Unavailable
 from cluster.node.availability.driver import BREATH_S, RENEW_S, TICK_S, WRITE_S
 from cluster.node.availability.watchdog import PretendedWatchdog, clock_s
@@ -40,9 +39,7 @@ class PeerAgent:
                         group.create_task(self._perform(effect))
                     await self._watchdog.look()
                 await asyncio.sleep(BREATH_S)
-                with contextlib.suppress(TimeoutError):
-                    async with time_limit(TICK_S):
-                        await self._woken.wait()
+                await wait_for_event(self._woken, TICK_S)
 
     def _sight(self) -> Sight:
         replica = self._store.replica

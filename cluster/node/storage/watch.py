@@ -7,14 +7,13 @@ Readers get the last measurement and never wait for a storage. An unresponsive s
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import time
 from collections.abc import Callable
 from dataclasses import replace
 from functools import lru_cache
 from typing import Protocol
 
-from cluster.deadline import time_limit
+from cluster.deadline import wait_for_event
 from cluster.errors import NotFound, Unavailable
 from cluster.message import Message
 from cluster.model import StorageState
@@ -117,9 +116,7 @@ class StorageWatch(NodeService):
             while True:
                 self._changed.clear()
                 await self._begin()
-                with contextlib.suppress(TimeoutError):
-                    async with time_limit(until_beat_s(BEAT_S, time.time())):
-                        await self._changed.wait()
+                await wait_for_event(self._changed, until_beat_s(BEAT_S, time.time()))
         finally:
             for name in list(self._looks):
                 await self._drop(name)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import time
 from collections.abc import Callable
@@ -15,7 +14,7 @@ from cluster.backup.options import PARAMETERS
 from cluster.control.backup_requests import RunRestoreTest
 from cluster.control.job_requests import NodeRun
 from cluster.control.line import Line
-from cluster.deadline import time_limit
+from cluster.deadline import wait_for_event
 from cluster.errors import Conflict, NoQuorum, NotFound, QuireError
 from cluster.message import Message, joined
 from cluster.model import TaskState
@@ -82,9 +81,7 @@ class Jobs(NodeService):
                         await self._scheduler.look()
                     except QuireError as error:
                         log.warning("Cannot store the results of the backup jobs yet: %s", error.message)
-                with contextlib.suppress(TimeoutError):
-                    async with time_limit(LOOK_S - time.time() % LOOK_S):
-                        await self._news.wait()
+                await wait_for_event(self._news, LOOK_S - time.time() % LOOK_S)
         finally:
             await self._work.config_backups.close()
 

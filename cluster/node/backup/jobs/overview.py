@@ -47,7 +47,6 @@ class Overview:
         return JobList(jobs=jobs, drill=row(file.drill), notes=list(file.notes), digest=digest_of(self._files.text()))
 
     def nodes_of(self, job: Job) -> list[str]:
-        """The nodes that take part in a job."""
         busy = {each.node for each in coverage.selected(job, self._files.guests(), self._files.read().excuses)}
         return [node for node in self._nodes() if node in busy or (job.is_on(STORE) and job.is_for(node))]
 
