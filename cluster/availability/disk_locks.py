@@ -1,7 +1,7 @@
 """After a failover, the storage server still holds the failed node's locks on the guest's disks.
 
 The locks are never broken: they are a second guard against two writers. Starts that fail on them are retried without
-counting against `max_restart` or `max_relocate`. Reasons: docs/decisions/0155.
+counting against `max_restart` or `max_relocate`. Reasons: docs/decisions/high-availability.md.
 """
 
 from __future__ import annotations

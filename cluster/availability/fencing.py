@@ -1,7 +1,7 @@
 """How each node stands in the master's eyes, and when it is proven that a guest runs there no more.
 
 A lease is renewed by a read that a majority confirms, and not while the status has a `Fence` for the node. So once
-that is committed, the lease ends by itself. Reasons: docs/decisions/0132.
+that is committed, the lease ends by itself. Reasons: docs/decisions/high-availability.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""How long a lease lasts, and when its end is certain. All of it follows corosync's token: docs/decisions/0132."""
+"""How long a lease lasts, and when its end is certain. All of it follows corosync's token.
+
+See docs/decisions/high-availability.md.
+"""
 
 from __future__ import annotations
 

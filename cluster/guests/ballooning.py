@@ -1,6 +1,6 @@
 """Automatic ballooning: how much memory each VM should keep, given the host's memory use. Pure.
 
-See docs/decisions/0140-automatic-ballooning.md.
+See docs/decisions/guests.md.
 """
 
 from __future__ import annotations

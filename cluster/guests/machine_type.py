@@ -1,7 +1,7 @@
 """The QEMU machine type of a VM: its chipset and version. Pure.
 
 Windows treats a new machine version as new hardware, so a Windows VM is pinned to one. See
-docs/decisions/0139-machine-versions.md.
+docs/decisions/guests.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The VLANs that a guest's NICs ask for, and the names of the interfaces that provide them. Pure.
 
 A NIC with `tag` or `trunks` is never attached to the bridge that its config names, but to a VLAN bridge linked to it.
-The names depend only on the config, so they are the same on every node (docs/decisions/0152).
+The names depend only on the config, so they are the same on every node (docs/decisions/networks.md).
 """
 
 from __future__ import annotations

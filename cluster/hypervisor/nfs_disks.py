@@ -1,4 +1,4 @@
-"""Keeps libvirt from changing the owner of a VM's disks on NFS. Reasons: docs/decisions/0157.
+"""Keeps libvirt from changing the owner of a VM's disks on NFS. Reasons: docs/decisions/storage.md.
 
 libvirt returns a disk to root when its VM ends. A node that was cut off does so only once it is back, while the VM
 already runs elsewhere, and NFS then refuses that VM's writes.

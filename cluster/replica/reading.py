@@ -1,4 +1,4 @@
-"""Linearizable reads, without disk access. docs/decisions/0022 has the full argument.
+"""Linearizable reads, without disk access. docs/decisions/replica.md has the full argument.
 
 A node sends one `Barrier` for all its waiting reads, and each member that is still in the epoch responds with `Confirm`
 and its persisted index. Once a majority has responded and this node has committed that far, it has every write that

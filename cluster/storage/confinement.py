@@ -2,7 +2,7 @@
 
 `confined` builds a command line that starts this file as a script. The script drops privileges, restricts file access
 with Landlock and system calls with seccomp, and then executes the program. It imports nothing from Quire, so that it
-starts quickly. docs/decisions/0135-untrusted-images-are-opened-in-a-sandbox.md explains the design.
+starts quickly. docs/decisions/storage.md explains the design.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The snapshot holds all guests and is sent rarely. The changes hold everything that differs from the snapshot except
 usage, which has the third element. Each element is complete in itself, so a script that loads late has missed nothing.
-See docs/decisions/0162-guest-list.md.
+See docs/decisions/web-ui.md.
 """
 
 from __future__ import annotations

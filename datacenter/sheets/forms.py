@@ -13,6 +13,7 @@ from django.utils.translation import gettext
 
 from cluster import codec
 from cluster.errors import InvalidInput
+from cluster.message import Message, joined
 from datacenter.sheets.sheet import Act, Field, Values
 
 VALUE_CHARS_MAX = 65536
@@ -53,12 +54,20 @@ def errors_by_field(fields: Sequence[Field], errors: Mapping[str, str]) -> dict[
         fallback = parameter if parameter in names else by_parameter.get(parameter) or next(owners, parameter)
         name = fallback
         # A property string reports its options as "tag must be …; rate must be …".
-        for reason in reasons.split("; "):
-            option, _, rest = reason.partition(" ")
+        for reason in _split(reasons, "; "):
+            option, *rest = _split(reason, " ")
             if owner := by_parameter.get(f"{parameter}.{option}"):
-                name, reason = owner, rest
+                name, reason = owner, joined(rest)
             found.setdefault(name, []).append(reason)
-    return {name: "; ".join(reasons) for name, reasons in found.items()}
+    return {name: joined(reasons, "; ") for name, reasons in found.items()}
+
+
+def _split(text: str, separator: str) -> list[str]:
+    """The reverse of `joined`. Any other message stays whole, so that it can be translated."""
+    if not isinstance(text, Message):
+        return text.split(separator)
+    is_joined = text.template == separator.join(f"{{{name}}}" for name in text.params)
+    return list(text.params.values()) if is_joined else [text]
 
 
 def _value(field: Field, form: QueryDict) -> str:

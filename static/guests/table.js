@@ -1,5 +1,5 @@
 // <guest-table>: the table of guests with its toolbar and bulk bar. All guests are in memory, and only the rows near the
-// viewport are on the page. Search, filters, order and columns live in the URL. See docs/decisions/0162-guest-list.md.
+// viewport are on the page. Search, filters, order and columns live in the URL. See docs/decisions/web-ui.md.
 import { FILTERS, byName, grouped, matcher, orderOf, sorted } from "./query.js";
 import { createRow, fillRow, fillUsage, setAttribute, setText } from "./row.js";
 import { watchGuests } from "./store.js";

@@ -12,6 +12,8 @@ from cluster.guests.keys import Kind
 from cluster.guests.migration import Hindrance, Plan
 from cluster.hypervisor.containers import lxc
 from cluster.message import Message
+from datacenter.sheets.forms import errors_by_field
+from datacenter.sheets.sheet import Field
 
 
 def templates(text: str) -> set[str]:
@@ -37,6 +39,13 @@ def refused(values: dict[str, str]) -> dict[str, str]:
 )
 def test_an_invalid_value_keeps_its_template(key: str, value: str, template: str) -> None:
     assert template in templates(refused({key: value})[key])
+
+
+def test_a_form_shows_the_reason_of_each_option_at_its_field() -> None:
+    fields = [Field(name, name, parameter=f"net0.{name}") for name in ("tag", "rate")]
+    found = errors_by_field(fields, refused({"net0": "virtio,tag=5000,rate=fast"}))
+    assert found == {"tag": "must be a whole number from 0 to 4094", "rate": "must be a number"}
+    assert all(isinstance(reason, Message) for reason in found.values())
 
 
 def test_warnings_keep_their_templates() -> None:

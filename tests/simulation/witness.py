@@ -1,8 +1,8 @@
 """A QDevice's witness, and what would happen if its vote counted for what is kept: two more broken cores.
 
 The witness sees who reaches it, votes for one side, and remembers nothing, as `corosync-qnetd` does: for the greater
-side, and among equal ones for any. In the core its vote counts for nothing (docs/decisions/0012 says why). Here it
-counts in clusters with an even number of votes: always, or only for nodes that come directly out of a writable view.
+side, and among equal ones for any. In the core its vote counts for nothing (docs/decisions/replica.md says why). Here
+it counts in clusters with an even number of votes: always, or only for nodes that come directly out of a writable view.
 """
 
 from __future__ import annotations
@@ -114,5 +114,5 @@ def witness_vote_counts(stack: ExitStack) -> None:
 
 
 def witness_vote_counts_out_of_a_writable_view(stack: ExitStack) -> None:
-    """The rule that was believed safe: see docs/decisions/0012."""
+    """The rule that was believed safe: see docs/decisions/replica.md."""
     counting(stack, by_the_rule=True)

@@ -1,7 +1,7 @@
 """Predicts which partition gets the QDevice's vote, as corosync-qnetd documents it.
 
 Both algorithms choose the largest partition, and among equals the one with the tie breaker. The store's majority does
-not count this vote (docs/decisions/0012).
+not count this vote (docs/decisions/replica.md).
 """
 
 from __future__ import annotations

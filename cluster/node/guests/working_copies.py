@@ -1,7 +1,7 @@
 """Keep the working copies of TPM state and UEFI variables in step with their volumes.
 
 libvirt 9.0 cannot run a TPM from a volume or UEFI variables from qcow2, so a running VM uses local files. The volume
-is authoritative while the VM is stopped, and the working copy while it runs. See docs/decisions/0141.
+is authoritative while the VM is stopped, and the working copy while it runs. See docs/decisions/guests.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The source's side of a migration. The source alone decides the outcome, by renaming or unlocking the config.
 
 The config is renamed only when the VM can no longer run here. Until then the target keeps it paused, so this node's
-disks are intact after any failure. Reasons: docs/decisions/0120.
+disks are intact after any failure. Reasons: docs/decisions/guests.md.
 """
 
 from __future__ import annotations

@@ -54,7 +54,7 @@ def a3_epochs_rise(judge: Judge, process: Process, record: Record) -> str | None
 
 def a3_committed_epochs_never_fall(judge: Judge, process: Process, one: Committed) -> str | None:
     """With A1 and the hash chain: no epoch is used again with other content. Entries that nobody counted may stand in
-    a wrong place for a while (docs/decisions/0023); what is committed may not."""
+    a wrong place for a while (docs/decisions/replica.md); what is committed may not."""
     before = judge.order.get(one.point.index - 1)
     if before is not None and before.epoch > one.point.epoch:
         return f"node {process.member.node_id} commits {_at(one.point)} after {_at(before)}"
