@@ -114,7 +114,7 @@ def offenders(paths: list[Path], forbidden: Callable[[str], bool]) -> list[str]:
 # --- arrows -----------------------------------------------------------------------------------------------------------
 
 
-def test_the_core_is_pure() -> None:
+def test_the_replica_is_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
             return not (module in SHARED or module.startswith("cluster.replica"))
@@ -152,7 +152,7 @@ def test_what_a_guest_is_and_may_is_decided_without_one(room: str) -> None:
     assert offenders(below(f"cluster/{room}"), forbidden) == []
 
 
-def test_host_checks_are_pure() -> None:
+def test_health_checks_are_pure() -> None:
     def forbidden(module: str) -> bool:
         if top(module) == "cluster":
             return not module.startswith(("cluster.health", "cluster.replica", "cluster.formats", *SHARED))
@@ -247,7 +247,7 @@ def circles(arrows: Mapping[str, set[str]]) -> list[list[str]]:
     return [list(group) for group in sorted(groups) if group]
 
 
-def test_no_circle_of_imports_is_larger_than_three_files() -> None:
+def test_no_modules_import_each_other_in_a_cycle() -> None:
     modules = {name_of(path).removesuffix(".py").removesuffix("/__init__").replace("/", "."): path for path in MODULES}
     modules = {name: path for name, path in modules.items() if top(name) != "tests"}
 
@@ -257,7 +257,22 @@ def test_no_circle_of_imports_is_larger_than_three_files() -> None:
         return module
 
     arrows = {name: {file_of(one) for one in imports(path)} - {name, ""} for name, path in modules.items()}
-    assert [group for group in circles(arrows) if len(group) > 3] == []
+    assert circles(arrows) == []
+
+
+def test_no_packages_of_the_cluster_import_each_other_in_a_cycle() -> None:
+    arrows: dict[str, set[str]] = {}
+    for path in below("cluster"):
+        package = path.relative_to(ROOT).with_suffix("").parts[1]
+        used = {module.split(".")[1] for module in imports(path) if module.startswith("cluster.")}
+        arrows.setdefault(package, set()).update(used - {package})
+    assert circles(arrows) == []
+
+
+def test_only_the_daemon_sees_the_composition_root() -> None:
+    root = ("cluster/node/wiring/", "cluster/node/daemon.py")
+    others = [path for path in below("cluster") if not name_of(path).startswith(root)]
+    assert offenders(others, lambda module: module.startswith(("cluster.node.wiring", "cluster.node.daemon"))) == []
 
 
 def test_a_circle_is_found() -> None:

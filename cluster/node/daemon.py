@@ -12,15 +12,15 @@ from cluster.control.line import Line
 from cluster.control.request import Request
 from cluster.control.responses import response_type
 from cluster.control.server import ControlServer
-from cluster.node import dispatch, handlers
+from cluster.node import dispatch
 from cluster.node.options import Options
-from cluster.node.parts import Parts
 from cluster.node.wiring import access, events, guests, membership, status, storage
+from cluster.node.wiring.services import Services
 
 __all__ = ["Daemon", "Options"]
 
 
-class Daemon(Parts):
+class Daemon(Services):
     """`start`, then `wait` until the node should exit, then `stop`."""
 
     control: ControlServer | None = None
@@ -32,8 +32,7 @@ class Daemon(Parts):
         subjects = [
             each for group in (access, events, guests, membership, status, storage) for each in group.handlers(self)
         ]
-        self.handlers = handlers.table(self)
-        self.handlers |= dispatch.table(subjects, self.access.rights, self.availability.protected.before)
+        self.handlers = dispatch.table(subjects, self.access.rights, self.availability.protected.before)
         calls, streams, lines = {}, {}, {}
         for kind, handler in self.handlers.items():
             if response_type(kind) is Line:

@@ -14,7 +14,6 @@ import logging
 import random
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Any
 
 from channels.layers import get_channel_layer
@@ -29,6 +28,7 @@ from datacenter import gateway
 from datacenter.live import render
 from datacenter.live.batching import Batch
 from datacenter.live.picture import OutOfStep, Picture, after, picture_of, read_change
+from datacenter.live.render import Flow
 from datacenter.live.send_queue import Everything, Fragments, LogLines, SendQueue
 
 _ = gettext_lazy
@@ -40,15 +40,6 @@ QUIET_S = 3.0  # without a change for this long, the daemon is asked whether all
 GRACE_S = 0.5  # a change the daemon has already counted may still be on its way
 ASK_TIMEOUT_S = 2.0
 RETRY_S_FIRST, RETRY_S_MAX = 0.25, 1.0  # a page is right again within three seconds of the daemon
-
-
-@dataclass(frozen=True, slots=True)
-class Flow:
-    """Whether changes arrive. `reason` is a sentence when they do not; `since_s` (unix) is when that began."""
-
-    live: bool
-    since_s: float
-    reason: str | Promise = ""
 
 
 class Feed:

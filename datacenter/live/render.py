@@ -7,10 +7,11 @@ found by comparing two pictures, so that a row is touched only when something in
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from dataclasses import dataclass, replace
+from typing import Any
 
 from django.template.loader import render_to_string
+from django.utils.functional import Promise
 
 from cluster.model import Change, NodeState, StoreState, TaskState, runs
 from datacenter.live.picture import Picture
@@ -19,9 +20,6 @@ from datacenter.membership import link_cells, topology, words
 from datacenter.pages import shown
 from datacenter.storage.filling import fullest
 from datacenter.tasks.log import Line
-
-if TYPE_CHECKING:
-    from datacenter.live.feed import Flow
 
 # What depends on which nodes there are, the quorum and the configuration: replaced whole when one of these changes.
 ABOUT_THE_CLUSTER = (
@@ -46,6 +44,15 @@ MACHINES = "@machines"  # and the page of virtual machines
 FOR_MACHINES = ("bridge", "download", "imgcopy", "imgdel")  # types of tasks
 MESSAGE_CHARS = 40_000  # a fragment larger than that travels alone
 TASKS_FOLLOWED = 5  # an open task window is about one of the newest
+
+
+@dataclass(frozen=True, slots=True)
+class Flow:
+    """Whether changes arrive. `reason` is a sentence when they do not; `since_s` (unix) is when that began."""
+
+    live: bool
+    since_s: float
+    reason: str | Promise = ""
 
 
 def everything(picture: Picture, flow: Flow) -> tuple[str, ...]:

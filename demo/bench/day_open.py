@@ -9,8 +9,8 @@ from dataclasses import dataclass
 
 from playwright.sync_api import Browser, Page, WebSocketRoute
 
+from demo.bench.devtools import metrics, signed_in, watching
 from demo.bench.pair import Pair
-from demo.bench.ui import metrics, signed_in, watching
 
 DAY_S, STEP_S, RECORDED_S = 86_400, 20, 30
 READINGS = 4

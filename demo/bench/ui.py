@@ -15,10 +15,12 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from playwright.sync_api import Browser, BrowserContext, CDPSession, Page
+from playwright.sync_api import Browser, Page
 
 from demo import browser as chrome
 from demo.bench import guest_list
+from demo.bench.day_open import live_through
+from demo.bench.devtools import metrics, signed_in, watching
 from demo.bench.pair import Pair, pair
 from demo.bench.sockets import Crowd
 from demo.noise import noise
@@ -80,13 +82,6 @@ def visitor(browser: Browser, here: Pair, path: str = "/datacenter/cluster") -> 
         context.close()
 
 
-def signed_in(browser: Browser, here: Pair) -> BrowserContext:
-    context = chrome.visitor_context(browser, viewport={"width": 1440, "height": 900})
-    name, value = here.node.browser_cookie()
-    context.add_cookies([{"name": name, "value": value, "url": here.node.url, "secure": True}])
-    return context
-
-
 # --- the first page ---------------------------------------------------------------------------------------------------
 
 SHIFT = """() => { window.shifted = 0; new PerformanceObserver((list) => {
@@ -145,13 +140,6 @@ def slowly(
         return float(page.evaluate(first)), float(page.evaluate("() => window.shifted"))
     finally:
         context.close()
-
-
-def watching(page: Page, domain: str) -> CDPSession:
-    session = page.context.new_cdp_session(page)
-    if domain != "Emulation":
-        session.send(f"{domain}.enable")
-    return session
 
 
 # --- live -------------------------------------------------------------------------------------------------------------
@@ -222,8 +210,6 @@ def many_guests(here: Pair, browser: Browser) -> Readings:
 
 
 def a_day(here: Pair, browser: Browser) -> Readings:
-    from demo.bench.day_open import live_through
-
     day = live_through(here, browser, share=DAY_SHARE)
     note = f"{day.pushed} pushes, missed {day.missed}; after each quarter: " + ", ".join(
         f"{size:.0f}" for size in day.heaps_kib
@@ -247,11 +233,6 @@ def share(here: Pair, seconds: float) -> float:
     began, used = time.monotonic(), here.web_cpu_s()
     time.sleep(seconds)
     return (here.web_cpu_s() - used) / (time.monotonic() - began)
-
-
-def metrics(session: CDPSession) -> dict[str, float]:
-    told: dict[str, Any] = session.send("Performance.getMetrics")
-    return {each["name"]: each["value"] for each in told["metrics"]}
 
 
 def as_table(lines: list[Line]) -> str:

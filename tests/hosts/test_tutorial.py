@@ -29,7 +29,7 @@ def test_the_tutorial_leads_to_a_vm_that_is_backed_up_and_fails_over(lab, tmp_pa
     with image_server(tmp_path, alpha.api) as image_url:
         tutorial = Tutorial(
             nodes={node.name: node.api for node in nodes},
-            shell=shell,
+            run_command=shell,
             wait_for=wait_for,
             replacements={IMAGE_URL: image_url, **SMALL_VM},
         )

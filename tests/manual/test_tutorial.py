@@ -52,7 +52,7 @@ def test_the_tutorial_leads_to_a_vm_that_is_backed_up_and_fails_over(tmp_path: P
         mount_share(visit)
         tutorial = Tutorial(
             nodes=visit.nodes,
-            shell=functools.partial(shell, visit),
+            run_command=functools.partial(shell, visit),
             wait_for=functools.partial(eventually, timeout_s=120, pause_s=0.3),
             replacements={"192.0.2.11": str(urllib.parse.urlsplit(visit.first.url).hostname), IMAGE_URL: image_url},
         )

@@ -65,10 +65,10 @@ def image_server(folder: Path, node: Visited) -> Iterator[str]:
 
 @dataclass
 class Tutorial:
-    """`shell` runs a command, which must succeed, and returns its output. `replacements` adapt the page's examples."""
+    """`run_command` returns the output of a command, which must succeed. `replacements` adapt the examples."""
 
     nodes: Mapping[str, Visited]
-    shell: Callable[[Command], str]
+    run_command: Callable[[Command], str]
     wait_for: Callable[[str, Callable[[], object]], object]
     replacements: Mapping[str, str]
 
@@ -133,7 +133,7 @@ class Tutorial:
             for example, actual in self.replacements.items():
                 line = line.replace(example, actual)
             assert "https://" not in line, "a test must not download from the internet"
-            output += self.shell(Command(command.node, line))
+            output += self.run_command(Command(command.node, line))
         for text in promised:
             assert f"`{text}`" in self._text
             assert text in re.sub(" +", " ", output), output

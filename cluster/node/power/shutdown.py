@@ -19,12 +19,16 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
 from cluster.message import Message
-from cluster.model import TaskState
+from cluster.model import ClusterState, TaskState
 from cluster.node.availability.assembly import Availability
-from cluster.node.context import NodeContext
+from cluster.node.events.cluster_log import ClusterLog
+from cluster.node.guests.assembly import Guests
 from cluster.node.guests.bulk_actions import start_order, startup_seconds
 from cluster.node.guests.holders import Account, Task
+from cluster.node.lifecycle import NodeService
 from cluster.node.power.systemd import STAYS
+from cluster.node.store.local_store import LocalStore
+from cluster.node.tasks.task_runner import TaskRunner
 
 TASK_TYPE = "stopall"
 TOTAL_S = 1500.0  # systemd forces the power-off after 30 minutes
@@ -44,17 +48,23 @@ def timeout_s(wanted_s: float, left_s: float, later_groups: int) -> float:
     return min(wanted_s, max(left_s - later_groups * GUEST_TIMEOUT_MIN_S, GUEST_TIMEOUT_MIN_S))
 
 
-class HostShutdown:
+class HostShutdown(NodeService):
     """`host_action` returns stays, reboot or poweroff. `cluster_tasks` lists the recent tasks of all nodes."""
 
     def __init__(
         self,
-        node: NodeContext,
+        name: str,
+        store: LocalStore,
+        state: Callable[[], ClusterState | None],
+        tasks: TaskRunner,
+        cluster_log: ClusterLog,
+        guests: Guests,
         availability: Availability,
         cluster_tasks: Callable[[], Sequence[TaskState]],
         host_action: Callable[[], Awaitable[str]],
     ) -> None:
-        self._node, self._guests, self._availability = node, node.guests, availability
+        self._name, self._store, self._state, self._tasks = name, store, state, tasks
+        self._cluster_log, self._guests, self._availability = cluster_log, guests, availability
         self._cluster_tasks, self.host_action = cluster_tasks, host_action
         self._action, self._upid, self._deadline_s = STAYS, "", 0.0
         self._may_migrate, self._is_done = True, False
@@ -62,7 +72,7 @@ class HostShutdown:
     async def begin(self) -> str:
         """Returns the task's UPID, or "" if the host is not shutting down."""
         if await self._is_shutting_down() and not self._upid:
-            self._upid = self._node.tasks.start(TASK_TYPE, "", ROOT, self._run)
+            self._upid = self._tasks.start(TASK_TYPE, "", ROOT, self._run)
         return self._upid
 
     def has_begun(self) -> bool:
@@ -72,12 +82,10 @@ class HostShutdown:
         """Raises Conflict once the shutdown has begun."""
         if self.has_begun():
             raise Conflict(
-                Message(
-                    "{name} is shutting down. Start the guest on another node, or later.", name=self._node.options.name
-                )
+                Message("{name} is shutting down. Start the guest on another node, or later.", name=self._name)
             )
 
-    async def before_exit(self) -> None:
+    async def drain(self) -> None:
         """The daemon's first step when it exits, for whatever reason."""
         self._guests.boot.suspend()
         if await self._is_shutting_down():
@@ -96,7 +104,7 @@ class HostShutdown:
         if self._is_done:
             return
         try:
-            self._upid = self._node.tasks.start(TASK_TYPE, "", ROOT, self._run)
+            self._upid = self._tasks.start(TASK_TYPE, "", ROOT, self._run)
         except QuireError as error:  # a full disk, for example, which is no reason to kill guests
             log.warning("Guests are shut down without a task: %s", error.message)
             await self._run(Account(""))
@@ -104,7 +112,7 @@ class HostShutdown:
 
     async def _wait_for_task(self) -> None:
         with contextlib.suppress(QuireError):  # none was started, or time is up
-            await self._node.tasks.wait(self._upid, self._deadline_s + TASKS_S - time.monotonic())
+            await self._tasks.wait(self._upid, self._deadline_s + TASKS_S - time.monotonic())
 
     async def _run(self, task: Task) -> None:
         policy = self._availability.shutdown_policy
@@ -130,7 +138,7 @@ class HostShutdown:
 
     def _cancel_tasks(self, task: Task, except_: frozenset[str] = frozenset()) -> list[str]:
         """Returns the tasks to wait for."""
-        tasks = self._node.tasks
+        tasks = self._tasks
         found = [each for each in tasks.list(1000) if each.end_time_s is None and each.type not in HARMLESS | except_]
         for each in found:
             if each.type not in STARTS:
@@ -142,7 +150,7 @@ class HostShutdown:
         deadline_s = time.monotonic() + TASKS_S
         for upid in self._cancel_tasks(task):
             try:
-                await self._node.tasks.wait(upid, max(deadline_s - time.monotonic(), 0.0))
+                await self._tasks.wait(upid, max(deadline_s - time.monotonic(), 0.0))
             except QuireError:
                 task.warn(f"{upid} is still running.")
 
@@ -171,7 +179,7 @@ class HostShutdown:
     async def _running(self, task: Task) -> dict[int, Run]:
         """A libvirt that does not answer must not keep containers from shutting down."""
         found: dict[int, Run] = {}
-        if self._node.local_store.is_open:
+        if self._store.is_open:
             kinds = set(map(self._guests.files.kind, self._guests.files.own_ids()))
             for kind, host in ((Kind.MACHINE, self._guests.hypervisor), (Kind.CONTAINER, self._guests.containers.host)):
                 try:
@@ -204,12 +212,12 @@ class HostShutdown:
         """When several hosts shut down together, the last one needs the others' votes: without quorum its HA lease
         would expire, and its watchdog would reset it."""
         if self._availability.shutdown_policy.is_in_use and (nodes := self._nodes_shutting_down()):
-            self._node.cluster_log.write(f"Waiting for the guests on {', '.join(nodes)} before leaving the cluster.")
+            self._cluster_log.write(f"Waiting for the guests on {', '.join(nodes)} before leaving the cluster.")
             while self._nodes_shutting_down() and time.monotonic() < self._deadline_s:  # noqa: ASYNC110
                 await asyncio.sleep(POLL_S)
 
     def _nodes_shutting_down(self) -> list[str]:
-        state = self._node.state()
+        state = self._state()
         others = {each.name for each in state.nodes if each.online and not each.local} if state else set()
         busy = {each.node for each in self._cluster_tasks() if each.type == TASK_TYPE and each.end_time_s is None}
         return sorted(busy & others)

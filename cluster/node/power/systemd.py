@@ -29,6 +29,11 @@ async def systemctl(*arguments: str, may_fail: bool = False) -> str:
     return ran.output.decode(errors="replace")
 
 
+async def no_action() -> str:
+    """`host_action` for a host without systemd."""
+    return STAYS
+
+
 async def host_action() -> str:
     """What the host is doing: stays, reboot or poweroff. In doubt it stays, so that no guest is stopped by mistake."""
     if not is_running():

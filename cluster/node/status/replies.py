@@ -9,13 +9,11 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING
 
 from cluster.errors import QuireError, Unavailable
+from cluster.node.lifecycle import Supervisor
 from cluster.node.status import messages
-
-if TYPE_CHECKING:
-    from cluster.node.parts import Parts
+from cluster.node.store.local_store import LocalStore
 
 REPLYING_MAX = 4
 
@@ -25,14 +23,14 @@ log = logging.getLogger(__name__)
 class Replies:
     """To one kind of question; `kind` names it in the log ("a survey")."""
 
-    def __init__(self, daemon: Parts, kind: str) -> None:
-        self._daemon, self._kind = daemon, kind
+    def __init__(self, store: LocalStore, supervisor: Supervisor, kind: str) -> None:
+        self._store, self._supervisor, self._kind = store, supervisor, kind
         self._replying = 0
 
     def say(self, message: messages.AnyMessage) -> None:
         """To everybody in the status group. Raises Unavailable."""
         try:
-            self._daemon.local_store.connection.engine.multicast(messages.GROUP, messages.encode(message))
+            self._store.connection.engine.multicast(messages.GROUP, messages.encode(message))
         except QuireError as error:
             raise Unavailable(f"The other nodes cannot be asked: {error.message}") from error
 
@@ -40,7 +38,7 @@ class Replies:
         """Say what `make` comes to. Too many at once: nothing is said."""
         if self._replying < REPLYING_MAX:
             self._replying += 1
-            self._daemon.background.run(self._reply(make))
+            self._supervisor.run(self._reply(make))
 
     async def _reply(self, make: Callable[[], Awaitable[messages.AnyMessage]]) -> None:
         try:

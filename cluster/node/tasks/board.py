@@ -8,24 +8,21 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from cluster.errors import InvalidInput
 from cluster.message import clipped
 from cluster.model import TaskState
+from cluster.node.lifecycle import NodeService
+from cluster.node.status.board import Board
 from cluster.node.status.messages import Working, WorkingTask, encode
-from cluster.node.tasks.task_runner import TaskLines, state_of
+from cluster.node.tasks.task_runner import TaskLines, TaskRunner, state_of
 from cluster.node.tasks.upid import parse_upid
-
-if TYPE_CHECKING:
-    from cluster.node.status.board import Board
-    from cluster.node.tasks.task_runner import TaskRunner
 
 TASKS_PER_NODE_MAX = 25
 STATUS_CHARACTERS_MAX = 200
 
 
-class TaskBoard:
+class TaskBoard(NodeService):
     """`say` multicasts to the status group; `node_name` is who a node id is, None when it is no member's; `heard` is
     told each task of another node that is new or has ended."""
 
@@ -54,6 +51,9 @@ class TaskBoard:
             for state in reversed(self._heard[node_id]):
                 if state not in known:
                     self._news(state)
+
+    async def startup(self) -> None:
+        self.tell()
 
     def tell(self) -> None:
         """Somebody new is here, or something has changed."""

@@ -14,11 +14,11 @@ from cluster.node.bridges.handlers import BridgeHandlers
 from cluster.node.certificates.handlers import CertificateHandlers
 from cluster.node.firewall.handlers import FirewallHandlers
 from cluster.node.host.handlers import HostHandlers
-from cluster.node.parts import Parts
 from cluster.node.simulation import hardware
+from cluster.node.wiring.services import Services
 
 
-def handlers(node: Parts) -> list[object]:
+def handlers(node: Services) -> list[object]:
     access, name = node.access, node.options.name
     return [
         SignInHandlers(
@@ -42,6 +42,6 @@ def handlers(node: Parts) -> list[object]:
         RealmHandlers(access.directory, access.sessions, node.tasks),
         CertificateHandlers(name, node.local_store, node.served),
         HostHandlers(name, access.rights),
-        BridgeHandlers(name, node.bridges, access.rights, fallback=hardware.BRIDGES if node.server else ()),
+        BridgeHandlers(name, node.bridges, access.rights, fallback=hardware.BRIDGES if node.environment.server else ()),
         FirewallHandlers(name, node.firewall, node.guests.containers.host, access.rights),
     ]

@@ -12,11 +12,11 @@ from cluster.node.guests.lifecycle_handlers import AdoptionHandlers, Provisionin
 from cluster.node.guests.power_handlers import PowerHandlers
 from cluster.node.guests.status_handlers import StatusHandlers
 from cluster.node.migration.handlers import MigrationHandlers
-from cluster.node.parts import Parts
 from cluster.node.peer_line_handlers import PeerLineHandlers
+from cluster.node.wiring.services import Services
 
 
-def handlers(node: Parts) -> list[object]:
+def handlers(node: Services) -> list[object]:
     guests, rights, ha = node.guests, node.access.rights, node.availability.report
     files, containers, migration = guests.files, guests.containers, guests.migration
     checks = ContainerChecks(rights, guests.disks.ownership, node.storages)

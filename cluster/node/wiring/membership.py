@@ -17,15 +17,15 @@ from cluster.node.membership.handlers import MembershipHandlers
 from cluster.node.membership.join_handlers import JoinHandlers
 from cluster.node.membership.status_handlers import MembershipStatusHandlers
 from cluster.node.membership.vote_handlers import VoteHandlers
-from cluster.node.parts import Parts
 from cluster.node.status.replies import Replies
+from cluster.node.wiring.services import Services
 
 
-def handlers(node: Parts) -> list[object]:
+def handlers(node: Services) -> list[object]:
     options, store, host, workflows = node.options, node.local_store, node.host, node.workflows
     return [
         MembershipHandlers(
-            options, store, host, workflows, node.access.rotation, node.served, node.configuration_fault
+            options, store, host, workflows, node.access.rotation, node.served, node.collector.configuration_fault
         ),
         JoinHandlers(store, host, workflows, node.publisher),
         MembershipStatusHandlers(store, node.keys),
@@ -35,13 +35,15 @@ def handlers(node: Parts) -> list[object]:
     ]
 
 
-def check_handlers(node: Parts) -> CheckHandlers:
+def check_handlers(node: Services) -> CheckHandlers:
     options, store, board = node.options, node.local_store, node.board
     surveyor, watchdog = NodeSurveyor(options), node.availability.driver.watchdog
-    surveys = Surveys(options.name, store, board, Replies(node, "A survey"), surveyor)
+    surveys = Surveys(options.name, store, board, Replies(store, node.background, "A survey"), surveyor)
     collector = HostCollector(options, node.hypervisor, surveyor.resolve, watchdog, node.storages.all, HostFiles())
-    host_checks = HostChecks(options, store, board, node.publisher, Replies(node, "A host check"), collector)
-    replies = Replies(node, "A verification request")
+    host_checks = HostChecks(
+        options, store, board, node.publisher, Replies(store, node.background, "A host check"), collector
+    )
+    replies = Replies(store, node.background, "A verification request")
     return CheckHandlers(
         options=options,
         store=store,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from cluster.node.metrics.handlers import MetricsHandlers
-from cluster.node.parts import Parts
 from cluster.node.peer_handlers import PeerHandlers
 from cluster.node.status.handlers import StatusHandlers
 from cluster.node.store.conflict_handlers import ConflictHandlers
@@ -12,10 +11,10 @@ from cluster.node.store.exchange_handlers import ExchangeHandlers
 from cluster.node.store.handlers import StoreHandlers
 from cluster.node.store.history_handlers import HistoryHandlers
 from cluster.node.tasks.handlers import TaskHandlers
+from cluster.node.wiring.services import Services
 
 
-def handlers(node: Parts) -> list[object]:
-    node.task_board.tell()
+def handlers(node: Services) -> list[object]:
     options, store = node.options, node.local_store
     editor = Editor(store, node.check, node.host.activate_configuration)
     return [
@@ -26,7 +25,7 @@ def handlers(node: Parts) -> list[object]:
         StatusHandlers(
             options, store, node.publisher, node.refresh, node.task_board, node.cluster_log, node.status_keys
         ),
-        TaskHandlers(options.name, node.tasks, node.task_board, node.power.shutdown, node.access.rights),
+        TaskHandlers(options.name, node.tasks, node.task_board, node.shutdown, node.access.rights),
         MetricsHandlers(node.archive, node.forwarding, store, node.health.scrubbing, node.task_counts),
         PeerHandlers(node.forwarding, node.keys, store, node.timeline),
     ]

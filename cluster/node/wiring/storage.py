@@ -5,7 +5,6 @@ from __future__ import annotations
 from cluster.node.availability.handlers import AvailabilityHandlers
 from cluster.node.backup.handlers import BackupHandlers
 from cluster.node.backup.jobs.handlers import JobHandlers
-from cluster.node.parts import Parts
 from cluster.node.replication.handlers import ReplicationHandlers
 from cluster.node.storage.download_handlers import DownloadHandlers
 from cluster.node.storage.handlers import StorageHandlers
@@ -13,9 +12,10 @@ from cluster.node.storage.pool_handlers import PoolHandlers
 from cluster.node.storage.registries import Registries
 from cluster.node.storage.upload_handlers import UploadHandlers
 from cluster.node.storage.volume_handlers import VolumeHandlers
+from cluster.node.wiring.services import Services
 
 
-def handlers(node: Parts) -> list[object]:
+def handlers(node: Services) -> list[object]:
     rights, directory, guest_files = node.access.rights, node.access.directory, node.guests.files
     storages, volumes, backups, tasks = node.storages, node.volumes, node.backups, node.tasks
     disks, registries = node.guests.disks, Registries(node.uploads, volumes)

@@ -12,8 +12,8 @@ from django.utils import translation
 from cluster.control.request import as_plain
 from cluster.model import Change, ClusterState, MachineState, Revision, RingId, Sample, StoreState, TaskState
 from datacenter.live import render
-from datacenter.live.feed import Flow
 from datacenter.live.picture import Picture, after
+from datacenter.live.render import Flow
 from datacenter.tasks.log import Line
 from tests.datacenter.fake_daemon import node_state, votes
 

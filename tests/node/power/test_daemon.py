@@ -40,7 +40,7 @@ def shut_down_host(node, action: str = "reboot") -> list[int]:
     stopped = []
     for host in (node.daemon.hypervisor, node.daemon.guests.containers.host):
         host.subscribe(lambda event: event.run is Run.STOPPED and stopped.append(event.guest_id))
-    node.daemon.power.shutdown.host_action = lambda: asyncio.sleep(0, action)
+    node.daemon.shutdown.host_action = lambda: asyncio.sleep(0, action)
     return stopped
 
 

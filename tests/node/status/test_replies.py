@@ -35,7 +35,7 @@ def wire():
 
 
 async def test_a_reply_is_said_to_the_status_group_and_no_more_than_a_few_are_made_at_once(wire):
-    replies, free, begun = Replies(wire, "A question"), asyncio.Event(), []
+    replies, free, begun = Replies(wire.local_store, wire.background, "A question"), asyncio.Event(), []
 
     async def slow():
         begun.append(1)
@@ -56,7 +56,7 @@ async def test_a_reply_is_said_to_the_status_group_and_no_more_than_a_few_are_ma
 
 @pytest.mark.parametrize("error", [Busy("too much is waiting"), OSError("no such file"), ValueError("a surprise")])
 async def test_a_reply_that_fails_ends_nothing_and_makes_room_for_the_next(wire, error):
-    replies = Replies(wire, "A question")
+    replies = Replies(wire.local_store, wire.background, "A question")
 
     async def failing():
         raise error
@@ -76,4 +76,4 @@ async def test_a_reply_that_fails_ends_nothing_and_makes_room_for_the_next(wire,
 def test_who_asks_while_the_engine_takes_nothing_is_told(wire):
     wire.broken = Busy("Too many messages are waiting.")
     with pytest.raises(Unavailable, match="cannot be asked: Too many"):
-        Replies(wire, "A question").say(messages.StandingAsked())
+        Replies(wire.local_store, wire.background, "A question").say(messages.StandingAsked())

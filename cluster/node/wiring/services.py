@@ -21,7 +21,6 @@ from cluster.node.bridges.trials import Bridges
 from cluster.node.certificates.own_files import OwnFiles
 from cluster.node.certificates.served import ServedCertificate
 from cluster.node.containers.assembly import make_container_host
-from cluster.node.context import NodeContext
 from cluster.node.engine.backend import make_backend
 from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.events.cluster_log import ClusterLog
@@ -50,7 +49,9 @@ from cluster.node.metrics.trends import TrendBoard
 from cluster.node.options import Options
 from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.peer_lines import PeerLines
-from cluster.node.power.assembly import HostPower
+from cluster.node.power import systemd
+from cluster.node.power.required_mounts import RequiredMounts
+from cluster.node.power.shutdown import HostShutdown
 from cluster.node.replication.assembly import Replication
 from cluster.node.signals import AsyncSignal
 from cluster.node.simulation.environment import Environment
@@ -80,7 +81,7 @@ from cluster.node.tasks.task_runner import TaskRunner
 from cluster.storage.definition import PATH as STORAGE_CFG
 
 
-class Parts:
+class Services:
     def __init__(self, given: Options) -> None:
         """Raises Conflict if another daemon has the state directory."""
         self.options = lasting(given)
@@ -126,8 +127,10 @@ class Parts:
             self.witness,
             self.renaming,
             self.host_notes,
+            self.mounts,
+            self.task_board,
             self.tasks,
-            self.power,  # the first to drain: it stops the guests when the host shuts down
+            self.shutdown,  # the first to drain: it stops the guests when the host shuts down
         ]
 
     def _build_store(self) -> None:
@@ -259,18 +262,6 @@ class Parts:
     def _build_protection(self) -> None:
         """Backups, replication, high availability and the host's shutdown."""
         store = self.local_store
-        context = NodeContext(
-            options=self.options,
-            local_store=store,
-            state=self.publisher.current,
-            tasks=self.tasks,
-            cluster_log=self.cluster_log,
-            rights=self.access.rights,
-            storages=self.storages,
-            volumes=self.volumes,
-            guests=self.guests,
-            open_line=self.peer_lines.open,
-        )
         options, state, tasks, rights = self.options, self.publisher.current, self.tasks, self.access.rights
         storages, guests, open_line = self.storages, self.guests, self.peer_lines.open
         self.backups = Backups(options, ApiDoor(store), state, tasks, rights, storages, self.volumes, guests)
@@ -289,7 +280,19 @@ class Parts:
         )
         store.committed.connect(self.availability.committed)
         store.phase_changed.connect(self.availability.driver.wake)
-        self.power = HostPower(context, self.availability, self.task_board.rows)
+        has_systemd = options.engine == "corosync" and systemd.is_running()
+        self.mounts = RequiredMounts(options.name, store, storages, guests.files, has_systemd=has_systemd)
+        self.shutdown = HostShutdown(
+            options.name,
+            store,
+            state,
+            tasks,
+            self.cluster_log,
+            guests,
+            self.availability,
+            self.task_board.rows,
+            host_action=systemd.host_action if has_systemd else systemd.no_action,
+        )
         self.jobs = Jobs(
             options,
             store,
@@ -299,10 +302,10 @@ class Parts:
             guests.files,
             open_line,
             self.backups,
-            self.power.shutdown.has_begun,
+            self.shutdown.has_begun,
         )
         # Each may refuse the start.
-        self.guest_starting.connect(self.power.shutdown.check_start)
+        self.guest_starting.connect(self.shutdown.check_start)
         self.guest_starting.connect(lambda guest_id: self.replication.take_over(guest_id, self.cluster_log.write))
         self.guest_starting.connect(self.firewall.loading.guard)
         self.guest_starting.connect(self.availability.driver.admit)
@@ -377,6 +380,3 @@ class Parts:
         self.collector.collected.connect(self.door.shown)
         self.collector.collected.connect(self.timeline.shown)
         self.refresh.due.connect(self.collector.publish)
-        # Until the handlers have moved:
-        self.document, self.configuration_fault = store.document, self.collector.configuration_fault
-        self.say, self.name_of, self.server = self.sender.say, self.publisher.name_of, self.environment.server
