@@ -34,7 +34,7 @@ def is_exemption(options):
     return bool(set(options) - {"module", "ignore_missing_imports", "follow_imports"})
 
 
-@pytest.mark.parametrize(("exempt", "count"), [(exempt_modules, 10), (exempt_site_modules, 24), (exempt_scripts, 3)])
+@pytest.mark.parametrize(("exempt", "count"), [(exempt_modules, 10), (exempt_site_modules, 14), (exempt_scripts, 3)])
 def test_the_exemptions_only_shrink(exempt, count):
     assert [name for name in exempt() if not (ROOT / name).is_file()] == []
     assert len(exempt()) == count, "Annotate new files instead of exempting them. Lower the count when a list shrinks."

@@ -14,6 +14,13 @@ class NodeLocation(TypedDict):
     local: bool
 
 
+class ForwardedResponse(TypedDict):
+    status: int
+    reason: str
+    content_type: str
+    body: bytes
+
+
 class StoreCounters(TypedDict):
     phase: str
     bytes: int
@@ -38,7 +45,7 @@ class LocateNode(Request[NodeLocation], tag="node.locate"):
     node: str
 
 
-class ForwardCall(Request, tag="node.forward"):
+class ForwardCall(Request[ForwardedResponse], tag="node.forward"):
     """Forwards an API call to another member, over TLS pinned to the certificate that it announced.
 
     `target` is the path and query below /api2/, `credentials` the caller's authentication headers.

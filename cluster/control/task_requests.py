@@ -6,6 +6,7 @@ from typing import TypedDict
 
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
+from cluster.model import TaskState
 
 
 class LogLine(TypedDict):
@@ -18,13 +19,13 @@ class LogPage(TypedDict):
     lines: list[LogLine]
 
 
-class TaskList(Request, tag="task.list"):
+class TaskList(Request[list[TaskState]], tag="task.list"):
     """This node's tasks: running ones first, then the newest."""
 
     limit: int = 50
 
 
-class TaskStatus(Request, tag="task.status"):
+class TaskStatus(Request[TaskState], tag="task.status"):
     upid: str
     user: str = "root@pam"
 
@@ -51,5 +52,5 @@ class HostShutdown(Request[TaskStarted], tag="host.shutdown"):
     user: str = "root@pam"
 
 
-class ClusterTasks(Request, tag="task.cluster"):
+class ClusterTasks(Request[list[TaskState]], tag="task.cluster"):
     """The recent tasks of all nodes, newest first. For an offline node, the last known state."""

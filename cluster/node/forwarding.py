@@ -13,9 +13,9 @@ from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from io import BufferedReader
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar
 
-from cluster.control.node_requests import ForwardCall
+from cluster.control.node_requests import ForwardCall, ForwardedResponse
 from cluster.control.pinned import Answer, Exchange
 from cluster.errors import Busy, FingerprintMismatch, InvalidInput, NotFound, PeerError
 from cluster.message import Message
@@ -59,7 +59,7 @@ class Forwarding:
 
     async def carry(
         self, request: ForwardCall, file: Path | None = None, deadline_s: float = DEADLINE_S
-    ) -> dict[str, Any]:
+    ) -> ForwardedResponse:
         """`file` is a request body that may be larger than memory."""
         node = self.locate(request.node)
         return await self.pinned(node, lambda announcement: self._carry(request, node, announcement, file, deadline_s))
@@ -78,7 +78,7 @@ class Forwarding:
 
     async def _carry(
         self, request: ForwardCall, node: NodeState, announcement: Announcement, file: Path | None, deadline_s: float
-    ) -> dict[str, Any]:
+    ) -> ForwardedResponse:
         exchange = Exchange(
             announcement.address,
             announcement.port,

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from cluster.control.event_requests import PeerEvents
-from cluster.control.node_requests import Chunk, ForwardCall, LocateNode, NodeLocation, PeerHistory
+from cluster.control.node_requests import Chunk, ForwardCall, ForwardedResponse, LocateNode, NodeLocation, PeerHistory
 from cluster.control.proof import ReplayCache, check_proof
 from cluster.errors import NotInCluster, Unauthenticated
 from cluster.message import Message
@@ -42,7 +42,7 @@ class PeerHandlers:
         return {"name": node.name, "local": node.local}
 
     @handles(ForwardCall, require.no_user)
-    async def forward(self, request: ForwardCall) -> object:
+    async def forward(self, request: ForwardCall) -> ForwardedResponse:
         return await self.forwarding.carry(request)
 
     @handles(PeerEvents, require.no_user)

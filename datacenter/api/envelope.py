@@ -13,6 +13,7 @@ from django.http import HttpResponse
 from django.utils.http import http_date
 
 from cluster import codec
+from cluster.control.node_requests import ForwardedResponse
 from cluster.errors import (
     Busy,
     Changed,
@@ -89,7 +90,7 @@ def refusal(form: str, status: int, message: str, fields: dict[str, str] | None 
     return _answer(body, status, message)
 
 
-def carried(answer: dict[str, Any], secret: bool = False) -> HttpResponse:
+def carried(answer: ForwardedResponse, secret: bool = False) -> HttpResponse:
     """What another node answered: its status, reason and body, if it is an API's; our own headers."""
     if answer["status"] == 401 and not answer["body"]:
         return not_signed_in(answer["reason"])

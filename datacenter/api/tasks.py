@@ -86,13 +86,13 @@ class LogParameters(TaskParameters, kw_only=True):
 
 
 async def cluster_tasks(call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
-    tasks = msgspec.convert(await gateway.call(ClusterTasks()), list[TaskState])
+    tasks = await gateway.call(ClusterTasks())
     everybody_s = await permitted(call, AUDIT)
     return [_cluster_row(task) for task in tasks if everybody_s or _is_own(call, task)]
 
 
 async def node_tasks(call: Call, asked: ListParameters) -> Listed:
-    tasks = msgspec.convert(await gateway.call(TaskList(limit=KEPT_MAX)), list[TaskState])
+    tasks = await gateway.call(TaskList(limit=KEPT_MAX))
     everybody_s = await permitted(call, NODE_AUDIT.at({"node": asked.node}))
     chosen = [task for task in tasks if (everybody_s or _is_own(call, task)) and _is_asked_for(task, asked)]
     end = asked.start + asked.limit if asked.limit else None
@@ -126,7 +126,7 @@ async def stop_task(call: Call, asked: TaskParameters) -> None:
 async def _task(call: Call, asked: TaskParameters, permission: Privileged) -> TaskState:
     """One's own, or with the permission anybody's."""
     try:
-        task = msgspec.convert(await gateway.call(TaskStatus(asked.upid, call.user)), TaskState)
+        task = await gateway.call(TaskStatus(asked.upid, call.user))
     except NotFound as error:
         raise InvalidInput(HEADLINE, fields={"upid": error.message}) from None
     if not _is_own(call, task):

@@ -6,13 +6,14 @@ found by comparing two pictures, so that a row is touched only when something in
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from django.template.loader import render_to_string
 from django.utils.functional import Promise
 
+from cluster.control.check_requests import CheckProgress
 from cluster.model import Change, NodeState, StoreState, TaskState, runs
 from datacenter.live.picture import Picture
 from datacenter.live.send_queue import Fragments
@@ -138,7 +139,7 @@ def log_lines(upid: str, lines: list[Line]) -> str:
     return render_to_string("tasks/_log_added.html", {"upid": upid, "lines": lines})
 
 
-def findings(check: Mapping[str, object]) -> str:
+def findings(check: CheckProgress) -> str:
     """What a check has found so far, for a page that begins to show it."""
     return render_to_string("membership/_findings.html", {"check": check, "pushed": True})
 

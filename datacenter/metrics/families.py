@@ -8,10 +8,10 @@ typed or a task's id, so that there are no more series than things.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any
 
 from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamily, Metric, StateSetMetricFamily
 
+from cluster.control.node_requests import Counters, StoreCounters
 from cluster.model import ClusterState, MachineState, NodeState
 from datacenter.live.picture import Picture
 
@@ -24,7 +24,7 @@ Rows = Iterable[tuple[Sequence[str], float | None]]
 class Exposition:
     """A collector of the library's: one picture of the cluster, and the answer of `NodeCounts`."""
 
-    def __init__(self, picture: Picture, counts: dict[str, Any]) -> None:
+    def __init__(self, picture: Picture, counts: Counters) -> None:
         self._picture, self._counts = picture, counts
 
     def collect(self) -> Iterator[Metric]:
@@ -103,7 +103,7 @@ def _links(cluster: ClusterState, own: NodeState) -> Iterator[Metric]:
         yield _counter("quire_totem_retransmits_total", said, [], [([], own.totem.retransmits)])
 
 
-def _store(cluster: ClusterState, counts: dict[str, Any]) -> Iterator[Metric]:
+def _store(cluster: ClusterState, counts: StoreCounters) -> Iterator[Metric]:
     store, scrub = cluster.store, counts["scrub"]
     if store is not None:
         yield _one("quire_store_writable", "Whether the configuration can be changed on this node.", store.writable)

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
-import msgspec
 from django.utils.translation import gettext_noop as _
 
-from cluster.errors import Unavailable
 from cluster.model import TaskState
 
 DESCRIPTIONS = {
@@ -78,14 +75,6 @@ DESCRIPTIONS = {
     "vncproxy": _("Console"),
     "download": _("Download File"),
 }
-
-
-def read_task(data: Any) -> TaskState:
-    """Raises Unavailable when the daemon's answer is not a task."""
-    try:
-        return msgspec.convert(data, TaskState)
-    except ValueError as error:
-        raise Unavailable(f"this node's daemon returned an invalid task: {error}") from error
 
 
 def description(task: TaskState) -> str:

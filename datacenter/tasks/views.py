@@ -15,7 +15,6 @@ from django.views.decorators.http import require_GET, require_POST
 
 from cluster.control.task_requests import TaskLog, TaskStatus
 from cluster.errors import NotFound
-from cluster.model import TaskState
 from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.pages import fragment, load_picture, show, shown
@@ -23,7 +22,6 @@ from datacenter.session.page import page
 from datacenter.sheets.forms import mark_of
 from datacenter.tasks.listing import FILTERS, STATUSES, chosen, task_of, types_of
 from datacenter.tasks.log import read_log
-from datacenter.tasks.state import read_task
 
 FILTER_CHARS_MAX = 64
 ONE = "/nodes/{node}/tasks/{upid}"
@@ -91,7 +89,7 @@ async def task_window(request: Any, upid: str, replaces_dialog: bool = False) ->
 async def _task_and_log(request: Any, upid: str) -> dict[str, Any]:
     """Raises NotFound, Forbidden, and PeerError for a node that does not answer."""
     try:
-        task: TaskState = read_task(await gateway.call(TaskStatus(upid, request.quire_user.username)))
+        task = await gateway.call(TaskStatus(upid, request.quire_user.username))
     except NotFound:
         return await _elsewhere(request, upid)
     asked = {"node": task.node, "upid": upid}

@@ -203,7 +203,7 @@ def test_a_node_and_the_cluster_are_called_otherwise_and_back_again(office: Offi
     for former, name in (("beta", "betty"), ("betty", "beta")):
         dialog = from_menu(page, "Rename", former)
         dialog.get_by_label("New name").fill("gamma")
-        expect(dialog).to_contain_text("is part of the cluster already")
+        expect(dialog).to_contain_text("is already part of the cluster")
         dialog.get_by_label("New name").fill(name)
         expect(dialog).to_contain_text(f"Rename the node {former} to {name}")
         dialog.get_by_role("button", name="Rename", exact=True).click()

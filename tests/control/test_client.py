@@ -135,13 +135,13 @@ async def test_a_stream_is_no_answer_to_a_call(path: Path, ask: Ask) -> None:
 
 
 async def test_calls_share_a_connection_and_answers_find_their_call(path: Path) -> None:
-    async def slow_first(request: task_requests.TaskList) -> int:
+    async def slow_first(request: task_requests.TaskLog) -> int:
         await asyncio.sleep(0.001 * (50 - request.limit))
         return request.limit
 
-    async with serving(path, {task_requests.TaskList: slow_first}) as server:
+    async with serving(path, {task_requests.TaskLog: slow_first}) as server:
         client = Client(path)
-        answers = await asyncio.gather(*(client.call(task_requests.TaskList(limit=number)) for number in range(50)))
+        answers = await asyncio.gather(*(client.call(task_requests.TaskLog("", limit=n)) for n in range(50)))
         assert answers == list(range(50))
         assert len(server._conversations) == 1
         await client.close()

@@ -67,7 +67,7 @@ async def test_the_guests_of_a_node_are_backed_up_by_one_task(node: Alone, root:
     async with asyncio.timeout(30):
         while [vmid for vmid, each in (await listed(root)).items() if "backup_s" in each] != [100, 102]:  # noqa: ASYNC110
             await asyncio.sleep(0.05)
-    assert [task["type"] for task in await node.ask(TaskList())].count("vzdump") == 1
+    assert [task.type for task in await node.ask(TaskList())].count("vzdump") == 1
 
 
 async def test_tags_are_added_and_removed_and_other_tags_stay(node: Alone, root: Reader) -> None:

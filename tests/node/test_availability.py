@@ -42,7 +42,7 @@ async def done(node, request) -> tuple[str, str]:
     upid = (await node.ask(request))["upid"]
     await node.daemon.tasks.wait(upid, 60)
     task = await node.ask(TaskStatus(upid))
-    return task["type"], task["status"]
+    return task.type, task.status
 
 
 async def test_a_protected_guest_is_started_and_started_again_when_it_dies(node) -> None:

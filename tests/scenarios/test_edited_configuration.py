@@ -54,7 +54,7 @@ def test_a_comment_behind_secauth_cannot_switch_encryption_off(office: Office) -
     now = version(alpha)
     assert "Bad message" in edit(alpha, "s/secauth: on/secauth: on  # note/")
     log = " ".join(row["msg"] for row in alpha.get("/cluster/log", max=20))
-    assert re.search(r"corosync\.conf stays as it was, .* Line \d+ gives secauth the value “on  # note”", log)
+    assert re.search(r"rejected a change to corosync\.conf .* Line \d+ gives secauth the value “on  # note”", log)
     for node in office.nodes:
         assert (version(node), engine_says(node, "totem.secauth")) == (now, "on")
         assert "\nSecure auth:      on\n" in node.pvecm("status").stdout

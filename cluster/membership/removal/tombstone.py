@@ -12,9 +12,7 @@ import msgspec
 from cluster import codec
 from cluster.errors import Unavailable
 from cluster.membership import references
-from cluster.membership.keys import KEY as KEY
 from cluster.membership.keys import KEY_DUE
-from cluster.membership.keys import KEYS as KEYS
 from cluster.membership.references import parent_folders
 from cluster.membership.tree_change import TreeChange
 from cluster.model import Link, Node

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
 
 from cluster.access import sessions
-from cluster.membership.removal.tombstone import KEYS
+from cluster.membership.keys import KEYS
 from cluster.membership.votes.witness_rule import PATH as WITNESS
 from cluster.node.access import tickets
 from cluster.node.access.keys import CSRF_KEY, TICKET_FORMER_KEY, TICKET_KEY, TICKET_PUBLIC_KEY

@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 from cluster.corosync import conf
 from cluster.errors import QuireError, Unavailable
-from cluster.membership.removal import tombstone
+from cluster.membership.keys import KEY
 from cluster.node.certificates import custom, first_start
 from cluster.node.certificates.certificate_authority import fingerprint
 from cluster.node.certificates.served import GRACE_S, ServedCertificate
@@ -85,7 +85,7 @@ class OwnFiles(NodeService):
         configuration = whole or CONFIGURATION in paths
         if configuration:
             self._copy_configuration()
-        if (configuration or tombstone.KEY in paths) and not self._busy():
+        if (configuration or KEY in paths) and not self._busy():
             self._key.install()
         if whole or any(path.startswith(f"nodes/{self._options.name}/") for path in paths):
             self.serve_stored_certificate()

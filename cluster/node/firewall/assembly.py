@@ -33,10 +33,11 @@ class Firewall(NodeService):
         state: Callable[[], ClusterState | None],
         cluster_log: Callable[[str], object],
     ) -> None:
+        store, self._local_store, self.is_real = ApiDoor(local_store), local_store, options.engine == "corosync"
+
         def network(name: str) -> Network:
             return network_of(name, state(), options.address, options.port, store.tree.read("corosync.conf") or b"")
 
-        store, self._local_store, self.is_real = ApiDoor(local_store), local_store, options.engine == "corosync"
         self.trials, self.packets = Trials(store, time.monotonic), PacketLog()
         self.files = FirewallFiles(store, GuestFiles(options.name, store), self.trials, network)
         self.changes = FirewallChanges(self.files)

@@ -81,7 +81,8 @@ class GuestFiles:
         return list(self._own_ids())
 
     def _scan_own_ids(self) -> list[int]:
-        return sorted(filter(self.is_here, self._store.tree.guests))
+        guests = self._store.tree.guests.items()
+        return sorted(guest_id for guest_id, guest in guests if guest.node == self._node and guest.kind in KINDS)
 
     def is_here(self, guest_id: int) -> bool:
         guest = self._store.tree.guests.get(guest_id)

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 
 from cluster.access.names import split_token
 from cluster.control import task_requests as requests
-from cluster.control.request import as_plain
 from cluster.control.responses import TaskStarted
 from cluster.model import TaskState
 from cluster.node.access import require
@@ -26,16 +25,16 @@ class TaskHandlers:
     rights: Rights
 
     @handles(requests.ClusterTasks, require.no_user)
-    async def cluster_tasks(self, request: requests.ClusterTasks) -> object:
-        return as_plain(self.board.rows())
+    async def cluster_tasks(self, request: requests.ClusterTasks) -> list[TaskState]:
+        return self.board.rows()
 
     @handles(requests.TaskList, require.no_user)
-    async def node_tasks(self, request: requests.TaskList) -> object:
-        return as_plain(self.tasks.list(request.limit))
+    async def node_tasks(self, request: requests.TaskList) -> list[TaskState]:
+        return list(self.tasks.list(request.limit))
 
     @handles(requests.TaskStatus, require.active_user)
-    async def status(self, request: requests.TaskStatus) -> object:
-        return as_plain(self._authorize(request.upid, request.user, "Sys.Audit"))
+    async def status(self, request: requests.TaskStatus) -> TaskState:
+        return self._authorize(request.upid, request.user, "Sys.Audit")
 
     @handles(requests.TaskLog, require.active_user)
     async def log(self, request: requests.TaskLog) -> requests.LogPage:

@@ -37,13 +37,11 @@ def handlers(node: Services) -> list[object]:
 
 def check_handlers(node: Services) -> CheckHandlers:
     options, store, board = node.options, node.local_store, node.board
+    replies = partial(Replies, store, node.background)
     surveyor, watchdog = NodeSurveyor(options), node.availability.driver.watchdog
-    surveys = Surveys(options.name, store, board, Replies(store, node.background, "A survey"), surveyor)
+    surveys = Surveys(options.name, store, board, replies("A survey"), surveyor)
     collector = HostCollector(options, node.hypervisor, surveyor.resolve, watchdog, node.storages.all, HostFiles())
-    host_checks = HostChecks(
-        options, store, board, node.publisher, Replies(store, node.background, "A host check"), collector
-    )
-    replies = Replies(store, node.background, "A verification request")
+    host_checks = HostChecks(options, store, board, node.publisher, replies("A host check"), collector)
     return CheckHandlers(
         options=options,
         store=store,
@@ -54,5 +52,5 @@ def check_handlers(node: Services) -> CheckHandlers:
         surveys=surveys,
         host_checks=host_checks,
         node_check=NodeCheck(options, store, node.health, node.publisher, node.host, surveys, host_checks),
-        verification=Verification(options, store, board, replies, surveyor, node.served, node.view),
+        verification=Verification(options, store, board, replies("A comparison"), surveyor, node.served, node.view),
     )

@@ -93,7 +93,7 @@ async def test_t36_a_task_s_log_is_read_by_who_may_and_by_no_secret_in_a_list(no
         context.log("her line")
 
     upid = node.daemon.tasks.start("aptupdate", "", ALICE, work)
-    assert (await node.ask(task_requests.TaskStatus(upid, ALICE)))["user"] == ALICE
+    assert (await node.ask(task_requests.TaskStatus(upid, ALICE))).user == ALICE
     for request in (
         task_requests.TaskStatus(upid, BOB),
         task_requests.TaskLog(upid, user=BOB),
@@ -107,7 +107,7 @@ async def test_t36_a_task_s_log_is_read_by_who_may_and_by_no_secret_in_a_list(no
         await node.ask(task_requests.TaskStop(upid, BOB))
     with pytest.raises(NotFound):
         await node.ask(task_requests.TaskLog(upid.replace("alice", "bob"), user=BOB))
-    row = (await node.ask(task_requests.TaskList()))[0]
+    row = (await node.ask(task_requests.TaskList()))[0].__dataclass_fields__
     assert not {name for name in row if any(word in name for word in ("secret", "ticket", "token", "key", "port"))}
 
 

@@ -43,7 +43,7 @@ async def member(folder: Path) -> AsyncIterator[Alone]:
     async with alone(folder) as node:
         upid = (await node.ask(CreateCluster("demo")))["upid"]
         async with asyncio.timeout(SOON_S):
-            while (await node.ask(TaskStatus(upid)))["end_time_s"] is None:  # noqa: ASYNC110 - there is no event for it
+            while (await node.ask(TaskStatus(upid))).end_time_s is None:  # noqa: ASYNC110 - there is no event for it
                 await asyncio.sleep(0.02)
         yield node
     wire.end(folder / "wire.sock")

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 from cluster.control.store_requests import StoreHistory
+from cluster.node.guests import files
 from cluster.replica.operations import Mkdir, Write
 from cluster.store import writer
 from cluster.store.schema import connect
@@ -43,6 +44,15 @@ async def lines_per_commit(folder: Path, guests: int) -> int:
                 sys.settrace(previous)
             counts.append(lines)
     return sorted(counts)[WRITES // 2]
+
+
+async def test_without_backup_jobs_the_scheduler_parses_no_guest_config(tmp_path: Path, monkeypatch) -> None:
+    async with alone(tmp_path / "node") as node:
+        await node.write("nodes/alpha/qemu-server/100.conf", "cores: 2\n")
+        with monkeypatch.context() as patch:
+            patch.setattr(files, "parse", None)
+            await node.daemon.jobs._scheduler.look()
+        assert set(node.daemon.jobs._scheduler._state.wanting_since_s) == {100}
 
 
 async def test_the_work_per_commit_does_not_grow_with_the_number_of_guests(tmp_path: Path) -> None:

@@ -254,7 +254,7 @@ async def test_what_is_no_config_db_is_refused(node: Alone, tmp_path: Path) -> N
     assert "not a database" in (await store(node, "import", tmp_path / "text")).err
     make(tmp_path / "other.db", [], "CREATE TABLE tree (a, b, c, d, e, f, g, h)")
     assert "not a config.db" in (await store(node, "import", tmp_path / "other.db")).err
-    assert "There is no file" in (await store(node, "import", tmp_path / "none")).err
+    assert "File not found" in (await store(node, "import", tmp_path / "none")).err
 
 
 async def test_a_store_with_more_than_a_new_nodes_is_replaced_only_by_force_and_kept(

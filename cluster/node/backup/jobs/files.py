@@ -44,7 +44,9 @@ class JobFiles:
 
         await propose(self.store, operations, user)
 
-    def guests(self, wanted: Callable[[int, str], bool] = lambda guest_id, node: True) -> list[Guest]:
+    def guests(
+        self, wanted: Callable[[int, str], bool] = lambda guest_id, node: True, *, with_settings: bool = True
+    ) -> list[Guest]:
         tree = self.store.tree
         pools = _pools(tree.read(user_cfg.PATH) or b"")
         return [
@@ -53,7 +55,7 @@ class JobFiles:
                 kind.value,
                 node,
                 pools.get(str(guest_id), ""),
-                self._guests.settings(guest_id),
+                self._guests.settings(guest_id) if with_settings else {},
                 record.parse(tree.read(record.path_of(guest_id))),
             )
             for guest_id, (node, kind) in self._guests.ids().items()

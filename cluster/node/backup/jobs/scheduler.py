@@ -191,14 +191,14 @@ class Scheduler:
             if outcome.failed and file.jobs[name].enabled
         ]
 
-    def _own_guests(self) -> list[Guest]:
-        return self._files.guests(lambda _id, node: node == self._node)
+    def _own_guests(self, *, with_settings: bool = True) -> list[Guest]:
+        return self._files.guests(lambda _id, node: node == self._node, with_settings=with_settings)
 
     def _unverified(self, file: JobFile, now_s: int) -> list[Condition]:
         """Reads the guests again only after a change in the store, or when a grace period or a restore test expires."""
         tree, last = self._files.store.tree, self._review
         if last is None or last.store != (id(tree), tree.version) or not last.made_s <= now_s < last.until_s:
-            guests = self._own_guests()
+            guests = self._own_guests(with_settings=bool(file.jobs))  # slow to parse, and only jobs depend on them
             conditions = self._review_guests(file, guests, now_s)
             deadlines = [since_s + GRACE_S for since_s in self._state.wanting_since_s.values()]
             deadlines += [each.record.proof.time + coverage.PROOF_HOLDS_S for each in guests if each.record.proof]
