@@ -353,7 +353,8 @@ class TaskState:
 
 
 class EventRow(TypedDict):
-    """A recorded event (`cluster/events/recorded.py`) with its node and cause."""
+    """A cluster event. `cause` is a sentence that explains the event, or empty if no cause was recorded. `sees` lists
+    the nodes that the recording node was connected to after the event."""
 
     id: str
     time: float

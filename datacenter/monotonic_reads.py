@@ -7,17 +7,16 @@ at most. `?consistent=1` on a read of the API waits until everything acknowledge
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
 from typing import Any
 
-from asgiref.sync import iscoroutinefunction, markcoroutinefunction
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpResponse
 from django.utils.translation import gettext
 
 from cluster.control.store_requests import StorePoint
 from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.api import envelope
+from datacenter.middleware import AsyncMiddleware
 from datacenter.problems import problem
 
 HEADER = "Quire-Point"
@@ -27,16 +26,8 @@ API, CONFIG = "/api2/", "/datacenter/config"
 RETRY_AFTER_S = "1"
 
 
-class MonotonicReadsMiddleware:
+class MonotonicReadsMiddleware(AsyncMiddleware):
     """Concerns what reads or writes the store, for somebody who is signed in."""
-
-    async_capable = True
-    sync_capable = False
-
-    def __init__(self, get_response: Callable[[HttpRequest], Awaitable[HttpResponse]]) -> None:
-        self.get_response = get_response
-        if iscoroutinefunction(get_response):
-            markcoroutinefunction(self)
 
     async def __call__(self, request: Any) -> HttpResponse:
         if request.quire_user is None or not request.path.startswith((API, CONFIG)):

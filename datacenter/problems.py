@@ -8,33 +8,21 @@ from __future__ import annotations
 
 import logging
 import secrets
-from collections.abc import Awaitable, Callable
 from typing import Any
 
-from asgiref.sync import iscoroutinefunction, markcoroutinefunction
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 from django.utils.translation import gettext
 
 from cluster.errors import QuireError, Unavailable
 from cluster.message import Message, joined
+from datacenter.middleware import AsyncMiddleware
 
 logger = logging.getLogger(__name__)
 
 
-class ProblemMiddleware:
+class ProblemMiddleware(AsyncMiddleware):
     """Turns what a view raises into a page, or for htmx into a fragment."""
-
-    async_capable = True
-    sync_capable = False
-
-    def __init__(self, get_response: Callable[[HttpRequest], Awaitable[HttpResponse]]) -> None:
-        self.get_response = get_response
-        if iscoroutinefunction(get_response):
-            markcoroutinefunction(self)
-
-    async def __call__(self, request: HttpRequest) -> HttpResponse:
-        return await self.get_response(request)
 
     async def process_exception(self, request: Any, error: Exception) -> HttpResponse | None:
         if not isinstance(error, QuireError):

@@ -76,6 +76,8 @@ class StoredConfig(TypedDict):
 
 
 class Snapshot(TypedDict, total=False):
+    """A snapshot. The last entry, `current`, represents the current state of the guest and its parent snapshot."""
+
     name: Required[str]
     description: Required[str]
     snaptime: int
@@ -101,6 +103,9 @@ class ConfigChanged(TypedDict, total=False):
 
 
 class DeletedGuest(GuestId):
+    """A guest in the trash. `deleted` and `until` are timestamps; `used` is the storage space used by its disks, in
+    bytes."""
+
     name: str
     deleted: int
     until: int

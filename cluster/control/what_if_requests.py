@@ -8,7 +8,9 @@ from cluster.control.request import Request
 
 
 class Partition(TypedDict):
-    """See `Side` in `cluster/health/what_if/outcome.py`."""
+    """A partition: a group of nodes that could reach each other. `quorate` and `writable` are null if they cannot be
+    predicted. `apart` lists the pairs of nodes in the partition that have no link. `store_votes` and `store_needed` are
+    the votes available and required for writes, excluding the witness."""
 
     nodes: list[str]
     level: str

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from cluster.control import guest_requests as requests
+from cluster.control.guest_requests import DeletedGuest
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, Row
+from datacenter.api.endpoint import Endpoint
 from datacenter.api.guests import TASK_TIMEOUT_S, OfGuest, OfNode, begun
 from datacenter.api.permission import SIGNED_IN, perm
 from datacenter.api.types import Upid
@@ -14,21 +15,8 @@ PATH = "/nodes/{node}/deleted-guests"
 ALLOCATE = perm("/vms/{vmid}", "VM.Allocate")
 
 
-class DeletedRow(Row, kw_only=True):
-    """A guest in the trash. `deleted` and `until` are timestamps; `used` is the storage space used by its disks, in
-    bytes."""
-
-    vmid: int
-    name: str
-    deleted: int
-    until: int
-    used: int
-
-
-async def listing(call: Call, _params: OfNode) -> list[DeletedRow]:
-    return [
-        DeletedRow(**row) for row in await gateway.call(requests.DeletedGuests(call.user), timeout_s=TASK_TIMEOUT_S)
-    ]
+async def listing(call: Call, _params: OfNode) -> list[DeletedGuest]:
+    return await gateway.call(requests.DeletedGuests(call.user), timeout_s=TASK_TIMEOUT_S)
 
 
 async def restore(call: Call, params: OfGuest) -> None:
@@ -41,7 +29,7 @@ async def purge(call: Call, params: OfGuest) -> str:
 
 ENDPOINTS = (
     Endpoint("GET", PATH, "List the guests deleted in the last seven days and their storage usage.", listing, SIGNED_IN,
-             OfNode, list[DeletedRow], on_node=True),
+             OfNode, list[DeletedGuest], on_node=True),
     Endpoint("POST", f"{PATH}/{{vmid}}/restore", "Restore a deleted guest from the trash.", restore, ALLOCATE, OfGuest,
              on_node=True),
     Endpoint(

@@ -7,7 +7,7 @@ from typing import Any, Literal
 from msgspec import UNSET, UnsetType
 
 from cluster.control.event_requests import ClusterEvents, NodeView
-from cluster.model import NetworkPartition
+from cluster.model import EventRow, NetworkPartition
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters, Row
@@ -23,31 +23,6 @@ class EventParameters(Parameters, kw_only=True):
     since: Time | None = None
     until: Time | None = None
     limit: Count = 200
-
-
-class EventRow(Row):
-    """A cluster event. `cause` is a sentence that explains the event, or empty if no cause was recorded. `sees` lists
-    the nodes that the recording node was connected to after the event."""
-
-    id: str
-    time: float
-    node: str
-    kind: str
-    code: str
-    about: str
-    sentence: str
-    cause: str
-    user: str
-    door: str
-    by: str
-    revision: str
-    count: int
-    number: int
-    life: str
-    mono_s: float
-    link: int | UnsetType = UNSET
-    sees: list[str] | UnsetType = UNSET
-    quorate: bool | UnsetType = UNSET
 
 
 class EventView(Row, kw_only=True):

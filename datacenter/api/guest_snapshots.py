@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from msgspec import UNSET, Meta, UnsetType
+from msgspec import Meta
 
 from cluster.control import guest_requests as requests
+from cluster.control.guest_requests import Snapshot
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, OpenRow, Row
+from datacenter.api.endpoint import Endpoint, OpenRow
 from datacenter.api.guest_settings import typed
 from datacenter.api.guests import AUDIT, GUEST, OfGuest, begun, post
 from datacenter.api.permission import perm
@@ -41,19 +42,6 @@ class RollbackParameters(OfSnapshot, kw_only=True):
 
 class DescribeParameters(OfSnapshot, kw_only=True):
     description: OptionText | None = None
-
-
-class SnapshotRow(Row, kw_only=True):
-    """A snapshot. The last entry, `current`, represents the current state of the guest and its parent snapshot."""
-
-    name: str
-    description: str
-    snaptime: int | UnsetType = UNSET
-    vmstate: int | UnsetType = UNSET
-    parent: str | UnsetType = UNSET
-    snapstate: str | UnsetType = UNSET
-    digest: str | UnsetType = UNSET
-    running: int | UnsetType = UNSET
 
 
 async def snapshots(call: Call, params: OfGuest) -> list[requests.Snapshot]:
@@ -88,7 +76,7 @@ async def describe(call: Call, params: DescribeParameters) -> None:
 
 ONE = f"{GUEST}/snapshot/{{snapname}}"
 ENDPOINTS = (
-    Endpoint("GET", f"{GUEST}/snapshot", "List the snapshots of a VM.", snapshots, AUDIT, OfGuest, list[SnapshotRow],
+    Endpoint("GET", f"{GUEST}/snapshot", "List the snapshots of a VM.", snapshots, AUDIT, OfGuest, list[Snapshot],
              on_node=True),
     post("/snapshot", "Create a snapshot of a VM.", take, SNAPSHOT, TakeParameters),
     Endpoint("DELETE", ONE, "Delete a snapshot.", delete, SNAPSHOT, DeleteParameters, Upid, on_node=True),

@@ -11,7 +11,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from cluster.control.task_requests import ClusterTasks, TaskList, TaskLog, TaskStatus, TaskStop
+from cluster.control.task_requests import ClusterTasks, LogLine, TaskList, TaskLog, TaskStatus, TaskStop
 from cluster.errors import InvalidInput, NotFound
 from cluster.model import TaskState
 from datacenter import gateway
@@ -72,11 +72,6 @@ class NodeTask(TaskRow, kw_only=True):
 
 class TaskStanding(NodeTask, kw_only=True):
     exitstatus: str | UnsetType = UNSET
-
-
-class LogLine(Row):
-    n: int
-    t: str
 
 
 class LogParameters(TaskParameters, kw_only=True):
