@@ -162,7 +162,7 @@ class Mastership:
         found = config.parse(self._files.tree.read(old) or b"", kind)
         if found.main.get("lock") not in DEAD_LOCKS:
             return moving
-        if found.main["lock"] == "migrate" or unfinished.noted(found) is None:
+        if found.main["lock"] == "migrate" or unfinished.read(found) is None:
             unfinished.end(found)  # other work that is noted is settled by the node that has the guest next
         return [*moving, Write(new, config.render(found))]
 

@@ -28,29 +28,29 @@ def begin(config: GuestConfig, lock: str, images: Iterable[str] = (), task: str 
     config.special[SECTION] = {key: value for key, value in note.items() if value or key == IMAGES}
 
 
-def noted(config: GuestConfig) -> Values | None:
+def read(config: GuestConfig) -> Values | None:
     return config.special.get(SECTION)
 
 
-def said(config: GuestConfig, key: str) -> str:
-    return (noted(config) or {}).get(key, "")
+def get(config: GuestConfig, key: str) -> str:
+    return (read(config) or {}).get(key, "")
 
 
 def copies(config: GuestConfig) -> dict[str, str]:
     """The target's name for each volume that a migration transfers."""
-    here, there = (filter(None, said(config, key).split(",")) for key in (IMAGES, COPIES))
+    here, there = (filter(None, get(config, key).split(",")) for key in (IMAGES, COPIES))
     return dict(zip(here, there, strict=False))
 
 
 def images(config: GuestConfig) -> list[str]:
     """The recorded volumes that neither the guest nor one of its snapshots uses."""
-    volumes = (noted(config) or {}).get(IMAGES, "")
+    volumes = (read(config) or {}).get(IMAGES, "")
     used = [value for values in (config.main, config.pending, *config.snapshots.values()) for value in values.values()]
     return [volume for volume in volumes.split(",") if volume and not any(volume in value.split(",") for value in used)]
 
 
 def forget_target(config: GuestConfig) -> None:
-    (noted(config) or {}).pop(TARGET, "")
+    (read(config) or {}).pop(TARGET, "")
 
 
 def close(config: GuestConfig) -> list[str]:

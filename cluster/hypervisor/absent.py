@@ -7,7 +7,7 @@ from typing import Any
 
 from cluster.errors import Unavailable
 from cluster.hypervisor.backups import MachineBackups
-from cluster.hypervisor.base import Abilities, Adopted, Foreign, Happening, Run, Usage
+from cluster.hypervisor.base import Abilities, Adopted, Foreign, Run, RunEvent, Usage
 from cluster.hypervisor.migrator import Migrator
 from cluster.message import Message
 
@@ -46,7 +46,7 @@ class NoHypervisor:
     async def close(self) -> None:
         return None
 
-    def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]:
+    def subscribe(self, callback: Callable[[RunEvent], None]) -> Callable[[], None]:
         return lambda: None
 
     async def _refuse(self, *_given: Any, **_options: Any) -> Any:

@@ -28,7 +28,7 @@ class Run(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Happening:
+class RunEvent:
     """A change of run state. `reason`: crashed, shutdown, destroyed, io-error …"""
 
     guest_id: int
@@ -157,7 +157,7 @@ class Hypervisor(Protocol):
     async def define(self, xml: str, *, autostart: bool) -> None:
         """Define a persistent libvirt domain, whether or not it is running."""
 
-    def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]: ...
+    def subscribe(self, callback: Callable[[RunEvent], None]) -> Callable[[], None]: ...
 
     async def close(self) -> None:
         """VMs keep running."""

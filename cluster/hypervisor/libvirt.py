@@ -20,7 +20,7 @@ from cluster.errors import NotFound, QuireError, TaskFailed, Unavailable
 from cluster.hypervisor import kvm
 from cluster.hypervisor import library as c
 from cluster.hypervisor.backups import MachineBackups
-from cluster.hypervisor.base import Abilities, Adopted, Foreign, Happening, Run, Usage
+from cluster.hypervisor.base import Abilities, Adopted, Foreign, Run, RunEvent, Usage
 from cluster.hypervisor.libvirt_backups import LibvirtBackups
 from cluster.hypervisor.libvirt_connection import (
     CALL_TIMEOUT_S,
@@ -57,7 +57,7 @@ class LibvirtHypervisor:
         self._libvirt = Connection(uri, self._tell, self._forget_abilities)
         self.migrator: Migrator = LibvirtMigrator(self._libvirt, SOCKETS)
         self.backups: MachineBackups = LibvirtBackups(self._libvirt, uri, self.monitor, self.ask_agent)
-        self._callbacks: list[Callable[[Happening], None]] = []
+        self._callbacks: list[Callable[[RunEvent], None]] = []
         self._known: Abilities | None = None  # of this connection
         self._probing = threading.Lock()
 
@@ -250,7 +250,7 @@ class LibvirtHypervisor:
 
         await self._libvirt.call(keep)
 
-    def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]:
+    def subscribe(self, callback: Callable[[RunEvent], None]) -> Callable[[], None]:
         self._callbacks.append(callback)
         return lambda: self._callbacks.remove(callback)
 
@@ -332,18 +332,18 @@ def _state(lib: c.Libvirt, domain: Any) -> Run:
     return run_of(state[0], reason[0])
 
 
-def _happening(guest_id: int, event: int, detail: int) -> Happening | None:
+def _happening(guest_id: int, event: int, detail: int) -> RunEvent | None:
     if (event, detail) == (c.STARTED, c.STARTED_MIGRATED):
-        return Happening(guest_id, Run.PAUSED)
+        return RunEvent(guest_id, Run.PAUSED)
     if event in (c.STARTED, c.RESUMED):
-        return Happening(guest_id, Run.RUNNING)
+        return RunEvent(guest_id, Run.RUNNING)
     if event == c.SUSPENDED:
         is_error = detail == c.SUSPENDED_IOERROR
-        return Happening(guest_id, Run.IO_ERROR if is_error else Run.PAUSED, "io-error" if is_error else "")
+        return RunEvent(guest_id, Run.IO_ERROR if is_error else Run.PAUSED, "io-error" if is_error else "")
     if event == c.PMSUSPENDED:
-        return Happening(guest_id, Run.SUSPENDED)
+        return RunEvent(guest_id, Run.SUSPENDED)
     if event in (c.STOPPED, c.CRASHED):
-        return Happening(guest_id, Run.STOPPED, c.STOPPED_REASONS.get(detail, "") if event == c.STOPPED else "crashed")
+        return RunEvent(guest_id, Run.STOPPED, c.STOPPED_REASONS.get(detail, "") if event == c.STOPPED else "crashed")
     return None
 
 

@@ -14,7 +14,7 @@ from xml.etree import ElementTree as ET
 from cluster.control.line import Line
 from cluster.errors import NotFound, TaskFailed
 from cluster.hypervisor.backups import MachineBackups
-from cluster.hypervisor.base import Abilities, Adopted, Foreign, Happening, Run, Usage
+from cluster.hypervisor.base import Abilities, Adopted, Foreign, Run, RunEvent, Usage
 from cluster.hypervisor.migrator import Migrator
 from cluster.hypervisor.simulated_backups import SimulatedBackups
 from cluster.hypervisor.simulated_console import SimulatedScreen, SimulatedSerial
@@ -40,7 +40,7 @@ class SimulatedHypervisor:
         """Without `listens`, guests ignore shutdown requests."""
         self._now_s, self._listens, self._host_memory = now_s, listens, host_memory
         self._machines: dict[int, _Machine] = {}
-        self._callbacks: list[Callable[[Happening], None]] = []
+        self._callbacks: list[Callable[[RunEvent], None]] = []
         self._saved: dict[str, str] = {}
         self.refuse: dict[str, str] = {}
         self.migrator: Migrator = SimulatedMigrator(self)
@@ -145,7 +145,7 @@ class SimulatedHypervisor:
     async def define(self, xml: str, *, autostart: bool) -> None:
         raise TaskFailed("This node has no libvirt to return the VM to.")
 
-    def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]:
+    def subscribe(self, callback: Callable[[RunEvent], None]) -> Callable[[], None]:
         self._callbacks.append(callback)
         return lambda: self._callbacks.remove(callback)
 
@@ -186,7 +186,7 @@ class SimulatedHypervisor:
 
     def _notify(self, guest_id: int, run: Run, reason: str = "") -> None:
         for callback in list(self._callbacks):
-            callback(Happening(guest_id, run, reason))
+            callback(RunEvent(guest_id, run, reason))
 
     def _usage(self, guest_id: int, machine: _Machine) -> Usage:
         now_s = self._now_s()

@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator
 import pytest
 
 from cluster.errors import NotFound, TaskFailed
-from cluster.hypervisor.base import Happening, Run
+from cluster.hypervisor.base import Run, RunEvent
 from cluster.hypervisor.libvirt import LibvirtHypervisor
 
 XML = "<domain type='test'><name>quire-{}</name><memory>65536</memory><os><type>hvm</type></os></domain>"
@@ -25,7 +25,7 @@ async def host() -> AsyncIterator[LibvirtHypervisor]:
 
 
 async def test_a_machine_lives_and_each_turn_of_its_life_is_told(host: LibvirtHypervisor) -> None:
-    heard: asyncio.Queue[Happening] = asyncio.Queue()
+    heard: asyncio.Queue[RunEvent] = asyncio.Queue()
     host.subscribe(heard.put_nowait)
     await host.start(100, XML.format(100))
     assert await host.running() == {100: Run.RUNNING}

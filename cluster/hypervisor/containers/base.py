@@ -9,7 +9,7 @@ from typing import Protocol
 from cluster.control.container_requests import Interface
 from cluster.control.line import Line
 from cluster.guests.config import GuestConfig, Values
-from cluster.hypervisor.base import Abilities, Adopted, Happening, Run, Usage
+from cluster.hypervisor.base import Abilities, Adopted, Run, RunEvent, Usage
 
 Paths = Mapping[str, str]  # by key, where each of its volumes is on this node
 
@@ -39,7 +39,7 @@ class ContainerHost(Protocol):
 
     async def usage(self) -> list[Usage]: ...
 
-    def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]: ...
+    def subscribe(self, callback: Callable[[RunEvent], None]) -> Callable[[], None]: ...
 
     async def start(self, guest_id: int, config: GuestConfig, paths: Paths) -> list[str]:
         """→ warnings."""

@@ -26,7 +26,7 @@ from cluster.deadline import time_limit
 from cluster.errors import NotFound, TaskFailed
 from cluster.guests.config import GuestConfig, Values, render
 from cluster.guests.lxc_file import MARK, limits
-from cluster.hypervisor.base import Abilities, Adopted, Happening, Run, Usage
+from cluster.hypervisor.base import Abilities, Adopted, Run, RunEvent, Usage
 from cluster.hypervisor.containers import cgroups
 from cluster.hypervisor.containers.base import ForeignContainer, Paths, Seed
 from cluster.hypervisor.terminal import run_at_terminal
@@ -56,7 +56,7 @@ class _Running:
 class LxcContainers:
     def __init__(self) -> None:
         self._calls, self._works = Subprocesses(CALLS_AT_ONCE), Subprocesses(WORKS_AT_ONCE)
-        self._callbacks: list[Callable[[Happening], None]] = []
+        self._callbacks: list[Callable[[RunEvent], None]] = []
         self._known: dict[str, _Running] = {}
         self._adopted: Adopted = dict
 
@@ -90,7 +90,7 @@ class LxcContainers:
             if text and not text.startswith(MARK) and name not in self._adopted().values()
         ]
 
-    def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]:
+    def subscribe(self, callback: Callable[[RunEvent], None]) -> Callable[[], None]:
         self._callbacks.append(callback)
         return lambda: self._callbacks.remove(callback)
 
@@ -221,7 +221,7 @@ class LxcContainers:
 
     def _tell(self, guest_id: int, run: Run) -> None:
         for callback in list(self._callbacks):
-            callback(Happening(guest_id, run))
+            callback(RunEvent(guest_id, run))
 
 
 def _listening() -> set[str]:

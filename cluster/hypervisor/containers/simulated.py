@@ -11,7 +11,7 @@ from cluster.control.line import Line
 from cluster.errors import Conflict
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.container import MEMORY_MIB, series
-from cluster.hypervisor.base import Abilities, Adopted, Happening, Run, Usage
+from cluster.hypervisor.base import Abilities, Adopted, Run, RunEvent, Usage
 from cluster.hypervisor.containers.base import ForeignContainer, Paths, Seed
 from cluster.hypervisor.simulated import SimulatedHypervisor, address_of
 
@@ -30,7 +30,7 @@ class SimulatedContainers:
     async def usage(self) -> list[Usage]:
         return await self.simulated.usage()
 
-    def subscribe(self, callback: Callable[[Happening], None]) -> Callable[[], None]:
+    def subscribe(self, callback: Callable[[RunEvent], None]) -> Callable[[], None]:
         return self.simulated.subscribe(callback)
 
     async def start(self, guest_id: int, config: GuestConfig, paths: Paths) -> list[str]:

@@ -58,9 +58,9 @@ def _at_rest(data: bytes, kind: Kind) -> bytes:
     """Drops the record of a pending operation, such as the backup job that saved the store. Resuming it could start the
     guest, or delete images that have since become its disks."""
     settings = config.parse(data, kind)
-    if unfinished.noted(settings) is None and settings.main.get("lock") != "backup":
+    if unfinished.read(settings) is None and settings.main.get("lock") != "backup":
         return data
-    hibernates = unfinished.said(settings, unfinished.RUN) == _HIBERNATED
+    hibernates = unfinished.get(settings, unfinished.RUN) == _HIBERNATED
     unfinished.end(settings)
     settings.main |= {"lock": _HIBERNATED} if hibernates else {}
     return config.render(settings)

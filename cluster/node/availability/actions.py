@@ -19,8 +19,8 @@ from cluster.hypervisor.base import Run
 from cluster.node.availability.survey import kind_of
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.holders import Task
 from cluster.node.guests.power import PowerControl, down_s
+from cluster.node.guests.tasks import Task
 from cluster.node.migration.planning import Wish
 from cluster.node.tasks.task_runner import TaskRunner
 
@@ -46,7 +46,7 @@ class Actions:
 
     async def kill(self, sid: str) -> None:
         if await self._is_up(sid):
-            await self._power(sid).pull_plug(guest_of(sid))
+            await self._power(sid).power_off(guest_of(sid))
 
     async def _as_task(self, verb: str, work: Work, act: Callable[[Task, Work], Awaitable[None]]) -> None:
         async def logged(task: Task) -> None:
@@ -63,7 +63,7 @@ class Actions:
     async def _start(self, task: Task, work: Work) -> None:
         may_start = await self._guests.boot.wait_for_requirements(task, guest_of(work.sid))
         if may_start and not await self._is_up(work.sid):
-            await self._power(work.sid).bring_up(task, guest_of(work.sid))
+            await self._power(work.sid).power_on(task, guest_of(work.sid))
 
     async def _stop(self, task: Task, work: Work) -> None:
         guest_id = guest_of(work.sid)
@@ -71,7 +71,7 @@ class Actions:
             await self.kill(work.sid)
         elif await self._is_up(work.sid):
             wait_s = work.timeout_s or down_s(self._guests.files.find(guest_id).config)
-            await self._power(work.sid).ask_to_end(task, guest_id, wait_s, force=True)
+            await self._power(work.sid).soft_off(task, guest_id, wait_s, force=True)
 
     async def _is_up(self, sid: str) -> bool:
         """After a boot, libvirtd may start later than the daemon."""
@@ -87,7 +87,7 @@ class Actions:
         if kind_of(sid) is Kind.MACHINE and await self._is_up(sid):
             if (await guests.hypervisor.running()).get(guest_id) is not Run.PAUSED:
                 return
-            await guests.power.pull_plug(guest_id)  # an interrupted incoming migration
+            await guests.power.power_off(guest_id)  # an interrupted incoming migration
         await self._take_over(guest_id, task.log)
         for key, value in guests.files.here(guest_id).config.main.items():
             if is_drive(key) and is_iso(volume := parse_properties(value, "file").get("file", "")):

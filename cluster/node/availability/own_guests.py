@@ -18,7 +18,7 @@ from cluster.guests import unfinished
 from cluster.guests.config import Values
 from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
-from cluster.hypervisor.base import Happening, Hypervisor, Run
+from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.hypervisor.containers.lxc import FOLDER
 from cluster.node.availability.survey import described, kind_of
@@ -53,7 +53,7 @@ class OwnGuests:
         if self._guests.tasks.is_held(guest_id):
             return True
         is_locked = self._files.owner(sid) == node and described(self._files.tree, node, sid).locked
-        return is_locked and unfinished.noted(self._guests.files.find(guest_id).config) is not None
+        return is_locked and unfinished.read(self._guests.files.find(guest_id).config) is not None
 
     def arriving(self) -> frozenset[str]:
         leftovers, found = self._guests.migration.leftovers, set()
@@ -92,7 +92,7 @@ class OwnGuests:
         """While nobody looks."""
         self._running = dict.fromkeys(self._hosts)
 
-    def _hear(self, kind: str, happening: Happening) -> None:
+    def _hear(self, kind: str, happening: RunEvent) -> None:
         self._heard[kind] += 1
         if (ids := self._running[kind]) is not None:
             (ids.discard if happening.run is Run.STOPPED else ids.add)(happening.guest_id)

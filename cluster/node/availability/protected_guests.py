@@ -22,7 +22,7 @@ from cluster.errors import Conflict, TaskFailed
 from cluster.message import Message
 from cluster.node.availability.changes import Changes
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task
+from cluster.node.guests.tasks import Task
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
 

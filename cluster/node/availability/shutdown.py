@@ -10,7 +10,7 @@ from cluster.availability.agent import Leaving, leaving
 from cluster.availability.files import Files
 from cluster.availability.status import MOVING, Service
 from cluster.node.availability.driver import Driver
-from cluster.node.guests.holders import Task
+from cluster.node.guests.tasks import Task
 
 POLL_S = 0.25
 PLACEMENT_S = 30.0  # for the master to begin a migration; it may have to be elected first

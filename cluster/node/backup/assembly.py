@@ -30,8 +30,8 @@ from cluster.node.backup.restore_volumes import RestoreVolumes
 from cluster.node.backup.runs import Runs
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.files import Store
-from cluster.node.guests.holders import Task
 from cluster.node.guests.recovery import CUT_OFF
+from cluster.node.guests.tasks import Task
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.storage.volumes import NodeVolumes
@@ -147,7 +147,7 @@ class Backups(NodeService):
     async def _settle(self, task: Task, guest_id: int) -> str:
         """Cleans up after an interrupted operation, and describes the result."""
         config = self._files.here(guest_id).config
-        work, backups = unfinished.said(config, unfinished.BACKUP), self._guests.hypervisor.backups
+        work, backups = unfinished.get(config, unfinished.BACKUP), self._guests.hypervisor.backups
         if work == LIVE:
             self.restores.resume(guest_id, task.user)
             return "The restore continues in a separate task."
@@ -157,7 +157,7 @@ class Backups(NodeService):
         await self._locks.release(task, guest_id)
         if work != SAVING:
             return f"The interrupted restore of guest {guest_id} was cleaned up."
-        await self._locks.tidy(task, guest_id, unfinished.said(config, unfinished.ARCHIVE))
+        await self._locks.tidy(task, guest_id, unfinished.get(config, unfinished.ARCHIVE))
         good = self.records.of(guest_id).good
         if good is None or good.upid != task.upid:
             await self._runs.note_failure(task, guest_id, CUT_OFF)

@@ -22,7 +22,7 @@ from cluster.node.backup.archives import Archive
 from cluster.node.backup.locks import RUNNING, BackupLocks
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.disks import Volumes
-from cluster.node.guests.holders import Task
+from cluster.node.guests.tasks import Task
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ class GuestBackup:
             await self.hook("pre-stop")
             await self._note({unfinished.PAUSE: "1", unfinished.RUN: RUNNING if mode == "stop" else ""})
             if mode == "stop":
-                await self.guests.power.ask_to_end(self.task, guest_id, self.options.stop_wait_s, force=False)
+                await self.guests.power.soft_off(self.task, guest_id, self.options.stop_wait_s, force=False)
                 await self.locks.start(self.task, guest_id, paused=True)
             else:
                 await hypervisor.pause(guest_id)
@@ -132,7 +132,7 @@ class GuestBackup:
         if self.options.mode == "stop":
             await self.hook("pre-stop")
             await self._note({unfinished.RUN: RUNNING})
-            await own.power.ask_to_end(self.task, guest_id, self.options.stop_wait_s, force=False)
+            await own.power.soft_off(self.task, guest_id, self.options.stop_wait_s, force=False)
             written = await self._write_tree(paths)
             await self.hook("pre-restart")
             await self.locks.start(self.task, guest_id)

@@ -19,7 +19,7 @@ from cluster.hypervisor.base import Run
 from cluster.node.backup.archives import Archives
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.hibernation import SUSPENDED
-from cluster.node.guests.holders import Task
+from cluster.node.guests.tasks import Task
 from cluster.storage import os_errors
 
 LOCK = "backup"
@@ -52,7 +52,7 @@ class BackupLocks:
                 yield config
             finally:
                 try:
-                    if unfinished.said(self._files.here(guest_id).config, unfinished.BACKUP) != LIVE:
+                    if unfinished.get(self._files.here(guest_id).config, unfinished.BACKUP) != LIVE:
                         await self.release(task, guest_id)
                 except QuireError as error:
                     task.warn(f"The guest stays locked until the cleanup succeeds. {error.message}")
@@ -70,14 +70,14 @@ class BackupLocks:
         """Resumes the guest first, before accessing the store or any storage."""
         config = self._files.here(guest_id).config
         await self._resume(task, guest_id, config)
-        if buffer := unfinished.said(config, unfinished.BUFFER):
+        if buffer := unfinished.get(config, unfinished.BUFFER):
             await empty(Path(buffer))
         if unfinished.images(config):
             await self._files.change(guest_id, unfinished.close, task.user)
             await self._guests.disks.free(guest_id, unfinished.images(self._files.here(guest_id).config), task.log)
 
         def end(config: GuestConfig) -> None:
-            hibernates = unfinished.said(config, unfinished.RUN) == SUSPENDED
+            hibernates = unfinished.get(config, unfinished.RUN) == SUSPENDED
             unfinished.end(config)
             config.main |= {"lock": SUSPENDED} if hibernates else {}
 
@@ -96,11 +96,11 @@ class BackupLocks:
         host = self._guests.hypervisor if is_machine else self._guests.containers.host
         run = (await host.running()).get(guest_id)
         with contextlib.suppress(NotFound):  # the guest has just stopped
-            if run is Run.PAUSED and unfinished.said(config, unfinished.PAUSE):
+            if run is Run.PAUSED and unfinished.get(config, unfinished.PAUSE):
                 await host.resume(guest_id)
-            if run is not None and is_machine and unfinished.said(config, unfinished.BACKUP) == SAVING:
+            if run is not None and is_machine and unfinished.get(config, unfinished.BACKUP) == SAVING:
                 await self._guests.hypervisor.backups.end(guest_id)
-        if run is None and unfinished.said(config, unfinished.RUN) == RUNNING:
+        if run is None and unfinished.get(config, unfinished.RUN) == RUNNING:
             try:
                 await self.start(task, guest_id)
             except QuireError as error:
@@ -109,7 +109,7 @@ class BackupLocks:
     async def start(self, task: Task, guest_id: int, *, paused: bool = False) -> None:
         """Starts the guest despite the lock."""
         if self._files.kind(guest_id) is Kind.MACHINE:
-            await self._guests.power.bring_up(task, guest_id, paused=paused, despite=LOCK)
+            await self._guests.power.power_on(task, guest_id, paused=paused, despite=LOCK)
         else:
             await self._guests.containers.power.launch(task, guest_id)
 

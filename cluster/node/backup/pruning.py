@@ -8,7 +8,7 @@ from typing import Any
 from cluster.backup import retention
 from cluster.node.backup.archives import Archive
 from cluster.node.backup.records import Records
-from cluster.node.guests.holders import Task
+from cluster.node.guests.tasks import Task
 from cluster.storage.names import backed_up, place_of
 
 Rows = list[dict[str, Any]]

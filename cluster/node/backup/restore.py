@@ -31,8 +31,8 @@ from cluster.node.backup.locks import LIVE, LOCK, RESTORING, BackupLocks
 from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.files import Found, Store, firewall_path, written
-from cluster.node.guests.holders import Task
 from cluster.node.guests.power import undo_all
+from cluster.node.guests.tasks import Task
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 
 PULL_LOOK_S, AGAIN_S = 0.5, 300.0
@@ -103,7 +103,7 @@ class Restores:
                     await self._guests.provisioning.finish_template(task, guest_id)
             elif request.start or request.live:
                 power = self._guests.power if kind is Kind.MACHINE else self._guests.containers.power
-                await power.bring_up(task, guest_id)
+                await power.power_on(task, guest_id)
 
         type_ = "qmrestore" if kind is Kind.MACHINE else "vzrestore"
         return self._guests.tasks.start(
@@ -215,7 +215,7 @@ class Restores:
     async def _complete(self, task: Task, guest_id: int) -> None:
         """QEMU copies the remaining data while the VM runs; otherwise the storage worker does."""
         config, hypervisor = self._files.here(guest_id).config, self._guests.hypervisor
-        new = unfinished.said(config, unfinished.IMAGES).split(",")
+        new = unfinished.get(config, unfinished.IMAGES).split(",")
         lent = {
             key: one for key, one in snapshots.volumes(config, config.main) if one in new and one.endswith(".qcow2")
         }
@@ -227,7 +227,7 @@ class Restores:
             left = [] if hypervisor.opens_disks else paths
         except NotFound:
             left = paths
-        with self._archives.open(unfinished.said(config, unfinished.ARCHIVE)) as archive:
+        with self._archives.open(unfinished.get(config, unfinished.ARCHIVE)) as archive:
             for path in left:
                 await archive.do("take_in", target=path)
             await archive.do("end_loan", guest=guest_id)

@@ -36,8 +36,8 @@ from cluster.node.backup.records import Records
 from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.capacity import Room
-from cluster.node.guests.holders import Task
 from cluster.node.guests.host import this_node
+from cluster.node.guests.tasks import Task
 from cluster.node.storage.watch import StorageWatch
 
 TEST_ID = 99
@@ -192,9 +192,9 @@ class RestoreTests:
         if not self._pending.exists():
             return
         if TEST_ID in await self._guests.containers.host.running():
-            await self._guests.containers.power.pull_plug(TEST_ID)
+            await self._guests.containers.power.power_off(TEST_ID)
         if TEST_ID in await self._guests.hypervisor.running():
-            await self._guests.power.pull_plug(TEST_ID)
+            await self._guests.power.power_off(TEST_ID)
         await self._guests.disks.free(TEST_ID, json.loads(self._pending.read_text() or "[]"), lambda line: None)
         self._pending.unlink()
 

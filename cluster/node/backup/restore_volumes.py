@@ -17,7 +17,7 @@ from cluster.guests.keys import Kind
 from cluster.message import Message
 from cluster.node.backup.archives import Archive
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.holders import Task
+from cluster.node.guests.tasks import Task
 from cluster.node.storage.watch import StorageWatch
 
 

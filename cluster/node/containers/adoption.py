@@ -14,8 +14,8 @@ from cluster.guests.lxc_adoption import config_of
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Tasks
 from cluster.node.guests.provisioning import Provisioning
+from cluster.node.guests.tasks import Tasks
 
 PREFIX = "lxc:"  # followed by the name, in place of a VM's UUID
 

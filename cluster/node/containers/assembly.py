@@ -20,9 +20,9 @@ from cluster.node.guests.capacity import Room
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import Guard, unguarded
 from cluster.node.guests.provisioning import Provisioning
+from cluster.node.guests.tasks import Task, Tasks
 
 
 def make_container_host(hypervisor: str) -> ContainerHost:

@@ -13,8 +13,8 @@ from cluster.message import Message
 from cluster.node.bridges.vlans import VlanBridges
 from cluster.node.guests.disks import Disks, Work
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import GONE_S, Guard, down_s
+from cluster.node.guests.tasks import Task, Tasks
 
 
 class ContainerPower:
@@ -29,7 +29,7 @@ class ContainerPower:
         self._files.here(guest_id)
         if await self.is_up(guest_id):
             raise Conflict(Message("CT {guest_id} already running", guest_id=guest_id))
-        return self._tasks.start("vzstart", str(guest_id), user, lambda task: self.bring_up(task, guest_id))
+        return self._tasks.start("vzstart", str(guest_id), user, lambda task: self.power_on(task, guest_id))
 
     async def end(
         self,
@@ -44,11 +44,11 @@ class ContainerPower:
 
         async def work(task: Task) -> None:
             if how == "stop":
-                await self.pull_plug(guest_id)
+                await self.power_off(guest_id)
             else:
-                await self.ask_to_end(task, guest_id, timeout_s or down_s(self._files.here(guest_id).config), force)
+                await self.soft_off(task, guest_id, timeout_s or down_s(self._files.here(guest_id).config), force)
             if how == "reboot":
-                await self.bring_up(task, guest_id)
+                await self.power_on(task, guest_id)
 
         return await self._of_running(f"vz{how}", guest_id, user, work, skip_lock and how != "reboot")
 
@@ -61,7 +61,7 @@ class ContainerPower:
     async def is_up(self, guest_id: int) -> bool:
         return guest_id in self._starting or guest_id in await self.host.running()
 
-    async def bring_up(self, task: Task, guest_id: int) -> None:
+    async def power_on(self, task: Task, guest_id: int) -> None:
         def begin(config: GuestConfig) -> None:
             snapshots.check_unlocked(config)
             if config.main.get("template") == "1":
@@ -96,7 +96,7 @@ class ContainerPower:
         if problem := (await self.host.abilities()).problem:
             raise Conflict(problem)
 
-    async def ask_to_end(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
+    async def soft_off(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
         run = (await self.host.running()).get(guest_id)
         if run is Run.PAUSED:
             await self.host.resume(guest_id)
@@ -109,9 +109,9 @@ class ContainerPower:
                 Message("CT {guest_id} did not shut down within {wait_s} s.", guest_id=guest_id, wait_s=f"{wait_s:g}")
             )
         task.log(f"The container did not shut down within {wait_s:g} s. Stopping it.")
-        await self.pull_plug(guest_id)
+        await self.power_off(guest_id)
 
-    async def pull_plug(self, guest_id: int) -> None:
+    async def power_off(self, guest_id: int) -> None:
         if guest_id in self._starting:
             raise Conflict(Message("CT {guest_id} is still starting. Try again.", guest_id=guest_id))
         if guest_id in await self.host.running():

@@ -22,9 +22,9 @@ from cluster.node.guests.capacity import Room
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import undo_all
 from cluster.node.guests.provisioning import OtherNode, Provisioning
+from cluster.node.guests.tasks import Task, Tasks
 
 DEFAULTS = {"unprivileged": "1", "memory": str(container.MEMORY_MIB), "swap": str(container.SWAP_MIB)}
 
@@ -77,7 +77,7 @@ class ContainerProvisioning:
                 _take(config, await self.power.host.unpack(config, paths, replace(seed, template=template)))
                 config.main.setdefault("hostname", f"CT{guest_id}")
             if start:
-                await self.power.bring_up(task, guest_id)
+                await self.power.power_on(task, guest_id)
 
         return self.tasks.start("vzcreate", str(guest_id), user, work), guest_id
 
@@ -154,7 +154,7 @@ class ContainerProvisioning:
 
         async def work(task: Task) -> None:
             await check()
-            await self.power.pull_plug(guest_id)
+            await self.power.power_off(guest_id)
             await self.deleted.discard(task, guest_id, for_good=for_good)
 
         await check()

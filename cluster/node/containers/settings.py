@@ -14,8 +14,8 @@ from cluster.node.containers.volumes import ContainerVolumes, images_of
 from cluster.node.guests import removal
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Account, Tasks
 from cluster.node.guests.settings import Wanted, changed_values
+from cluster.node.guests.tasks import Account, Tasks
 
 
 class ContainerSettings:

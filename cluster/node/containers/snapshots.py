@@ -14,8 +14,8 @@ from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.ownership import of_guest
+from cluster.node.guests.tasks import Task, Tasks
 
 
 class ContainerSnapshots:
@@ -81,10 +81,10 @@ class ContainerSnapshots:
 
             async with self._volumes.locked(task, guest_id, found.digest, "rollback", [*replaced, *copies.values()]):
                 await self._volumes.copy(task, copies)
-                await self._power.pull_plug(guest_id)
+                await self._power.power_off(guest_id)
                 await self._files.change(guest_id, finish, user)
             if start:
-                await self._power.bring_up(task, guest_id)
+                await self._power.power_on(task, guest_id)
 
         return self._tasks.start("vzrollback", str(guest_id), user, self._disks.in_turn(guest_id, work))
 

@@ -20,8 +20,8 @@ from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.ownership import only
+from cluster.node.guests.tasks import Task, Tasks
 
 
 class ContainerVolumes:
@@ -85,7 +85,7 @@ class ContainerVolumes:
     async def settle(self, task: Task, guest_id: int) -> None:
         """Thaws first, which needs no quorum. Volumes are deleted only after a change that no earlier one can
         follow."""
-        if unfinished.said(self._files.here(guest_id).config, unfinished.PAUSE):
+        if unfinished.get(self._files.here(guest_id).config, unfinished.PAUSE):
             await self._thaw(guest_id)
         if images := await self._files.change(guest_id, unfinished.close, task.user):
             await self._disks.free(guest_id, images, task.log)

@@ -15,9 +15,9 @@ from cluster.message import Message, joined
 from cluster.node.guests.disk_moves import LOCK
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import PowerControl, opened_volumes
 from cluster.node.guests.provisioning import Provisioning
+from cluster.node.guests.tasks import Task, Tasks
 
 
 class Adoption:

@@ -32,7 +32,6 @@ from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disk_moves import DiskMoves
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import GuestTasks
 from cluster.node.guests.images import Images
 from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.ownership import Ownership
@@ -42,6 +41,7 @@ from cluster.node.guests.readiness import Readiness
 from cluster.node.guests.recovery import Recovery
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
+from cluster.node.guests.tasks import GuestTasks
 from cluster.node.guests.usage_history import UsageHistory
 from cluster.node.guests.watch import GuestWatch
 from cluster.node.lifecycle import NodeService

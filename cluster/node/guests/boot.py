@@ -27,7 +27,7 @@ from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.guests.bulk_actions import Power, start_delay_s, start_order
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import GuestTasks, Task
+from cluster.node.guests.tasks import GuestTasks, Task
 from cluster.node.tasks.task_runner import TaskLines
 
 QUORUM_POLL_S, POLL_S = 0.05, 1.0
@@ -185,7 +185,7 @@ class BootStart:
             return NO_QUORUM
         if message := await self._missing(config):
             return message
-        if self._tasks.is_held(guest_id) or unfinished.noted(config) is not None:
+        if self._tasks.is_held(guest_id) or unfinished.read(config) is not None:
             return Message("Waiting for another task on this guest.")
         return Message("Waiting to retry the start.") if time.monotonic() < self._retry_at_s.get(guest_id, 0.0) else ""
 
@@ -198,7 +198,7 @@ class BootStart:
                 if not self._is_due(guest_id):
                     return True
                 if not is_up:
-                    await power.bring_up(task, guest_id)
+                    await power.power_on(task, guest_id)
                     task.log(f"{name}: started")
                     delay_s = start_delay_s(config)
         except QuireError as error:

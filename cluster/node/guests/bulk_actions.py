@@ -11,7 +11,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task, Tasks
+from cluster.node.guests.tasks import Task, Tasks
 
 PAUSE_S_MAX = 600
 
@@ -19,9 +19,9 @@ PAUSE_S_MAX = 600
 class Power(Protocol):
     async def is_up(self, guest_id: int) -> bool: ...
 
-    async def bring_up(self, task: Task, guest_id: int) -> None: ...
+    async def power_on(self, task: Task, guest_id: int) -> None: ...
 
-    async def ask_to_end(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None: ...
+    async def soft_off(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None: ...
 
 
 class BulkActions:
@@ -45,7 +45,7 @@ class BulkActions:
                 power, name = self._power[config.kind], f"{config.kind.title} {guest_id}"
                 if not await power.is_up(guest_id):
                     task.step(name, number / len(chosen))
-                    if await self._tried(task, name, power.bring_up(task, guest_id)):
+                    if await self._tried(task, name, power.power_on(task, guest_id)):
                         await asyncio.sleep(start_delay_s(config))
 
         return self._tasks.start("startall", "", user, work)
@@ -59,7 +59,7 @@ class BulkActions:
                 if await power.is_up(guest_id):
                     task.step(name, number / len(chosen))
                     wait_s = startup_seconds(config, "down") or timeout_s
-                    await self._tried(task, name, power.ask_to_end(task, guest_id, wait_s, force))
+                    await self._tried(task, name, power.soft_off(task, guest_id, wait_s, force))
 
         return self._tasks.start("stopall", "", user, work)
 

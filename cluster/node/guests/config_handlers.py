@@ -20,9 +20,9 @@ from cluster.node.dispatch import handles
 from cluster.node.guests import cloud_init, permissions
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Account, GuestTasks, Task
 from cluster.node.guests.power import release
 from cluster.node.guests.settings import Settings, Wanted, changed_values
+from cluster.node.guests.tasks import Account, GuestTasks, Task
 
 
 @dataclass(frozen=True)

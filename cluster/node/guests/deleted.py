@@ -22,7 +22,7 @@ from cluster.message import Message
 from cluster.node.guests import trash
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, firewall_path, path_of
-from cluster.node.guests.holders import Task, Tasks
+from cluster.node.guests.tasks import Task, Tasks
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename
 from cluster.replication import moves
 

@@ -20,9 +20,9 @@ from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
 from cluster.node.guests.disk_moves import DiskMoves
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import GuestTasks
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
+from cluster.node.guests.tasks import GuestTasks
 
 
 @dataclass(frozen=True)

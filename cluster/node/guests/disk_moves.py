@@ -21,9 +21,9 @@ from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.firmware import FirmwareState
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.ownership import only
+from cluster.node.guests.tasks import Task, Tasks
 from cluster.storage import names
 
 LOCK = "disk"

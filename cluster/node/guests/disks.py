@@ -12,8 +12,8 @@ from cluster.errors import InvalidInput, NotFound, QuireError
 from cluster.guests.drives import DriveWish, Wish, owner_of
 from cluster.guests.source import Source
 from cluster.message import Message
-from cluster.node.guests.holders import Task
 from cluster.node.guests.ownership import Ignored, Ownership, nothing
+from cluster.node.guests.tasks import Task
 from cluster.storage import names
 from cluster.storage.definition import Storage
 

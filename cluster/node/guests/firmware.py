@@ -31,8 +31,8 @@ from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.state_files import StateFiles
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task
 from cluster.node.guests.state_volumes import copy_state, read_state, write_state
+from cluster.node.guests.tasks import Task
 from cluster.node.guests.working_copies import WorkingCopies, uuid_of, volume_of
 
 SAVE_EVERY_S = 2.0

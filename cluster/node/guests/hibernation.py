@@ -14,9 +14,9 @@ from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task
 from cluster.node.guests.ownership import settings_of
 from cluster.node.guests.tagged_nics import move_to_vlans, restore_paused
+from cluster.node.guests.tasks import Task
 
 SUSPENDING, SUSPENDED = "suspending", "suspended"
 

@@ -12,7 +12,7 @@ from cluster.errors import Conflict, NotFound
 from cluster.guests.drives import DriveWish, Wish, is_address
 from cluster.message import Message
 from cluster.node.guests.disks import Volumes
-from cluster.node.guests.holders import Task
+from cluster.node.guests.tasks import Task
 from cluster.node.storage.downloads import Downloads, WebImage
 from cluster.node.storage.peer_images import PeerImages, is_of_library
 from cluster.storage import names

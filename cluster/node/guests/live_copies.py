@@ -17,7 +17,7 @@ from cluster.guests.source import Source
 from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of, snapshot_disks
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task
+from cluster.node.guests.tasks import Task
 
 SNAPSHOT = "clone.{}"  # users' snapshot names have no dot
 
@@ -63,7 +63,7 @@ class LiveCopies:
 
     async def release_source(self, clone_id: int) -> None:
         """Resume the source VM and remove the clone's snapshot or mirrors, however far the clone got."""
-        note = unfinished.noted(self._files.here(clone_id).config) or {}
+        note = unfinished.read(self._files.here(clone_id).config) or {}
         source_id = int(note.get(unfinished.SOURCE, 0))
         if not source_id or not self._files.is_here(source_id):
             return

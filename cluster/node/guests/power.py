@@ -22,7 +22,7 @@ from cluster.guests.firmware import Firmware
 from cluster.guests.keys import is_drive
 from cluster.guests.machine import describe
 from cluster.guests.properties import parse_properties
-from cluster.hypervisor.base import Happening, Hypervisor, Run
+from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.message import Message
 from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests.capacity import ANY_ROOM, Room
@@ -31,9 +31,9 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.firmware import FirmwareState, ensure_uuid
 from cluster.node.guests.hibernation import SUSPENDED, Hibernation
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.host import this_node
 from cluster.node.guests.tagged_nics import restore_paused
+from cluster.node.guests.tasks import Task, Tasks
 
 SHUTDOWN_S, START_S = 60, 30
 GONE_S = 15.0  # from a hard stop until the guest is gone
@@ -73,13 +73,13 @@ class PowerControl:
 
     def start(self, guest_id: int, user: str) -> str:
         self._files.here(guest_id)
-        return self._begin("qmstart", guest_id, user, lambda task: self.bring_up(task, guest_id))
+        return self._begin("qmstart", guest_id, user, lambda task: self.power_on(task, guest_id))
 
     def stop(self, guest_id: int, user: str, skip_lock: bool = False) -> str:
         self._files.here(guest_id)
 
         async def work(task: Task) -> None:
-            await self.pull_plug(guest_id)
+            await self.power_off(guest_id)
             if self.hibernation.holds(guest_id):
                 await self.hibernation.discard(task, guest_id)
 
@@ -91,7 +91,7 @@ class PowerControl:
         found = self._files.here(guest_id)
         wait_s = timeout_s or down_s(found.config)
         return self._begin(
-            "qmshutdown", guest_id, user, lambda task: self.ask_to_end(task, guest_id, wait_s, force), skip_lock
+            "qmshutdown", guest_id, user, lambda task: self.soft_off(task, guest_id, wait_s, force), skip_lock
         )
 
     def reboot(self, guest_id: int, user: str, timeout_s: int | None = None) -> str:
@@ -99,8 +99,8 @@ class PowerControl:
         wait_s = timeout_s or down_s(found.config)
 
         async def work(task: Task) -> None:
-            await self.ask_to_end(task, guest_id, wait_s, force=False)
-            await self.bring_up(task, guest_id)
+            await self.soft_off(task, guest_id, wait_s, force=False)
+            await self.power_on(task, guest_id)
 
         return self._begin("qmreboot", guest_id, user, work)
 
@@ -117,10 +117,10 @@ class PowerControl:
 
     def resume(self, guest_id: int, user: str) -> str:
         if self.hibernation.holds(guest_id):
-            return self._begin("qmresume", guest_id, user, lambda task: self.bring_up(task, guest_id))
+            return self._begin("qmresume", guest_id, user, lambda task: self.power_on(task, guest_id))
         return self._simple("qmresume", guest_id, user, self._hypervisor.resume)
 
-    async def bring_up(
+    async def power_on(
         self, task: Task, guest_id: int, *, memory: str = "", paused: bool = False, despite: str = ""
     ) -> None:
         """Start a VM, from the saved RAM in the volume `memory` if given. `despite` is the caller's own lock."""
@@ -128,7 +128,7 @@ class PowerControl:
             raise TaskFailed(Message("VM {guest_id} already running", guest_id=guest_id))
         self._starting.add(guest_id)
         try:
-            await self._bring_up(task, guest_id, memory, paused, despite)
+            await self._power_on(task, guest_id, memory, paused, despite)
         finally:
             self._starting.remove(guest_id)
 
@@ -137,7 +137,7 @@ class PowerControl:
         folder.mkdir(mode=FOLDER_MODE, parents=True, exist_ok=True)
         return folder
 
-    async def _bring_up(self, task: Task, guest_id: int, memory: str, paused: bool, despite: str) -> None:
+    async def _power_on(self, task: Task, guest_id: int, memory: str, paused: bool, despite: str) -> None:
         folder = self.make_folder(guest_id)
         if self.hibernation.holds(guest_id):
             await self.guard(guest_id)
@@ -194,7 +194,7 @@ class PowerControl:
             task.log("This VM is emulated without KVM acceleration, so it runs slowly.")
         await self._hypervisor.start(guest_id, domain_xml(machine, folder), paused=machine.freeze or paused)
 
-    async def pull_plug(self, guest_id: int) -> None:
+    async def power_off(self, guest_id: int) -> None:
         """Stop a VM immediately and wait until it is gone. A stopped VM is no error."""
         with self._waiting(guest_id) as ended:
             await self._hypervisor.stop(guest_id)
@@ -205,7 +205,7 @@ class PowerControl:
         """Whether the VM is running or being started."""
         return guest_id in self._starting or guest_id in await self._hypervisor.running()
 
-    async def ask_to_end(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
+    async def soft_off(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
         if guest_id not in await self._hypervisor.running():
             raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id))
         with self._waiting(guest_id) as ended:
@@ -215,7 +215,7 @@ class PowerControl:
                 if not force:
                     raise
                 task.log(f"The VM did not shut down within {wait_s:g} s. Stopping it.")
-                await self.pull_plug(guest_id)
+                await self.power_off(guest_id)
 
     async def _until_gone(self, guest_id: int, ended: asyncio.Future[None], wait_s: float, ask: bool = False) -> None:
         try:
@@ -245,7 +245,7 @@ class PowerControl:
 
         return self._begin(type_, guest_id, user, work)
 
-    def _on_event(self, happening: Happening) -> None:
+    def _on_event(self, happening: RunEvent) -> None:
         if happening.run is Run.STOPPED:
             for future in self._ended.pop(happening.guest_id, []):
                 if not future.done():

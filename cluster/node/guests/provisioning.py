@@ -29,11 +29,11 @@ from cluster.node.guests.cloud_init import kept
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.images import Images
 from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.ownership import settings_of
 from cluster.node.guests.power import PowerControl, undo_all
+from cluster.node.guests.tasks import Task, Tasks
 from cluster.storage import names
 
 NOT_CLONED = ("lock", "parent", "template", "smbios1", "vmgenid", "description", "meta", "protection")
@@ -98,7 +98,7 @@ class Provisioning:
                 task.warn(warning)
             await self._fill(task, guest_id, "create", wishes)
             if start:
-                await self._machines.bring_up(task, guest_id)
+                await self._machines.power_on(task, guest_id)
 
         return self._tasks.start("qmcreate", str(guest_id), user, work), guest_id
 

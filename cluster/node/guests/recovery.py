@@ -16,9 +16,9 @@ from cluster.guests.keys import Kind
 from cluster.node.guests.disk_moves import DiskMoves
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.hibernation import SUSPENDING, Hibernation
-from cluster.node.guests.holders import Account, Task
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.snapshots import GuestSnapshots
+from cluster.node.guests.tasks import Account, Task
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.node.tasks.upid import parse_upid
 
@@ -74,7 +74,7 @@ class Recovery:
                 continue
             try:
                 found = self._files.here(guest_id)  # it may have left while another guest was recovered
-                if unfinished.noted(found.config) is not None:
+                if unfinished.read(found.config) is not None:
                     await self._settle(found)
             except QuireError as error:
                 is_whole = False
@@ -85,7 +85,7 @@ class Recovery:
             self._conclude_the_rest()
 
     async def _settle(self, found: Found) -> None:
-        guest_id, note = found.guest_id, unfinished.noted(found.config) or {}
+        guest_id, note = found.guest_id, unfinished.read(found.config) or {}
         lock, snapshot = found.config.main.get("lock", ""), note.get(unfinished.SNAPSHOT, "")
         account = Account(note.get(unfinished.TASK, ""))
         if settle := next((each for key, each in self._registered.items() if key in note), None):

@@ -21,10 +21,10 @@ from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.hibernation import storage_for_memory
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.snapshot_checks import SnapshotChecks, is_own
 from cluster.node.guests.state_volumes import copy_state
+from cluster.node.guests.tasks import Task, Tasks
 
 
 class GuestSnapshots:
@@ -187,7 +187,7 @@ class GuestSnapshots:
         """Idempotent, so recovery runs it again after an interruption."""
 
         def begin(config: GuestConfig) -> None:
-            if unfinished.noted(config) is not None and config.main.get("lock") == "rollback":
+            if unfinished.read(config) is not None and config.main.get("lock") == "rollback":
                 del config.main["lock"]
             snapshots.begin_rollback(config, name)
             unfinished.begin(config, "rollback", task=task.upid, snapshot=name)
@@ -196,7 +196,7 @@ class GuestSnapshots:
         begin(config.copy())
         await self._checks.before_rollback(guest_id, config, name)
         await self._files.change(guest_id, begin, task.user)
-        await self._machines.pull_plug(guest_id)
+        await self._machines.power_off(guest_id)
         await self._machines.firmware.save(guest_id)
         snapshot = config.snapshots[name]
         for key, volume in snapshots.kept_volumes(config, snapshot):
@@ -208,16 +208,16 @@ class GuestSnapshots:
         await self._files.change(guest_id, lambda config: snapshots.finish_rollback(config, name), task.user)
         if "vmstate" in config.snapshots[name]:
             try:
-                await self._machines.bring_up(task, guest_id, memory=config.snapshots[name]["vmstate"])
+                await self._machines.power_on(task, guest_id, memory=config.snapshots[name]["vmstate"])
             except (TaskFailed, InvalidInput, NotFound) as error:  # a retry could stop a VM that was started since
-                await self._machines.pull_plug(guest_id)
+                await self._machines.power_off(guest_id)
                 await self._files.change(guest_id, unfinished.end, task.user)
                 raise TaskFailed(
                     f"The disks were rolled back to {name}, but the RAM was not: {error.message}"
                 ) from None
         await self._files.change(guest_id, unfinished.end, task.user)
         if start and "vmstate" not in config.snapshots[name]:
-            await self._machines.bring_up(task, guest_id)
+            await self._machines.power_on(task, guest_id)
 
     async def describe(self, guest_id: int, name: str, text: str, user: str) -> None:
         def edit(config: GuestConfig) -> None:

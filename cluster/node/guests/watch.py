@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 
 from cluster.errors import QuireError
-from cluster.hypervisor.base import Abilities, Happening, Hypervisor, Run, Usage
+from cluster.hypervisor.base import Abilities, Hypervisor, Run, RunEvent, Usage
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.model import MachineState
 from cluster.node.status.messages import Machines
@@ -80,7 +80,7 @@ class MachineWatch:
         emulated, simulated = not problem and not self.abilities.kvm, self.abilities.simulated
         self._publish(Machines(tuple(self._states.values()), problem, emulated=emulated, simulated=simulated))
 
-    def _on_event(self, happening: Happening) -> None:
+    def _on_event(self, happening: RunEvent) -> None:
         """Published at once: a measurement waits for every QEMU process."""
         guest_id, run = happening.guest_id, happening.run
         if run is Run.STOPPED:

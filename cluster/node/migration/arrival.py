@@ -18,9 +18,9 @@ from cluster.hypervisor.base import Hypervisor, Run
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
-from cluster.node.guests.holders import Account, Task
 from cluster.node.guests.power import PowerControl, opened_volumes
 from cluster.node.guests.tagged_nics import move_to_vlans
+from cluster.node.guests.tasks import Account, Task
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.messages import Connect, Expect, Fetch, Holds, OfMigration, Prepare, Pull
 from cluster.node.migration.restart import run_again
@@ -73,7 +73,7 @@ class Arrival:
                 await self._bring_disc(Account(request.task, request.user), volume)
             for volume, size in request.empty.items():
                 await self._disks.empty(guest_id, volume, size)
-            if not unfinished.said(config, unfinished.RUN):
+            if not unfinished.get(config, unfinished.RUN):
                 return {}
             await self._power.guard(guest_id)
             await self._power.vlans.prepare(config, log.warning)
@@ -109,7 +109,7 @@ class Arrival:
             config = self._files.here(guest_id).config
             if not has_arrived(config):
                 return
-            run = unfinished.said(config, unfinished.RUN)
+            run = unfinished.get(config, unfinished.RUN)
             if config.kind is Kind.CONTAINER:
                 await run_again(self._containers, task, guest_id, run)
                 await self._files.change(guest_id, unfinished.end, task.user)
@@ -132,7 +132,7 @@ class Arrival:
 
 
 def has_arrived(config: GuestConfig) -> bool:
-    return config.main.get("lock") == "migrate" and bool(unfinished.said(config, unfinished.SOURCE))
+    return config.main.get("lock") == "migrate" and bool(unfinished.get(config, unfinished.SOURCE))
 
 
 async def restore_run_state(hypervisor: Hypervisor, guest_id: int, run: str) -> bool:
@@ -148,6 +148,6 @@ async def restore_run_state(hypervisor: Hypervisor, guest_id: int, run: str) -> 
 async def cold_start(power: PowerControl, task: Task, guest_id: int) -> None:
     task.warn(f"VM {guest_id} exited before it could be resumed. Starting it from its disks.")
     try:
-        await power.bring_up(task, guest_id)
+        await power.power_on(task, guest_id)
     except QuireError as error:
         task.warn(error.message)

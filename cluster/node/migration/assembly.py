@@ -16,8 +16,8 @@ from cluster.message import Message, joined
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import PowerControl
+from cluster.node.guests.tasks import Task, Tasks
 from cluster.node.migration import messages
 from cluster.node.migration.arrival import Arrival, has_arrived
 from cluster.node.migration.balance import Balance

@@ -23,8 +23,8 @@ from cluster.guests.migration import Plan, rename_volumes
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles, Store, written
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.power import PowerControl
+from cluster.node.guests.tasks import Task, Tasks
 from cluster.node.migration import leftovers
 from cluster.node.migration.arrival import cold_start, restore_run_state
 from cluster.node.migration.calls import call
@@ -78,7 +78,7 @@ class Departure:
         if found.node != self._files.node:
             return f"{found.kind.title} {guest_id} is on {found.node}."
         target, run, upid = (
-            unfinished.said(found.config, key) for key in (unfinished.TARGET, unfinished.RUN, unfinished.TASK)
+            unfinished.get(found.config, key) for key in (unfinished.TARGET, unfinished.RUN, unfinished.TASK)
         )
         if found.kind is Kind.CONTAINER:
             if target != found.node:  # otherwise its config was moved by hand, and its volumes may be half copied
@@ -169,7 +169,7 @@ class Departure:
     async def _hand_over(self, task: Task, guest_id: int) -> None:
         found = self._files.here(guest_id)
         config, copies = found.config, unfinished.copies(found.config)
-        target, run = (unfinished.said(config, key) for key in (unfinished.TARGET, unfinished.RUN))
+        target, run = (unfinished.get(config, key) for key in (unfinished.TARGET, unfinished.RUN))
         if not target:
             raise Changed("The guest's lock was removed.")
         rename_volumes(config, copies)
@@ -201,7 +201,7 @@ class Departure:
 
 def _ending(upid: str) -> Callable[[GuestConfig], None]:
     """Does not remove the lock of a later operation."""
-    return lambda config: unfinished.end(config) if unfinished.said(config, unfinished.TASK) == upid else None
+    return lambda config: unfinished.end(config) if unfinished.get(config, unfinished.TASK) == upid else None
 
 
 async def _wait_for_target(task: Task, arrival: asyncio.Task[Any]) -> float:

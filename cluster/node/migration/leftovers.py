@@ -65,7 +65,7 @@ class Leftovers:
     def coming(self, guest_id: int, task: str) -> Found | None:
         """The guest, as long as this migration may still bring it here."""
         found = self._found(guest_id)
-        note = (unfinished.noted(found.config) if found and found.node != self._files.node else None) or {}
+        note = (unfinished.read(found.config) if found and found.node != self._files.node else None) or {}
         return found if (note.get(unfinished.TARGET), note.get(unfinished.TASK)) == (self._files.node, task) else None
 
     def noted(self) -> list[int]:

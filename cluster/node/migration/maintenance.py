@@ -21,8 +21,8 @@ from cluster.guests.migration import Hindrance, Migrant, Plan
 from cluster.message import Message
 from cluster.node.guests.bulk_actions import start_order
 from cluster.node.guests.files import GuestFiles, Store
-from cluster.node.guests.holders import Task, Tasks
 from cluster.node.guests.listing import whole
+from cluster.node.guests.tasks import Task, Tasks
 from cluster.node.migration.calls import call
 from cluster.node.migration.departure import AT_ONCE, Departure
 from cluster.node.migration.messages import SendBack

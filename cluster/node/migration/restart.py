@@ -16,7 +16,7 @@ from cluster.hypervisor.base import Run
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import images_of
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Task
+from cluster.node.guests.tasks import Task
 from cluster.node.migration.sending import Sending
 
 ROUNDS_MAX, FEW_BYTES = 3, 256 << 20  # a round that has sent less is the last before the stop
@@ -54,7 +54,7 @@ class Restart:
             await self._files.change(guest_id, lambda config: _note_shutdown(config, shutdown_s), task.user)
             task.step("restarting the container", 0.9)
             sending.paused_s = time.monotonic()
-            ending = asyncio.ensure_future(self.power.ask_to_end(task, guest_id, shutdown_s, force=False))
+            ending = asyncio.ensure_future(self.power.soft_off(task, guest_id, shutdown_s, force=False))
             try:
                 await asyncio.shield(ending)
                 await copy(again=True)
@@ -68,10 +68,10 @@ class Restart:
         """For a container that stays. The target is cleared first, so that a pending rename can no longer succeed."""
         await self._files.change(guest_id, unfinished.forget_target, task.user)
         config = self._files.here(guest_id).config
-        until_s = unfinished.said(config, unfinished.PAUSE)
-        if until_s and self._waited.pop(guest_id, "") != unfinished.said(config, unfinished.TASK):
+        until_s = unfinished.get(config, unfinished.PAUSE)
+        if until_s and self._waited.pop(guest_id, "") != unfinished.get(config, unfinished.TASK):
             await self.power.host.ended(guest_id, int(until_s) - time.time())
-        await run_again(self.power, task, guest_id, unfinished.said(config, unfinished.RUN))
+        await run_again(self.power, task, guest_id, unfinished.get(config, unfinished.RUN))
 
 
 async def run_again(power: ContainerPower, task: Task, guest_id: int, run: str) -> None:
@@ -84,6 +84,6 @@ async def run_again(power: ContainerPower, task: Task, guest_id: int, run: str) 
 
 
 def _note_shutdown(config: GuestConfig, shutdown_s: int) -> None:
-    if (note := unfinished.noted(config)) is None:
+    if (note := unfinished.read(config)) is None:
         raise Changed("The container's lock was removed.")
     note[unfinished.PAUSE] = str(int(time.time()) + shutdown_s)

@@ -12,12 +12,12 @@ from cluster.control.line import Line
 from cluster.errors import Busy, NotFound, TaskFailed
 from cluster.guests.forecast import ROUNDS_MAX, allowed_pause_s, wanted_pause_s
 from cluster.guests.migration import Plan, Transfer, is_of_host
-from cluster.hypervisor.base import Happening, Hypervisor, Run
+from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.hypervisor.migrator import Channel, Progress
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found
-from cluster.node.guests.holders import Task
 from cluster.node.guests.power import opened_volumes
+from cluster.node.guests.tasks import Task
 from cluster.node.migration.calls import call
 from cluster.node.migration.messages import Call, Connect, Fetch, Prepare
 from cluster.node.migration.tunnel import Tunnel
@@ -100,7 +100,7 @@ class Sending:
         ticket = self.tunnel.offer(line, counted=channel != "control")
         self.tunnel.start(self._call(Connect(self.found.guest_id, self.task.upid, ticket, channel)))
 
-    def _on_event(self, happening: Happening) -> None:
+    def _on_event(self, happening: RunEvent) -> None:
         if (happening.guest_id, happening.run) == (self.found.guest_id, Run.PAUSED):
             self.paused_s = self.paused_s or time.monotonic()
 

@@ -24,7 +24,7 @@ from cluster.node.availability.assembly import Availability
 from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.bulk_actions import start_order, startup_seconds
-from cluster.node.guests.holders import Account, Task
+from cluster.node.guests.tasks import Account, Task
 from cluster.node.lifecycle import NodeService
 from cluster.node.power.systemd import STAYS
 from cluster.node.store.local_store import LocalStore
@@ -196,11 +196,11 @@ class HostShutdown(NodeService):
                 if is_vm and run is not Run.RUNNING:
                     raise Conflict("The VM is paused.")
                 task.log(f"{name}: shutting down, timeout {wait_s:g} s")
-                await power.ask_to_end(task, guest_id, wait_s, force=False)
+                await power.soft_off(task, guest_id, wait_s, force=False)
             except QuireError as error:
                 if await power.is_up(guest_id):
                     task.warn(f"{name}: forcing it off: {error.message}")
-                await power.pull_plug(guest_id)
+                await power.power_off(guest_id)
             if is_vm:
                 await self._guests.power.firmware.save(guest_id)  # while its storage is still mounted
         except (QuireError, OSError) as error:

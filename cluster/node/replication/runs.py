@@ -17,7 +17,7 @@ import msgspec
 from cluster.backup.calendar import read_event
 from cluster.errors import Changed, PeerError, QuireError
 from cluster.message import Message
-from cluster.node.guests.holders import Account, Task
+from cluster.node.guests.tasks import Account, Task
 from cluster.node.proposals import propose
 from cluster.node.replication.run import Run, Source
 from cluster.node.replication.status import next_run_s

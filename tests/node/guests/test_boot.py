@@ -10,8 +10,8 @@ from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.guests.requirements import Requirements, requirements
 from cluster.node.guests import boot
-from cluster.node.guests.holders import Account, GuestTasks
 from cluster.node.guests.power import PowerControl
+from cluster.node.guests.tasks import Account, GuestTasks
 from cluster.node.polling import until
 from cluster.node.tasks.task_runner import TaskRunner
 

@@ -75,7 +75,7 @@ async def test_the_screen_speaks_rfb_to_each_who_looks(place: Place) -> None:
 async def test_a_machine_that_ends_ends_its_consoles(place: Place) -> None:
     line = await place.consoles.open(100, ALICE, text=True)
     await hear(line, "login: ")
-    await place.office.power.pull_plug(100)
+    await place.office.power.power_off(100)
     assert await asyncio.wait_for(line.read(), 10) == b""
     with pytest.raises(TaskFailed, match="VM 100 not running"):
         await place.consoles.open(100, ALICE, text=True)

@@ -27,12 +27,12 @@ from cluster.node.guests.capacity import ANY_ROOM
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.holders import Account, GuestTasks
 from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.recovery import Recovery
+from cluster.node.guests.tasks import Account, GuestTasks
 from cluster.node.migration.assembly import Migration, Peers
 from cluster.node.migration.planning import Wish
 from cluster.node.migration.survey import Surveyor
@@ -131,7 +131,7 @@ class Node:
         (self.folder / "local/images" / name).write_bytes(CONTENT)
         await self.files.create(guest_id, parse(f"memory: {memory}\nscsi0: local:{name}\n{more}".encode()), ROOT)
         if runs:
-            await self.power.bring_up(Account(""), guest_id)
+            await self.power.power_on(Account(""), guest_id)
 
     async def make_container(self, guest_id: int = 100, more: str = "", *, runs: bool = True) -> Path:
         """→ its image."""
@@ -139,7 +139,7 @@ class Node:
         (image := self.folder / "local/images" / name).write_bytes(CONTENT)
         await self.files.create(guest_id, parse(f"rootfs: local:{name}\n{more}".encode(), Kind.CONTAINER), ROOT)
         if runs:
-            await self.containers.power.bring_up(Account(""), guest_id)
+            await self.containers.power.power_on(Account(""), guest_id)
         return image
 
     async def outcome(self, upid: str) -> str:

@@ -9,7 +9,7 @@ from cluster.availability import resources, status
 from cluster.availability.agent import Agent
 from cluster.availability.files import Files
 from cluster.node.availability.shutdown import ShutdownPolicy
-from cluster.node.guests.holders import Account
+from cluster.node.guests.tasks import Account
 from cluster.node.store.operations import writes
 from cluster.replica.operations import Command
 from cluster.replica.tree import Tree
