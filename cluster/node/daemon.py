@@ -14,7 +14,7 @@ from cluster.control.responses import response_type
 from cluster.control.server import ControlServer
 from cluster.node import dispatch
 from cluster.node.options import Options
-from cluster.node.wiring import access, events, guests, membership, status, storage
+from cluster.node.wiring.handlers import build_handlers
 from cluster.node.wiring.services import Services
 
 __all__ = ["Daemon", "Options"]
@@ -29,10 +29,7 @@ class Daemon(Services):
         """Raises QuireError if, for example, the store is damaged."""
         await self.background.start(self.in_start_order())
         self.cluster_log.write("this node has started")
-        subjects = [
-            each for group in (access, events, guests, membership, status, storage) for each in group.handlers(self)
-        ]
-        self.handlers = dispatch.table(subjects, self.access.rights, self.availability.protected.before)
+        self.handlers = dispatch.table(build_handlers(self), self.access.rights, self.availability.protected.before)
         calls, streams, lines = {}, {}, {}
         for kind, handler in self.handlers.items():
             if response_type(kind) is Line:

@@ -23,7 +23,7 @@ from cluster.node.status.publisher import Publisher
 
 
 @dataclass(frozen=True)
-class StatusHandlers:
+class GuestStatusHandlers:
     files: GuestFiles
     inventory: Inventory
     usage: UsageHistory

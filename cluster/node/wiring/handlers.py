@@ -1,0 +1,212 @@
+"""Constructs the handlers of every subject, each with the services that it uses."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from cluster.node.access.acl_handlers import AclHandlers
+from cluster.node.access.factor_handlers import FactorHandlers
+from cluster.node.access.realm_handlers import RealmHandlers
+from cluster.node.access.root_session_handlers import RootSessionHandlers
+from cluster.node.access.session_handlers import SessionHandlers
+from cluster.node.access.sign_in_handlers import SignInHandlers
+from cluster.node.access.token_handlers import TokenHandlers
+from cluster.node.access.user_handlers import UserHandlers
+from cluster.node.alerts.handlers import AlertHandlers
+from cluster.node.availability.handlers import AvailabilityHandlers
+from cluster.node.backup.handlers import BackupHandlers
+from cluster.node.backup.jobs.handlers import JobHandlers
+from cluster.node.bridges.handlers import BridgeHandlers
+from cluster.node.certificates.handlers import CertificateHandlers
+from cluster.node.checks.handlers import CheckHandlers
+from cluster.node.checks.host_checks import HostChecks
+from cluster.node.checks.host_facts import HostCollector, HostFiles
+from cluster.node.checks.node_check import NodeCheck
+from cluster.node.checks.runner import Checks
+from cluster.node.checks.surveyor import NodeSurveyor
+from cluster.node.checks.surveys import Surveys
+from cluster.node.checks.verification import Verification
+from cluster.node.containers.checks import ContainerChecks
+from cluster.node.containers.handlers import ContainerHandlers
+from cluster.node.events.handlers import EventHandlers
+from cluster.node.firewall.handlers import FirewallHandlers
+from cluster.node.guests.config_handlers import ConfigHandlers
+from cluster.node.guests.console_handlers import ConsoleHandlers
+from cluster.node.guests.disk_handlers import DiskHandlers, SnapshotHandlers
+from cluster.node.guests.inventory import Inventory
+from cluster.node.guests.lifecycle_handlers import AdoptionHandlers, ProvisioningHandlers, TrashHandlers
+from cluster.node.guests.power_handlers import PowerHandlers
+from cluster.node.guests.status_handlers import GuestStatusHandlers
+from cluster.node.host.handlers import HostHandlers
+from cluster.node.links.handlers import LinkHandlers
+from cluster.node.membership.handlers import MembershipHandlers
+from cluster.node.membership.join_handlers import JoinHandlers
+from cluster.node.membership.status_handlers import MembershipStatusHandlers
+from cluster.node.membership.vote_handlers import VoteHandlers
+from cluster.node.metrics.handlers import MetricsHandlers
+from cluster.node.migration.handlers import MigrationHandlers
+from cluster.node.peer_handlers import PeerHandlers
+from cluster.node.peer_line_handlers import PeerLineHandlers
+from cluster.node.replication.handlers import ReplicationHandlers
+from cluster.node.simulation import hardware
+from cluster.node.status.handlers import StatusHandlers
+from cluster.node.status.replies import Replies
+from cluster.node.storage.download_handlers import DownloadHandlers
+from cluster.node.storage.handlers import StorageHandlers
+from cluster.node.storage.pool_handlers import PoolHandlers
+from cluster.node.storage.registries import Registries
+from cluster.node.storage.upload_handlers import UploadHandlers
+from cluster.node.storage.volume_handlers import VolumeHandlers
+from cluster.node.store.conflict_handlers import ConflictHandlers
+from cluster.node.store.editor import Editor
+from cluster.node.store.exchange_handlers import ExchangeHandlers
+from cluster.node.store.handlers import StoreHandlers
+from cluster.node.store.history_handlers import HistoryHandlers
+from cluster.node.tasks.handlers import TaskHandlers
+from cluster.node.what_if.handlers import WhatIfHandlers
+from cluster.node.wiring.services import Services
+
+
+def build_handlers(node: Services) -> list[object]:
+    return [*_status(node), *_events(node), *_access(node), *_membership(node), *_storage(node), *_guests(node)]
+
+
+def _status(node: Services) -> list[object]:
+    options, store = node.options, node.local_store
+    editor = Editor(store, node.check, node.host.activate_configuration)
+    return [
+        StoreHandlers(store, editor, node.health),
+        HistoryHandlers(store, editor),
+        ConflictHandlers(store, editor),
+        ExchangeHandlers(options, store, node.host, node.workflows),
+        StatusHandlers(
+            options, store, node.publisher, node.refresh, node.task_board, node.cluster_log, node.status_keys
+        ),
+        TaskHandlers(options.name, node.tasks, node.task_board, node.shutdown, node.access.rights),
+        MetricsHandlers(node.archive, node.forwarding, store, node.health.scrubbing, node.task_counts),
+        PeerHandlers(node.forwarding, node.keys, store, node.timeline),
+    ]
+
+
+def _events(node: Services) -> list[object]:
+    return [EventHandlers(node.timeline), AlertHandlers(node.alerting), WhatIfHandlers(node.local_store.document)]
+
+
+def _access(node: Services) -> list[object]:
+    access, name = node.access, node.options.name
+    return [
+        SignInHandlers(
+            directory=access.directory,
+            rights=access.rights,
+            sign_in=access.sign_in,
+            factors=access.factors,
+            openid=access.openid,
+            sessions=access.sessions,
+            keys=node.keys,
+            former_keys=node.former,
+            publisher=node.publisher,
+            cluster_log=node.cluster_log,
+        ),
+        SessionHandlers(access.sessions, access.verify, node.keys, access.rights, access.confirmation),
+        RootSessionHandlers(node.options, access.sessions, node.keys, lambda: node.served.fingerprint),
+        UserHandlers(access.directory, access.rights, access.realms, access.sessions, access.confirmation),
+        TokenHandlers(access.directory, access.tokens, access.confirmation),
+        FactorHandlers(access.directory, access.rights, access.enrolment, access.confirmation),
+        AclHandlers(access.directory, access.rights),
+        RealmHandlers(access.directory, access.sessions, node.tasks),
+        CertificateHandlers(name, node.local_store, node.served),
+        HostHandlers(name, access.rights),
+        BridgeHandlers(name, node.bridges, access.rights, fallback=hardware.BRIDGES if node.environment.server else ()),
+        FirewallHandlers(name, node.firewall, node.guests.containers.host, access.rights),
+    ]
+
+
+def _membership(node: Services) -> list[object]:
+    options, store, host, workflows = node.options, node.local_store, node.host, node.workflows
+    return [
+        MembershipHandlers(
+            options, store, host, workflows, node.access.rotation, node.served, node.collector.configuration_fault
+        ),
+        JoinHandlers(store, host, workflows, node.publisher),
+        MembershipStatusHandlers(store, node.keys),
+        VoteHandlers(node.witness, node.expected, node.publisher),
+        LinkHandlers(options.name, store, node.board, node.links, node.link_history, node.link_changes),
+        _checks(node),
+    ]
+
+
+def _checks(node: Services) -> CheckHandlers:
+    options, store, board = node.options, node.local_store, node.board
+    replies = partial(Replies, store, node.background)
+    surveyor, watchdog = NodeSurveyor(options), node.availability.driver.watchdog
+    surveys = Surveys(options.name, store, board, replies("A survey"), surveyor)
+    collector = HostCollector(options, node.hypervisor, surveyor.resolve, watchdog, node.storages.all, HostFiles())
+    host_checks = HostChecks(options, store, board, node.publisher, replies("A host check"), collector)
+    return CheckHandlers(
+        options=options,
+        store=store,
+        host=node.host,
+        workflows=node.workflows,
+        forwarding=node.forwarding,
+        checks=Checks(partial(node.publisher.publish, "check"), node.background.run),
+        surveys=surveys,
+        host_checks=host_checks,
+        node_check=NodeCheck(options, store, node.health, node.publisher, node.host, surveys, host_checks),
+        verification=Verification(options, store, board, replies("A comparison"), surveyor, node.served, node.view),
+    )
+
+
+def _storage(node: Services) -> list[object]:
+    rights, directory, guest_files = node.access.rights, node.access.directory, node.guests.files
+    storages, volumes, backups, tasks = node.storages, node.volumes, node.backups, node.tasks
+    disks, registries = node.guests.disks, Registries(node.uploads, volumes)
+    return [
+        StorageHandlers(storages, node.publisher, directory, rights),
+        PoolHandlers(directory, node.local_store, storages, rights),
+        VolumeHandlers(storages, volumes, guest_files, disks, backups.archives, backups.records, tasks, rights),
+        UploadHandlers(node.uploads, storages, volumes, node.forwarding, tasks),
+        DownloadHandlers(node.options.name, node.downloads, registries, storages, tasks, rights),
+        BackupHandlers(backups, storages, guest_files, directory, tasks, rights),
+        JobHandlers(node.jobs, guest_files, rights),
+        ReplicationHandlers(node.replication, node.local_store, guest_files, rights),
+        AvailabilityHandlers(node.availability, node.cluster_log),
+    ]
+
+
+def _guests(node: Services) -> list[object]:
+    guests, rights, ha = node.guests, node.access.rights, node.availability.report
+    files, containers, migration = guests.files, guests.containers, guests.migration
+    checks = ContainerChecks(rights, guests.disks.ownership, node.storages)
+    inventory = Inventory(files, node.jobs.files, ha.of_guest)
+    return [
+        GuestStatusHandlers(
+            files, inventory, guests.usage, node.publisher, node.board, ha, node.access.directory, rights
+        ),
+        ConfigHandlers(files, guests.tasks, guests.disks, guests.settings, containers.settings, checks, rights),
+        ProvisioningHandlers(
+            files=files,
+            ids=node.guest_ids,
+            vms=guests.provisioning,
+            containers=containers.provisioning,
+            container_checks=checks,
+            ownership=guests.disks.ownership,
+            images=guests.images,
+            storages=node.storages,
+            forwarding=node.forwarding,
+            backup_jobs=node.jobs,
+            rights=rights,
+        ),
+        TrashHandlers(guests.deleted, rights),
+        AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
+        PowerHandlers(files, guests.power, containers.power, guests.together, guests.boot, guests.agent),
+        DiskHandlers(
+            files, guests.tasks, guests.settings, guests.disk_moves, containers.volumes, containers.power, checks
+        ),
+        SnapshotHandlers(files, guests.snapshots, containers.snapshots, guests.hypervisor, containers.power),
+        ContainerHandlers(files, containers.host, containers.provisioning, checks, rights),
+        ConsoleHandlers(guests.consoles, node.keys, node.served),
+        MigrationHandlers(
+            files, migration.planning, migration.departure, migration.maintenance, migration.balance, node.forwarding
+        ),
+        PeerLineHandlers(guests.consoles, migration, node.peer_images, node.jobs, node.replication, node.keys, rights),
+    ]
