@@ -13,7 +13,6 @@ from cluster.message import Message, clipped, headline, joined
 ROOT = Path(__file__).resolve().parent.parent
 # These encode only paths, user names, numbers and bytes, and their output is hashed or read by other releases.
 WITHOUT_MESSAGES = {
-    "cluster/engine/wire_frames.py",  # until it has the hook
     "cluster/replica/operations.py",
     "cluster/store/mark.py",
     "cluster/store/records.py",

@@ -11,6 +11,7 @@ from typing import Annotated
 
 import msgspec
 
+from cluster import codec
 from cluster.engine.base import MESSAGE_SIZE_MAX
 from cluster.errors import InvalidInput
 
@@ -144,7 +145,7 @@ FromEngine = Hello | Join | Leave | Send | Reload | Configured | Rekeyed
 Control = Split | Heal | Drop | End
 FromWire = Ring | View | Message | Reloaded | Refused | Done
 
-_encoder = msgspec.msgpack.Encoder()
+_encoder = msgspec.msgpack.Encoder(enc_hook=codec.english)
 _to_wire: msgspec.msgpack.Decoder[FromEngine | Control] = msgspec.msgpack.Decoder(FromEngine | Control)
 _from_wire: msgspec.msgpack.Decoder[FromWire] = msgspec.msgpack.Decoder(FromWire)
 

@@ -185,7 +185,5 @@ def _odd_character(text: str) -> str:
         return ""
     if found.isprintable():
         return Message("It has the character “{character}”.", character=found)
-    return Message(
-        "It has an invisible character: {character}.",
-        character=f"U+{ord(found):04X}, {unicodedata.name(found, 'a control character')}",
-    )
+    name = unicodedata.name(found, Message("a control character"))
+    return Message("It has an invisible character: U+{code}, {name}.", code=f"{ord(found):04X}", name=name)
