@@ -38,6 +38,12 @@ class BridgeConfirm(Request[None], tag="bridge.confirm"):
     bridge: str
 
 
+class NetworkRevert(Request[None], tag="network.revert"):
+    """Reverts the change that is pending confirmation, if there is one."""
+
+    user: str
+
+
 class BridgeRemove(Request[None], tag="bridge.remove"):
     user: str
     bridge: str

@@ -6,7 +6,14 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove, BridgeRow
+from cluster.control.network_requests import (
+    BridgeConfirm,
+    BridgeList,
+    BridgeMake,
+    BridgeRemove,
+    BridgeRow,
+    NetworkRevert,
+)
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint
@@ -26,7 +33,7 @@ class OfBridge(OfNode, kw_only=True):
 
 
 class NewBridge(OfBridge, kw_only=True):
-    """It takes over the addresses and routes of `port`, and goes again unless confirmed within `timeout` seconds."""
+    """The bridge takes over the addresses and routes of `port`. Confirm it within `timeout` seconds."""
 
     port: InterfaceName
     timeout: Annotated[int, Meta(ge=1, le=600)] = 60
@@ -58,6 +65,15 @@ ENDPOINTS = (
         asks(BridgeConfirm),
         MODIFY,
         OfBridge,
+        on_node=True,
+    ),
+    Endpoint(
+        "DELETE",
+        "/nodes/{node}/network",
+        "Revert the network change that is pending confirmation.",
+        asks(NetworkRevert, TASK_TIMEOUT_S),
+        MODIFY,
+        OfNode,
         on_node=True,
     ),
     Endpoint(

@@ -9,7 +9,7 @@ from cluster.control import firewall_requests as firewall
 from cluster.control import guest_requests as ask
 from cluster.control import migration_requests as moving
 from cluster.control.container_requests import ContainerInterfaces, CreateContainer, GuestKind, PullImage
-from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove
+from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove, NetworkRevert
 from cluster.errors import InvalidInput
 from cluster.firewall import file as firewall_file
 from cluster.guests.config import parse
@@ -76,6 +76,7 @@ def answers(node: FakeNode, upid: str) -> dict[type[Any], Any]:
         ask.CloudInitDocument: lambda request: f"# {request.part}\n", ask.RenewCloudInit: lambda request: None,
         BridgeList: lambda request: [{"bridge": "vmbr0", "ports": ["eth0"], "own": 1}], BridgeMake: begun,
         BridgeConfirm: lambda request: None, BridgeRemove: lambda request: None,
+        NetworkRevert: lambda request: None,
         moving.PlanMigration: lambda request: PLAN, moving.SwitchBalance: lambda request: None,
         moving.PlanMaintenance: lambda request: [{"vmid": GUEST_ID, "target": "beta"}],
         moving.Placement: lambda request: {"memory": 0.5, "maintenance": "", "automatic": False, "advice": None},

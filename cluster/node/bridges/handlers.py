@@ -5,7 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove, BridgeRow
+from cluster.control.network_requests import (
+    BridgeConfirm,
+    BridgeList,
+    BridgeMake,
+    BridgeRemove,
+    BridgeRow,
+    NetworkRevert,
+)
 from cluster.control.responses import TaskStarted
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
@@ -34,6 +41,11 @@ class BridgeHandlers:
     async def confirm(self, request: BridgeConfirm) -> None:
         self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.Modify")
         await self.bridges.confirm(request.bridge)
+
+    @handles(NetworkRevert, require.active_user)
+    async def revert(self, request: NetworkRevert) -> None:
+        self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.Modify")
+        await self.bridges.revert()
 
     @handles(BridgeRemove, require.active_user)
     async def remove(self, request: BridgeRemove) -> None:

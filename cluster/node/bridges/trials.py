@@ -56,7 +56,8 @@ class Bridges(NodeService):
     def __init__(self, path: Path, tasks: TaskRunner, now_s: Callable[[], float], *, has_host: bool) -> None:
         self._path, self._tasks, self._now_s, self._has_host = path, tasks, now_s, has_host
         self._record, self._until_s = Record(), 0.0
-        self._confirmed, self._changing = asyncio.Event(), asyncio.Lock()
+        self._changing = asyncio.Lock()
+        self._decision: asyncio.Queue[bool] = asyncio.Queue()  # on the pending bridge: whether to keep it
         self._problems: dict[str, str] = {}  # by bridge, the last one that was logged
 
     async def startup(self) -> None:
@@ -97,14 +98,15 @@ class Bridges(NodeService):
         async def wait(task: TaskContext) -> None:
             try:
                 task.log(f"Created {name} on {port}. Confirm it within {confirm_s} s, or it is reverted.")
-                await within(confirmed.wait(), confirm_s)
+                if not await within(decision.get(), confirm_s):
+                    raise TaskFailed(Message("Bridge {name} was reverted.", name=name))
             except TimeoutError:
                 raise TaskFailed(
                     Message("Bridge {name} was not confirmed in time and was reverted.", name=name)
                 ) from None
             finally:
                 async with self._changing:
-                    if not confirmed.is_set():
+                    if self._decision is decision:  # a later bridge has its own task
                         await self._revert()
 
         async with self._changing:
@@ -112,7 +114,7 @@ class Bridges(NodeService):
                 raise Conflict(Message("Bridge {name} is pending confirmation.", name=self._record.on_trial.name))
             await self._create(await self._planned(name, port))
             self._until_s = self._now_s() + confirm_s
-            confirmed = self._confirmed = asyncio.Event()
+            decision = self._decision = asyncio.Queue[bool]()
             try:
                 return self._tasks.start("bridge", name, user, wait)
             except QuireError:
@@ -124,7 +126,13 @@ class Bridges(NodeService):
             if self._record.on_trial is None or self._record.on_trial.name != name:
                 raise NotFound(Message("Bridge {name} is not pending confirmation. It may have timed out.", name=name))
             self._keep()
-            self._confirmed.set()
+            self._decision.put_nowait(True)
+
+    async def revert(self) -> None:
+        async with self._changing:
+            if self._record.on_trial is not None:
+                await self._revert()
+                self._decision.put_nowait(False)
 
     async def remove(self, name: str) -> None:
         async with self._changing:

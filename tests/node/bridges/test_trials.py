@@ -79,6 +79,18 @@ async def test_one_that_nobody_confirms_goes_again(tmp_path, tasks) -> None:
     assert await network_of("card0") == WHOLE and "vmbr0" not in await iproute.links()
 
 
+async def test_reverting_restores_the_network_at_once_and_spares_a_confirmed_bridge(tmp_path, tasks) -> None:
+    bridges = await started(tmp_path, tasks)
+    upid = await bridges.begin("vmbr0", "card0", 600, "root@pam")
+    await bridges.revert()
+    assert await network_of("card0") == WHOLE and "vmbr0" not in await iproute.links()
+    again = await bridges.begin("vmbr0", "card0", 600, "root@pam")
+    assert (await tasks.wait(upid, 30)).status == "Bridge vmbr0 was reverted."
+    await bridges.confirm("vmbr0")
+    await bridges.revert()
+    assert (await tasks.wait(again, 30)).status == "OK" and await network_of("vmbr0") == WHOLE
+
+
 async def test_so_does_one_whose_daemon_was_killed_meanwhile(tmp_path, tasks) -> None:
     killed = await started(tmp_path, tasks)
     await killed.begin("vmbr0", "card0", 60, "root@pam")
