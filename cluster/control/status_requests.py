@@ -28,7 +28,7 @@ class Status(Request[Snapshot], tag="status"):
     pass
 
 
-class Subscribe(Request[AsyncGenerator[Mapping[str, Any], None]], tag="subscribe"):
+class Subscribe(Request[AsyncGenerator[Mapping[str, object], None]], tag="subscribe"):
     """A stream: a `Snapshot`, then every later `Change`, in order and without gaps."""
 
 

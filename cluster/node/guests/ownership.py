@@ -78,7 +78,8 @@ class Ownership:
         return ownership.obstacle(volume, guest_id, (each for each in users if not ignoring(each)))
 
     def check(self, action: str, guest_id: int | None, volume: str, ignoring: Ignored = nothing) -> None:
-        """Raises Conflict with the obstacle. `action` is the verb for its message: a key of `_VERBS`, or plain English."""
+        """Raises Conflict with the obstacle. `action` is the verb for its message: a key of `_VERBS`, or plain
+        English."""
         if reason := self.obstacle(guest_id, volume, ignoring):
             verb = _VERBS.get(action, action)
             raise Conflict(

@@ -71,8 +71,8 @@ class WebFiles:
     def fetch(
         self, url: str, file: BinaryIO, bytes_max: int, verify: bool, on_progress: Callable[[int, int | None], None]
     ) -> int:
-        """→ the file's size. `on_progress` hears how much has come and how much there is, and ends it by raising. Raises what
-        `look` does."""
+        """→ the file's size. `on_progress` hears how much has come and how much there is, and ends it by raising.
+        Raises what `look` does."""
         opener, ends_s = self._opener(verify), time.monotonic() + FILE_S
         done, breaks, mark = 0, 0, ""
         while True:
