@@ -2,7 +2,7 @@
 
 Nothing of it is replicated: the others have every committed byte. What only this node may have, changes that were not
 yet known to be committed and the conflict journal, is carried over, and what the cluster turns out not to have is told
-in the journal. Whether a store can be trusted is `load.py`'s and `mark.py`'s word; who asks is `node/waking.py`.
+in the journal. Whether a store can be trusted is `load.py`'s and `mark.py`'s word; who asks is `node/store/opening.py`.
 """
 
 from __future__ import annotations

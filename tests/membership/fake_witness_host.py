@@ -1,4 +1,5 @@
-"""The fake of `WitnessHost` (`set_up_witness.py`): a cluster in memory, and a witness that signs, refuses or is silent.
+"""The fake of `WitnessHost` (`votes/witness_setup.py`): a cluster in memory, and a witness that signs, refuses or is
+silent.
 
 `fail` maps a method's name to what it raises before its effect, `fail_after` after it, as `fake_host.py` does.
 """

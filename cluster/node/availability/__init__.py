@@ -1,1 +1,1 @@
-"""The daemon's part in high availability; `assembly.py` puts it together."""
+"""The daemon's services for high availability."""

@@ -1,1 +1,1 @@
-"""The daemon's part in copies of guests' disks on other nodes; `assembly.py` puts it together."""
+"""The daemon's services for replicating guest disks to other nodes."""

@@ -131,11 +131,11 @@ def _membership(node: Services) -> list[object]:
         MembershipStatusHandlers(store, node.keys),
         VoteHandlers(node.witness, node.expected, node.publisher),
         LinkHandlers(options.name, store, node.board, node.links, node.link_history, node.link_changes),
-        _checks(node),
+        check_handlers(node),
     ]
 
 
-def _checks(node: Services) -> CheckHandlers:
+def check_handlers(node: Services) -> CheckHandlers:
     options, store, board = node.options, node.local_store, node.board
     replies = partial(Replies, store, node.background)
     surveyor, watchdog = NodeSurveyor(options), node.availability.driver.watchdog

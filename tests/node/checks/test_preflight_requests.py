@@ -17,7 +17,7 @@ from cluster.control.check_requests import (
 from cluster.errors import InvalidInput, NotFound, NotInCluster
 from cluster.node.checks.survey_messages import SurveyAsked
 from cluster.node.status.replies import REPLYING_MAX
-from cluster.node.wiring.membership import check_handlers
+from cluster.node.wiring.handlers import check_handlers
 from cluster.secret import Secret
 from tests.node.alone import alone
 
