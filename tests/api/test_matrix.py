@@ -97,3 +97,19 @@ def test_the_page_of_the_documents_says_what_the_published_description_does(
         for role, held in BUILT_IN.items():
             allowed = may(permission, frozenset()) or role in listed[f"{method.upper()} {path}"]
             assert allowed == may(permission, held), f"{role}: {method} {path}"
+
+
+async def test_t28_no_other_method_opens_anything(node: FakeNode, operations: list[tuple[str, str, Any]]) -> None:
+    alice = Api().sign_in(ALICE)
+    known = {path: {method for method, one, _ in operations if one == path} for _, path, _ in operations}
+    for path, methods in known.items():
+        for method in ("HEAD", "OPTIONS", "PATCH", *(each.upper() for each in METHODS if each not in methods)):
+            response = await alice.call(method, address(path))
+            assert response.status_code == 501, f"{method} {path}"
+
+
+async def test_t28_a_method_cannot_be_overridden(node: FakeNode) -> None:
+    alice = Api().sign_in(ALICE)
+    alice.headers |= {"X-HTTP-Method-Override": "DELETE", "X-HTTP-Method": "DELETE"}
+    response = await alice.call("GET", "/version", alice.headers)
+    assert response.status_code == 200

@@ -200,7 +200,7 @@ async def test_a_status_timeout_is_not_reported_as_a_stopped_engine(standstill: 
     assert all("timed out" in reason for reason in reasons[module.STUCK_MAX_FOR_POLLS :])
 
 
-@pytest.mark.parametrize(("code", "reason"), [(6, "corosync is busy"), (2, "the engine does not run")])
+@pytest.mark.parametrize(("code", "reason"), [(6, "corosync is busy"), (2, "the engine is not running")])
 async def test_a_busy_corosync_is_distinguished_from_a_stopped_one(code, reason, monkeypatch) -> None:
     monkeypatch.setattr(corosync, "read_status", lambda: check("cmap_initialize", code))
     assert reason in why_not_quorate(await CorosyncEngine().status(), [], "alpha")
