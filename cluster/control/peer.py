@@ -78,12 +78,12 @@ class Peer:
         """Raises PeerRefused (wrong password, second factor needed), FingerprintMismatch, PeerError."""
         data = await self.call("POST", "/access/ticket", {"username": username, "password": password.reveal()})
         if not isinstance(data, dict):
-            raise PeerError(f"{self.where} answered the sign-in with something that is not a ticket.")
+            raise PeerError(f"{self.where} returned no ticket for the sign-in.")
         if data.get("NeedTFA"):
             raise PeerRefused(f"{self.where} asks {username} for a second factor, which a join cannot give.")
         ticket, csrf = data.get("ticket"), data.get("CSRFPreventionToken")
         if not _is_printable(ticket) or not _is_printable(csrf):
-            raise PeerError(f"{self.where} answered the sign-in with something that is not a ticket.")
+            raise PeerError(f"{self.where} returned no ticket for the sign-in.")
         return PeerSession(self, Secret(ticket), Secret(csrf))
 
     async def call(
@@ -185,7 +185,7 @@ async def fetch(
     if answer.status == 200 and answer.content_type == "application/octet-stream":
         return answer.body
     peer._data_of(answer)
-    raise PeerError(f"{peer.where} answered {answer.status} with something that is not what was asked for.")
+    raise PeerError(f"{peer.where} answered {answer.status} with an unexpected response.")
 
 
 async def standing(

@@ -94,7 +94,7 @@ class Exchange:
         if response.status < 200:
             raise PeerError(f"{self._bounds.where} answered with HTTP {response.status}, which is no answer.")
         if response.length is None and not response.chunked and response.status not in (204, 304):
-            raise PeerError(f"{self._bounds.where} did not say how long its answer is.")
+            raise PeerError(f"{self._bounds.where} sent a response without a length.")
         if response.length is not None and response.length > size_max:
             raise self._bounds.too_large()
         body = response.read(size_max + 1)

@@ -68,7 +68,9 @@ class ControlServer:
         try:
             listener = await asyncio.to_thread(self._listen)
         except OSError as error:
-            raise Unavailable(f"The control socket {self.path} cannot be made: {error.strerror or error}.") from error
+            raise Unavailable(
+                f"The control socket {self.path} cannot be created: {error.strerror or error}."
+            ) from error
         self._inode = self.path.stat().st_ino
         self._server = await asyncio.start_unix_server(self._accepted, sock=listener, backlog=BACKLOG)
 

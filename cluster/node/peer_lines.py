@@ -70,5 +70,5 @@ def read(body: bytes) -> Wanted:
     try:
         wanted: Wanted = msgspec.json.decode(body, type=Wanted)
     except (msgspec.MsgspecError, ValueError):
-        raise InvalidInput("This node does not know what is asked of it. Is it older than the other?") from None
+        raise InvalidInput("This node does not support the request. It may run an older release.") from None
     return wanted

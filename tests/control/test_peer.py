@@ -354,7 +354,7 @@ async def test_a_peer_that_asks_for_a_second_factor_is_not_signed_in() -> None:
 async def test_what_is_no_ticket_is_not_used_as_one(data: object) -> None:
     with (
         tls_server(api({SIGN_IN: data})) as server,
-        pytest.raises(PeerError, match="not a ticket"),
+        pytest.raises(PeerError, match="no ticket"),
     ):
         await signed_in(server)
 

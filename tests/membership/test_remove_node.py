@@ -122,11 +122,11 @@ def remove_gone(world, node):
 async def test_the_survivor_of_two_removes_a_node_that_is_declared_gone_for_good(survivor):
     plan = await read_plan(survivor.alpha, "beta")
     assert plan.declarable and "no quorum" in plan.obstacle
-    with pytest.raises(NoQuorum, match="remove it as gone for good"):
+    with pytest.raises(NoQuorum, match="remove it as permanently lost"):
         await remove(survivor, "beta")
     assert await remove_gone(survivor, "beta") == ()
     assert names_listed(survivor.alpha) == ["alpha"] and (await survivor.alpha.store_state()).writable
-    assert "alice@pam declared beta gone for good" in survivor.alpha.logged
+    assert "alice@pam declared beta permanently lost" in survivor.alpha.logged
 
 
 async def test_a_removal_that_was_interrupted_after_the_declaration_needs_no_second_one(survivor):

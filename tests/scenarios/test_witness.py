@@ -185,7 +185,7 @@ def test_a_node_declared_gone_for_good_is_gone_and_the_survivor_writes(site: Sit
     eventually("alpha is alone and quorate", lambda: votes_as_corosync_counts(site.alpha) == (1, 2, 2), SETTLES_S)
     eventually("and read-only", lambda: _write(site.alpha, "too-early").returncode != 0, SETTLES_S)
     refused = site.alpha.pvecm("delnode", "beta")
-    assert refused.returncode == 255 and "If beta never comes back, remove it as gone for good." in refused.stderr
+    assert refused.returncode == 255 and "If beta will not return, remove it as permanently lost." in refused.stderr
 
     ran = site.alpha.pvecm("delnode", "beta", "--gone-for-good", timeout_s=60)
     assert ran.returncode == 0, ran.stdout + ran.stderr

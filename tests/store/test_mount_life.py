@@ -292,7 +292,7 @@ def test_a_node_that_may_not_mount_says_so_and_works_without(tmp_path: Path) -> 
     try:
         node.start()
         assert "cannot be mounted at /proc/impossible/pve" in node.log()
-        assert "The node goes on without it." in node.log()
+        assert "The node continues without the mount." in node.log()
         node.client.call(StoreWrite("storage.cfg", b"x"))
         assert node.client.call(StoreRead("storage.cfg"))["data"] == b"x"
     finally:

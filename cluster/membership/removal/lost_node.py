@@ -33,5 +33,5 @@ async def declare_gone(host: Host, document: conf.Document, node: Node, user: st
             f"The witness does not give this side its vote, so {name} may still be running. Check the witness. "
             "If it is lost as well, lower the expected votes first."
         )
-    await host.cluster_log(f"{user} declared {name} gone for good")
+    await host.cluster_log(f"{user} declared {name} permanently lost")
     await host.declare_gone(node.node_id)

@@ -92,7 +92,7 @@ async def remove_node(
 
 async def _read_only_message(host: Host, node: Node, reason: str) -> str:
     refusal = Message("{name} cannot be removed now: {reason}", name=node.name, reason=reason or NO_QUORUM)
-    advice = Message("If {name} never comes back, remove it as gone for good.", name=node.name)
+    advice = Message("If {name} will not return, remove it as permanently lost.", name=node.name)
     return joined([refusal, advice]) if await host.may_go_on_without(node.node_id) else refusal
 
 

@@ -32,7 +32,7 @@ class Replies:
         try:
             self._store.connection.engine.multicast(messages.GROUP, messages.encode(message))
         except QuireError as error:
-            raise Unavailable(f"The other nodes cannot be asked: {error.message}") from error
+            raise Unavailable(f"The other nodes cannot be reached: {error.message}") from error
 
     def give(self, make: Callable[[], Awaitable[messages.AnyMessage]]) -> None:
         """Say what `make` comes to. Too many at once: nothing is said."""

@@ -190,7 +190,7 @@ class Driver:
         try:
             self.engine.multicast(GROUP, payload)
         except QuireError as error:
-            log.warning("The engine takes no message: %s", error.message)
+            log.warning("The engine rejected a message: %s", error.message)
             self._start(self._rejoin())
 
     def _reply(self, effect: Reply) -> None:

@@ -24,7 +24,7 @@ class StoreMount(NodeService):
             if self._mount is not None:
                 await self._mount.start()
         except QuireError as error:
-            log.warning("%s The node goes on without it.", error.message)
+            log.warning("%s The node continues without the mount.", error.message)
             self._mount = None
 
     async def close(self) -> None:

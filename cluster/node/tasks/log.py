@@ -35,7 +35,7 @@ class TaskFiles:
         try:
             root.mkdir(mode=0o750, parents=True, exist_ok=True)
         except OSError as error:
-            raise Unavailable(f"The folder of the task logs cannot be made: {error.strerror}.") from error
+            raise Unavailable(f"The task log directory cannot be created: {error.strerror}.") from error
 
     def path(self, upid: Upid) -> Path:
         return self._root / f"{upid.start_time_s:08X}"[-1] / str(upid)

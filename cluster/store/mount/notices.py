@@ -60,7 +60,7 @@ class Notices:
     def add(self, node: int, name: bytes | None = None) -> None:
         with self._changed:
             if len(self._waiting) >= NOTICES_MAX:
-                log.error("The kernel is told of changes too slowly; the mount may show old content for a while.")
+                log.error("Kernel cache invalidation is falling behind; the mount may briefly show old content.")
                 return
             self._waiting.append(Notice(node, name))
             self._changed.notify()

@@ -75,5 +75,5 @@ async def test_a_reply_that_fails_ends_nothing_and_makes_room_for_the_next(wire,
 
 def test_who_asks_while_the_engine_takes_nothing_is_told(wire):
     wire.broken = Busy("Too many messages are waiting.")
-    with pytest.raises(Unavailable, match="cannot be asked: Too many"):
+    with pytest.raises(Unavailable, match="cannot be reached: Too many"):
         Replies(wire.local_store, wire.background, "A question").say(messages.StandingAsked())
