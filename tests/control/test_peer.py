@@ -180,7 +180,7 @@ NOT_ANSWERS = {
         b'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 999\r\n\r\n{"data":1}',
         "in the middle",
     ),
-    "no length": (b'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n{"data":1}', "how long"),
+    "no length": (b'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n{"data":1}', "without a length"),
     "no http": (b"SSH-2.0-OpenSSH_9.2\r\n", "not HTTP"),
     "nothing": (b"", "closed the connection"),
 }
