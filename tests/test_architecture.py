@@ -34,6 +34,7 @@ SITE_MAY_SEE = {
     "cluster.access.privileges",  # pure: names of privileges, and which a built-in role has
     "cluster.health.summary",  # pure: what is said of the same state, wherever it is said
     "cluster.health.advice",
+    "cluster.health.findings",
     "cluster.formats.addresses",
     "cluster.formats.sections",  # pure: the grammars of files
     "cluster.formats.key_values",

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+import msgspec
 from django.template.loader import render_to_string
 from django.utils.functional import Promise
 
@@ -260,7 +261,7 @@ def _log(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -> 
 
 def _check(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -> None:
     """Whole each time: a page that missed one is right again with the next."""
-    parts.add("membership/_findings.html", check=value)
+    parts.add("membership/_findings.html", check=msgspec.convert(value, CheckProgress))
 
 
 _BY_TOPIC = {"check": _check, "cluster": _cluster, "node": _node, "task": _task, "store": _store, "log": _log}

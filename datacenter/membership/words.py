@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
+from cluster.health.findings import Finding
 from cluster.model import ClusterState
 
 
@@ -16,14 +16,14 @@ def link_numbers(cluster: ClusterState) -> list[int]:
 SEVERITIES = ("error", "warning", "info", "ok")
 
 
-def worst_first(findings: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+def worst_first(findings: Sequence[Finding]) -> list[Finding]:
     """What wants attention before what is well, each in the order in which it was found."""
-    return sorted(findings, key=lambda each: SEVERITIES.index(each["severity"]))
+    return sorted(findings, key=lambda each: SEVERITIES.index(each.severity))
 
 
-def severities(findings: Sequence[dict[str, Any]]) -> dict[str, int]:
+def severities(findings: Sequence[Finding]) -> dict[str, int]:
     """How many there are of each severity."""
-    return {name: sum(each["severity"] == name for each in findings) for name in SEVERITIES}
+    return {name: sum(each.severity == name for each in findings) for name in SEVERITIES}
 
 
 def severity_level(severity: str) -> str:

@@ -60,3 +60,18 @@ async def test_all_nodes_are_compared_in_a_dialog(visitor: Visitor, daemon: Fake
 async def test_a_check_that_cannot_begin_says_why_in_its_place(visitor: Visitor, daemon: FakeDaemon) -> None:
     daemon.refusals[looking.CheckCreate] = Busy("Several checks are running.")
     assert "Several checks are running." in text(await visitor.post(CREATE, LINK))
+
+
+async def test_findings_that_exist_before_the_first_response_are_shown(
+    visitor: Visitor, daemon: FakeDaemon, monkeypatch
+) -> None:
+    begin = daemon._begin_check
+
+    def begin_and_find(kind):
+        started = begin(kind)
+        daemon.find([["key-present", "error", "A key is left.", "remove-leftovers"]], done=True)
+        return started
+
+    monkeypatch.setattr(daemon, "_begin_check", begin_and_find)
+    shown = text(await visitor.post(CREATE, LINK))
+    assert "1 error" in shown and "A key is left." in shown

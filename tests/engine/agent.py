@@ -18,6 +18,7 @@ from typing import Any
 
 import msgspec
 
+from cluster.codec import english
 from cluster.engine.base import Delivered, EngineEvent, EngineLost, EngineStatus, GroupChanged, QuorumChanged
 from cluster.engine.corosync import CorosyncEngine
 from cluster.errors import QuireError
@@ -28,7 +29,7 @@ PATIENCE_S = 60.0
 
 
 def send_frame(sock: socket.socket, value: Any) -> None:
-    data = msgspec.msgpack.encode(value)
+    data = msgspec.msgpack.encode(value, enc_hook=english)
     sock.sendall(struct.pack("!I", len(data)) + data)
 
 
@@ -55,7 +56,7 @@ class Agent:
         self.heard: queue.SimpleQueue[Any] = queue.SimpleQueue()
 
     def hear(self, event: EngineEvent) -> None:
-        self.heard.put([type(event).__name__, msgspec.to_builtins(event, builtin_types=(bytes,))])
+        self.heard.put([type(event).__name__, msgspec.to_builtins(event, builtin_types=(bytes,), enc_hook=english)])
 
     def tell(self, events: socket.socket) -> None:
         """In a thread of its own: the test may be waiting for an answer, and not read its events meanwhile."""

@@ -122,7 +122,7 @@ def test_the_whole_life_of_a_witness(site: Site) -> None:
     ran = site.alpha.command("env", *_pvecm(site.alpha), "qdevice", "setup", line, timeout_s=180)
     assert ran.returncode == 0, ran.stdout + ran.stderr
     assert "The QDevice at" in ran.stdout
-    eventually("the program on the witness ends", lambda: "runs on" in site.said(), 30)
+    eventually("the program on the witness ends", lambda: "keeps running" in site.said(), 30)
     for node in (site.alpha, site.beta):
         eventually("both count its vote", lambda node=node: votes_as_corosync_counts(node) == (1, 2, 3), SETTLES_S)
         eventually("each has heard from the other", lambda node=node: connected(node) == ["alpha", "beta"], SETTLES_S)
@@ -220,7 +220,7 @@ def test_a_set_up_that_fails_leaves_everything_as_it_was_and_the_next_one_succee
     for name in ("alpha", "beta"):
         eventually("no certificates", lambda name=name: not qdevice_folder(site, name), SETTLES_S)
     eventually("it has no vote", lambda: votes_as_corosync_counts(site.alpha) == (0, 2, 2), SETTLES_S)
-    assert "the token is good again" in site.said()
+    assert "the token can be used again" in site.said()
 
     site.lab.output("delta", ["nft", "delete table inet shut"])
     assert site.alpha.task_end(site.alpha.post("/cluster/config/qdevice", invitation=line), 180) == "OK"
