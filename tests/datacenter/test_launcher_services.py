@@ -225,7 +225,7 @@ async def test_daemon_and_pages_can_be_two_services_with_redis_between_them(stat
         await layer.group_add(GROUP, channel)
         message = await asyncio.wait_for(layer.receive(channel), 20)
         assert message["type"] == "live.change" and message["source"]
-        assert set(message["change"]) == {"number", "topic", "value", "at_s"}
+        assert set(message["change"]) - {"$messages"} == {"number", "topic", "value", "at_s"}
         await layer.flush()
 
 

@@ -148,7 +148,7 @@ def test_a_backup_that_fails_in_the_middle_harms_nothing_and_is_told(alpha: Visi
             alpha.kill()
             alpha.start_again()
         told = {"full": "nas is full|No space", "vanished": "No such file", "silent": "not responded"}.get(
-            fault, "daemon ended"
+            fault, "daemon stopped"
         )
         assert any(each in alpha.task_end(upid) for each in told.split("|")), alpha.task_log(upid)
         assert record_of(web)["failure"]["upid"] == upid and record_of(web)["good"]["volid"] == older

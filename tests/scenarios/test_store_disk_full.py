@@ -48,7 +48,7 @@ def test_a_full_disk_is_told_at_once_and_over_when_there_is_room(
 ) -> None:
     others = [name for name in NAMES if name not in victims]
     before = disk_finding(office, victims[0])
-    assert before["severity"] == "warning" and "MiB free. Make room" in before["sentence"]
+    assert before["severity"] == "warning" and "MiB free. Free up space" in before["sentence"]
     try:
         with Load(office.nodes, size=50_000, pause_s=0.01) as filling:
             time.sleep(0.5)
