@@ -6,6 +6,7 @@ Real daemons on the loopback engine. Full disks are tested in `tests/scenarios/t
 from __future__ import annotations
 
 import errno
+import time
 from pathlib import Path
 
 import pytest
@@ -25,11 +26,15 @@ def test_a_call_that_failed_is_never_taken_for_done_and_the_store_is_opened_anew
     failing = Failing(compiled(tmp_path), tmp_path / "rule", call)
     with trio(made_trio, tmp_path, gamma=failing.environment) as nodes:
         alpha, _, gamma = nodes
+
+        def is_noticed() -> bool:
+            """A node that lags flushes several writes at once, so no fixed number of writes is enough."""
+            write(alpha, "motd", f"{call} {time.monotonic()}")
+            return store(gamma)["trouble"] != ""
+
         for nth in (1, 3):
             failing.fail(nth)
-            for number in range(6):
-                write(alpha, "motd", f"{call} {nth} {number}")
-            wait_until(lambda: store(gamma)["trouble"] != "", SOON_S, f"{call} {nth} is noticed")
+            wait_until(is_noticed, SOON_S, f"{call} {nth} is noticed")
             error = outcome(gamma, "motd", "not now")
             assert isinstance(error, StoreRefusal) and error.errno == errno.EIO
             write(alpha, "motd", f"after {call} {nth}")
