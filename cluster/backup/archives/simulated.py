@@ -21,10 +21,10 @@ from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.volumes import Volume
 
 Rows = list[dict[str, Any]]
-FILLED = 4  # a pretended guest has written one byte in so many
+FILLED = 4  # a simulated guest has written one byte in so many
 
 
-class PretendedArchives:
+class SimulatedArchives:
     def __init__(self, volumes: SimulatedVolumes) -> None:
         self._volumes, self.free, self.describe = volumes, volumes.free, volumes.describe
 

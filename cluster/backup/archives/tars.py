@@ -60,7 +60,7 @@ def _feed(stream: IO[bytes], texts: Mapping[str, str], tree: Mapping[str, Any]) 
                 head = tarfile.TarInfo(name)
                 head.size, head.mtime = len(data), int(time.time())
                 stream.write(head.tobuf() + data + bytes(-len(data) % tarfile.BLOCKSIZE))
-        if not tree["paths"]:  # a pretended container has no files
+        if not tree["paths"]:  # a simulated container has no files
             stream.write(bytes(tarfile.RECORDSIZE))
             return
         with running([*_TREES, "pack"], stdin=subprocess.PIPE, stdout=stream) as process:

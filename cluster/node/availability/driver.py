@@ -26,7 +26,7 @@ from cluster.node.availability.fence_devices import FenceAgents
 from cluster.node.availability.membership import Membership
 from cluster.node.availability.own_guests import OwnGuests
 from cluster.node.availability.survey import described, is_tied, survey
-from cluster.node.availability.watchdog import HostWatchdog, PretendedWatchdog, Watchdog, clock_s
+from cluster.node.availability.watchdog import HostWatchdog, SimulatedWatchdog, Watchdog, clock_s
 from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.guests.assembly import Guests
 from cluster.node.options import Options
@@ -59,7 +59,7 @@ class Driver:
         self.member, self.own = Member(self._name, files), OwnGuests(files, guests, self.wake)
         self.fence_agents = FenceAgents()
         self.last_errors: dict[str, str] = {}  # of each resource's latest start, stop or migration
-        self.watchdog: Watchdog = PretendedWatchdog(actions.kill)
+        self.watchdog: Watchdog = SimulatedWatchdog(actions.kill)
         if options.machines_by == "libvirt":
             path = options.machines_dir.with_name("watchdog.sock")
             self.watchdog = HostWatchdog(path, options.watchdog, self.own.mark)
@@ -159,7 +159,7 @@ class Driver:
             for effect in self.member.step(sight):
                 group.create_task(self._perform(effect))
             self._tell_step()
-            if isinstance(self.watchdog, PretendedWatchdog):
+            if isinstance(self.watchdog, SimulatedWatchdog):
                 await self.watchdog.look()
             is_calm = not self._files.status.fences and sight.writable
             await asyncio.sleep(HURRY_S / 5 if self._admitting or self.member.agent.leaving else BREATH_S)

@@ -91,8 +91,8 @@ class HostWatchdog:
                 await asyncio.sleep(LOOK_S)
 
 
-class PretendedWatchdog:
-    """For pretended guests, which end with the daemon. `kill` ends one."""
+class SimulatedWatchdog:
+    """For simulated guests, which end with the daemon. `kill` ends one."""
 
     def __init__(self, kill: Callable[[str], Awaitable[None]]) -> None:
         self._kill, self.problem, self._order = kill, "", Guard()

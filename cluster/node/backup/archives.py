@@ -20,7 +20,7 @@ from typing import Any
 import psutil
 
 from cluster import message_table
-from cluster.backup.archives.simulated import PretendedArchives
+from cluster.backup.archives.simulated import SimulatedArchives
 from cluster.control.failures import from_wire
 from cluster.deadline import within
 from cluster.errors import Busy, InvalidInput, Unavailable
@@ -43,9 +43,9 @@ class Archive:
     """The backups on one storage, opened for one task."""
 
     def __init__(
-        self, storage: Storage, pretended: PretendedArchives | None, known: set[Process], stall_s: float, ionice: int
+        self, storage: Storage, simulated: SimulatedArchives | None, known: set[Process], stall_s: float, ionice: int
     ) -> None:
-        self.storage, self._pretended, self._known = storage, pretended, known
+        self.storage, self._simulated, self._known = storage, simulated, known
         self.stall_s, self._ionice = stall_s, ionice
         self._process: Process | None = None
 
@@ -63,8 +63,8 @@ class Archive:
         **given: Any,
     ) -> Any:
         """`filled` has, by directory, the error to raise when it runs out of space. Raises the operation's errors."""
-        if self._pretended is not None:
-            return getattr(self._pretended, act)(**given)
+        if self._simulated is not None:
+            return getattr(self._simulated, act)(**given)
         request = {"storage": asdict(self.storage), "act": act, "given": given, "filled": filled or {}}
         try:
             process = self._process = self._process or await self._start()
@@ -158,9 +158,9 @@ class Archives:
 
     @contextlib.contextmanager
     def open(self, name: str, stall_s: float = STALL_S, ionice: int = 4) -> Iterator[Archive]:
-        volumes = self._volumes.pretended(storage := self.storage(name))
-        pretended = PretendedArchives(volumes) if volumes else None
-        archive = Archive(storage, pretended, self._processes.setdefault(name, set()), stall_s, ionice)
+        volumes = self._volumes.simulated(storage := self.storage(name))
+        simulated = SimulatedArchives(volumes) if volumes else None
+        archive = Archive(storage, simulated, self._processes.setdefault(name, set()), stall_s, ionice)
         try:
             yield archive
         finally:

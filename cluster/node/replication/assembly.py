@@ -51,12 +51,12 @@ class Replication(NodeService):
     ) -> None:
         self._store, self._state, self._guests = store, state, guests
         files, disks, api = guests.files, guests.disks, ApiDoor(store)
-        folder, pretend = options.state_dir / "replication", options.engine == "simulated"
+        folder, is_simulated = options.state_dir / "replication", options.engine == "simulated"
         self._wake, self._conditions = asyncio.Event(), tuple[Condition, ...]()
-        self._receiver = Receiver(files, api, storages, disks, open_line, self._run_of, pretend=pretend)
+        self._receiver = Receiver(files, api, storages, disks, open_line, self._run_of, is_simulated=is_simulated)
         self._snapshots = Snapshots(api, guests.hypervisor, guests.containers.host, disks, folder)
         offers = guests.migration.departure.offers
-        source = Source(files, api, disks, self._snapshots, open_line, offers, pretend=pretend)
+        source = Source(files, api, disks, self._snapshots, open_line, offers, is_simulated=is_simulated)
         self.runs = Runs(source, folder, guests.tasks.holders, self.look_soon)
         self.edits = Edits(files, api, lambda: self._nodes(online=False))
 

@@ -35,7 +35,7 @@ log = logging.getLogger(__name__)
 
 
 class Receiver:
-    """With `pretend` the cluster is simulated, and a replica is only its record."""
+    """With `is_simulated` the cluster is simulated, and a replica is only its record."""
 
     def __init__(
         self,
@@ -46,10 +46,10 @@ class Receiver:
         open_line: OpenLine,
         run_of: Callable[[int], Awaitable[Run | None]],
         *,
-        pretend: bool = False,
+        is_simulated: bool = False,
     ) -> None:
         self._files, self._store, self._storages, self._disks = files, store, storages, disks
-        self._open_line, self._run_of, self._pretend = open_line, run_of, pretend
+        self._open_line, self._run_of, self._is_simulated = open_line, run_of, is_simulated
         self._locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self._receiving: dict[int, asyncio.Task[Any]] = {}
         self._swept: dict[str, set[int]] = {}  # by storage, the guests that it may have copies of
@@ -162,7 +162,7 @@ class Receiver:
 
     async def _place(self, guest_id: int, copy: Copy, needed: set[str]) -> list[str]:
         sizes = {volume: copy.disks[volume].size for volume in sorted(needed)}
-        if self._pretend:
+        if self._is_simulated:
             for volume, size in sizes.items():
                 with contextlib.suppress(Conflict):  # it exists
                     await self._disks.empty(guest_id, volumes.alone(volume), size)
@@ -199,7 +199,7 @@ class Receiver:
             except QuireError as error:
                 log.info("Cannot remove the stale disks of guest %d yet: %s", guest_id, error.message)
         for storage in self._storages.all():
-            if not self._pretend and not storage.shared and self._storages.room(storage.name) is not None:
+            if not self._is_simulated and not storage.shared and self._storages.room(storage.name) is not None:
                 try:
                     await self._sweep(storage.name, busy)
                 except QuireError as error:
@@ -228,7 +228,7 @@ class Receiver:
         if (stale := records.stale_on(tree, node).get(guest_id)) is None:
             return
         left = {volume: 0 for volume in stale.volumes if not self._disks.ownership.obstacle(guest_id, volume)}
-        if left and not self._pretend:
+        if left and not self._is_simulated:
             if await self._run_of(guest_id) is not None:
                 raise Conflict(
                     Message("Guest {guest_id} still runs on {node}. Stop it there.", guest_id=guest_id, node=node)

@@ -49,7 +49,7 @@ class Source:
     open_line: OpenLine
     offers: dict[str, Line]
     now_s: Callable[[], float] = time.time
-    pretend: bool = False
+    is_simulated: bool = False
 
 
 class Run:
@@ -82,11 +82,11 @@ class Run:
         for each in wanted:
             where = await source.disks.source(each.volume)
             disks[each.volume] = SourceDisk(where.path, where.format, await source.disks.size(each.volume))
-        stamps = [""] * len(disks) if source.pretend else await self._transfer(disks, wanted)
+        stamps = [""] * len(disks) if source.is_simulated else await self._transfer(disks, wanted)
         copied = {volume: Copied(disk.size, stamp) for (volume, disk), stamp in zip(disks.items(), stamps, strict=True)}
         copy = Copy(self._generation, int(self._time_s), source.files.node, copied)
         await propose(source.store, lambda: self._committing(copy, outcome()))
-        if not source.pretend:
+        if not source.is_simulated:
             await self._call(messages.SettleCopy(job.guest_id, source.files.node, self._generation))
 
     def _committing(self, copy: Copy, outcome: Outcome) -> list[AnyOperation]:

@@ -15,7 +15,7 @@ from cluster.availability.timing import Timing
 from cluster.deadline import wait_for_event
 from cluster.errors import QuireError, Unavailable
 from cluster.node.availability.driver import BREATH_S, RENEW_S, TICK_S, WRITE_S
-from cluster.node.availability.watchdog import PretendedWatchdog, clock_s
+from cluster.node.availability.watchdog import SimulatedWatchdog, clock_s
 from cluster.node.simulation.guests import PeerGuests
 from cluster.node.store.driver import Driver
 
@@ -26,7 +26,7 @@ class PeerAgent:
     def __init__(self, node: str, store: Driver, guests: PeerGuests, names: Mapping[int, str], timing: Timing) -> None:
         self._node, self._store, self._guests, self._names, self._timing = node, store, guests, names, timing
         self._files = Files(lambda: store.replica.machine.tree)
-        self._agent, self._watchdog = Agent(node, self._files), PretendedWatchdog(self._kill)
+        self._agent, self._watchdog = Agent(node, self._files), SimulatedWatchdog(self._kill)
         self._woken = asyncio.Event()
 
     async def run(self) -> None:

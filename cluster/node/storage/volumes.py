@@ -30,14 +30,14 @@ class _Lanes:
 
 
 class NodeVolumes(NodeService):
-    """With `pretend` the cluster is simulated, and nothing on this host is changed."""
+    """With `is_simulated` the cluster is simulated, and nothing on this host is changed."""
 
     def __init__(
-        self, storages: StorageWatch, read_file: Callable[[str], bytes | None], *, pretend: bool = False
+        self, storages: StorageWatch, read_file: Callable[[str], bytes | None], *, is_simulated: bool = False
     ) -> None:
-        self._storages, self._pretend = storages, pretend
+        self._storages, self._is_simulated = storages, is_simulated
         self._lanes: dict[str, _Lanes] = {}
-        self._pretended: dict[str, SimulatedVolumes] = {}
+        self._simulated: dict[str, SimulatedVolumes] = {}
         self._read_file = read_file  # from the store
 
     async def look(self, storage: str, name: str, /, **given: Any) -> Any:
@@ -56,9 +56,9 @@ class NodeVolumes(NodeService):
         secrets = {key: data.decode(errors="replace").rstrip("\r\n") for key, data in files.items()}
         return replace(storage, properties={**storage.properties, **secrets})
 
-    def pretended(self, storage: Storage) -> SimulatedVolumes | None:
+    def simulated(self, storage: Storage) -> SimulatedVolumes | None:
         """The volumes of a storage in a simulated cluster."""
-        return self._pretended.setdefault(storage.name, SimulatedVolumes(storage)) if self._pretend else None
+        return self._simulated.setdefault(storage.name, SimulatedVolumes(storage)) if self._is_simulated else None
 
     async def close(self) -> None:
         lanes = [each for both in self._lanes.values() for each in (both.look, both.work)]
@@ -66,7 +66,7 @@ class NodeVolumes(NodeService):
 
     async def _ask(self, storage: str, name: str, given: Mapping[str, Any], timeout_s: float) -> Any:
         found = self.with_secrets(self._storages.here(storage))
-        if pretended := self.pretended(found):
-            return act(pretended, name, given)
+        if simulated := self.simulated(found):
+            return act(simulated, name, given)
         lanes = self._lanes.setdefault(storage, _Lanes())
         return await worker_calls.ask(lanes.work if timeout_s == WORK_S else lanes.look, found, name, given, timeout_s)

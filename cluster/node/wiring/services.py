@@ -224,7 +224,7 @@ class Services:
         self.board.member_joined.connect(self.storages.tell)
         self.uploads = Uploads(options.state_dir / "uploads", options.web_user)
         self.volumes = NodeVolumes(
-            self.storages, lambda path: store.tree.read(path), pretend=options.engine == "simulated"
+            self.storages, lambda path: store.tree.read(path), is_simulated=options.engine == "simulated"
         )
         self.downloads = Downloads(WebFiles(), self.uploads, self.volumes, self.storages.room)
         self.peer_lines = PeerLines(self.forwarding, store.node_id, self.keys.corosync)
