@@ -15,7 +15,7 @@ from cluster.model import TaskState
 from cluster.node.lifecycle import NodeService
 from cluster.node.status.board import Board
 from cluster.node.status.messages import Working, WorkingTask, encode
-from cluster.node.tasks.task_runner import TaskLines, TaskRunner, state_of
+from cluster.node.tasks.task_runner import TaskRunner, state_of
 from cluster.node.tasks.upid import parse_upid
 
 TASKS_PER_NODE_MAX = 25
@@ -40,7 +40,7 @@ class TaskBoard(NodeService):
         self._said: tuple[WorkingTask, ...] | None = None
         board.subscribe(Working, self.hear)
         board.member_joined.connect(self.tell)
-        tasks.subscribe(self._changed)
+        tasks.state_changed.connect(self._changed)
 
     def hear(self, node_id: int, message: Working) -> None:
         name = self._node_name(node_id)
@@ -71,8 +71,8 @@ class TaskBoard(NodeService):
         ]
         return sorted([*own, *others], key=lambda task: (task.end_time_s is not None, -task.start_time_s))
 
-    def _changed(self, what: TaskState | TaskLines) -> None:
-        if isinstance(what, TaskState) and self._own() != self._said:
+    def _changed(self, what: TaskState) -> None:
+        if self._own() != self._said:
             self.tell()
 
     def _own(self) -> tuple[WorkingTask, ...]:

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from cluster.model import TaskState
-from cluster.node.tasks.task_runner import TaskLines
 
 
 class TaskCounts:
     def __init__(self) -> None:
         self.ended = {"ok": 0, "warnings": 0, "failed": 0}
 
-    def hear(self, what: TaskState | TaskLines) -> None:
-        if isinstance(what, TaskState) and what.end_time_s is not None:
+    def hear(self, what: TaskState) -> None:
+        if what.end_time_s is not None:
             self.ended["failed" if what.failed else "ok" if what.status == "OK" else "warnings"] += 1

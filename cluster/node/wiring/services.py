@@ -206,7 +206,7 @@ class Services:
         self.tasks.state_changed.connect(self.cluster_log.note)
         self.tasks.state_changed.connect(self.timeline.task)
         self.tasks.subscribe(publisher.publish_task)
-        self.tasks.subscribe(self.task_counts.hear)
+        self.tasks.state_changed.connect(self.task_counts.hear)
         self.task_board = TaskBoard(
             self.tasks, self.board, self.sender.say, publisher.name_of, store.node_id, publisher.publish_task
         )

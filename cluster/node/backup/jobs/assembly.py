@@ -33,7 +33,7 @@ from cluster.node.peer_lines import JobWanted, OpenLine
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.local_store import LocalStore
-from cluster.node.tasks.task_runner import TaskContext, TaskLines, TaskRunner
+from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
 STORE_TASK = "storedump"
 FOLLOWED_TASKS = ("vzdump", "vzdrill", STORE_TASK)
@@ -62,7 +62,7 @@ class Jobs(NodeService):
         self.overview = Overview(self.files, self._nodes, time.time)
         self._scheduler = Scheduler(options.name, self.files, self._work, options.state_dir / "jobs.json", time.time)
         self._news = asyncio.Event()
-        tasks.subscribe(self._task_changed)
+        tasks.state_changed.connect(self._task_changed)
 
     def conditions(self) -> tuple[Condition, ...]:
         return self._scheduler.conditions
@@ -131,8 +131,8 @@ class Jobs(NodeService):
         members = () if self._options.engine == "simulated" else self._store.nodes()
         return sorted(each.name for each in members) or [self._options.name]
 
-    def _task_changed(self, what: TaskState | TaskLines) -> None:
-        if isinstance(what, TaskState) and what.end_time_s is not None and what.type in FOLLOWED_TASKS:
+    def _task_changed(self, what: TaskState) -> None:
+        if what.end_time_s is not None and what.type in FOLLOWED_TASKS:
             self.look_soon()
 
 
