@@ -9,13 +9,13 @@ from cluster.hypervisor.absent import REASON
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.hypervisor.containers.lxc import LxcContainers
 from cluster.hypervisor.containers.simulated import SimulatedContainers
-from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.containers.adoption import ContainerAdoption
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.provisioning import ContainerProvisioning
 from cluster.node.containers.settings import ContainerSettings
 from cluster.node.containers.snapshots import ContainerSnapshots
 from cluster.node.containers.volumes import ContainerVolumes
+from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests.capacity import Room
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks

@@ -10,7 +10,7 @@ from cluster.guests.config import GuestConfig
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
-from cluster.node.bridges.vlans import VlanBridges
+from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.disks import Disks, Work
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.power import GONE_S, Guard, down_s

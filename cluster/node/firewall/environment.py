@@ -14,7 +14,7 @@ import psutil
 from cluster.firewall.filters import Network
 from cluster.health.survey import UDP_PORT, UDP_PORTS
 from cluster.model import ClusterState
-from cluster.node.bridges.nat import nat_bridges
+from cluster.node.guest_networks.nat import nat_bridges
 
 
 def network_of(name: str, state: ClusterState | None, own_address: str, port: int, corosync_conf: bytes) -> Network:

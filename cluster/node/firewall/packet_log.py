@@ -14,7 +14,7 @@ from collections import deque
 from cluster.control.firewall_requests import LoggedPacket
 from cluster.firewall.nftables import LOG_GROUP
 from cluster.firewall.protocols import PROTOCOLS, WITH_PORTS
-from cluster.node.bridges.netlink import ATTRIBUTE, MESSAGE, records
+from cluster.netconfig.netlink import ATTRIBUTE, MESSAGE, records
 
 LINES_MAX, PACKET_BYTES, REST_S = 5000, 64, 0.05
 NETLINK_NETFILTER, PACKET, CONFIG, PAYLOAD, PREFIX = 12, 0x400, 0x401, 9, 10

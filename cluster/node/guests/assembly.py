@@ -18,8 +18,8 @@ from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.hypervisor.simulated import SimulatedHypervisor
-from cluster.node.bridges.vlans import VlanBridges
 from cluster.node.containers.assembly import Containers
+from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.addresses import AddressWatch
 from cluster.node.guests.adoption import Adoption
 from cluster.node.guests.agent import GuestAgent

@@ -16,7 +16,7 @@ from cluster.guests.machine import Machine, describe
 from cluster.guests.properties import parse_properties
 from cluster.guests.source import Source
 from cluster.hypervisor.base import Hypervisor
-from cluster.node.bridges.vlans import VlanBridges
+from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.host import this_node

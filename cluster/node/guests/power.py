@@ -24,7 +24,7 @@ from cluster.guests.machine import describe
 from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.message import Message
-from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
+from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests.capacity import ANY_ROOM, Room
 from cluster.node.guests.cloud_init import write_disc
 from cluster.node.guests.disks import Disks

@@ -17,7 +17,7 @@ from cluster.guests.keys import is_drive, series_of
 from cluster.guests.properties import parse_properties, render_properties, size_bytes, size_text
 from cluster.hypervisor.base import Hypervisor, has_disks_open, nodes_of
 from cluster.message import Message
-from cluster.node.bridges.vlans import SIMULATED_VLANS, VlanBridges
+from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests import removal
 from cluster.node.guests.cloud_init import kept
 from cluster.node.guests.disks import Disks, Undo

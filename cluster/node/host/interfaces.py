@@ -18,8 +18,8 @@ from typing import Any
 import psutil
 
 from cluster.message import Message
-from cluster.node.bridges import vlan_plan
-from cluster.node.bridges.nat import is_nat
+from cluster.node.guest_networks import vlan_plan
+from cluster.node.guest_networks.nat import is_nat
 from cluster.node.host import ifupdown
 from cluster.node.host.files import text_of
 from cluster.node.host.interface_settings import default_gateways, settings_of

@@ -7,7 +7,7 @@ import struct
 import sys
 from ipaddress import ip_address
 
-from cluster.node.bridges.netlink import ATTRIBUTE, MESSAGE, records
+from cluster.netconfig.netlink import ATTRIBUTE, MESSAGE, records
 
 _GET_ADDRESSES, _NEW_ADDRESS, _REQUEST, _DUMP = 22, 20, 0x001, 0x300
 _ADDRESS = struct.Struct("=BBBBI")  # family, prefix length, flags, scope, index

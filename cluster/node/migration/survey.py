@@ -18,7 +18,7 @@ from cluster.guests.processors import read_processor
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined
-from cluster.node.bridges import iproute
+from cluster.netconfig import iproute
 from cluster.node.guests.disks import Volumes
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.listing import cores_and_memory

@@ -16,7 +16,6 @@ from cluster.node.alerts.handlers import AlertHandlers
 from cluster.node.availability.handlers import AvailabilityHandlers
 from cluster.node.backup.handlers import BackupHandlers
 from cluster.node.backup.jobs.handlers import JobHandlers
-from cluster.node.bridges.handlers import BridgeHandlers
 from cluster.node.certificates.handlers import CertificateHandlers
 from cluster.node.checks.handlers import CheckHandlers
 from cluster.node.checks.host_checks import HostChecks
@@ -38,6 +37,7 @@ from cluster.node.guests.lifecycle_handlers import AdoptionHandlers, Provisionin
 from cluster.node.guests.power_handlers import PowerHandlers
 from cluster.node.guests.status_handlers import GuestStatusHandlers
 from cluster.node.host.handlers import HostHandlers
+from cluster.node.host_network.handlers import BridgeHandlers
 from cluster.node.links.handlers import LinkHandlers
 from cluster.node.membership.handlers import MembershipHandlers
 from cluster.node.membership.join_handlers import JoinHandlers

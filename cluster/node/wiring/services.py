@@ -17,7 +17,6 @@ from cluster.node.alerts.watch import Alerting
 from cluster.node.availability.assembly import Availability
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.jobs.assembly import Jobs
-from cluster.node.bridges.trials import Bridges
 from cluster.node.certificates.own_files import OwnFiles
 from cluster.node.certificates.served import ServedCertificate
 from cluster.node.containers.assembly import make_container_host
@@ -30,6 +29,7 @@ from cluster.node.forwarding import Forwarding
 from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.id_reservations import IdReservations
 from cluster.node.host.notes import HostNotes, lost_link_addresses
+from cluster.node.host_network.trials import Bridges
 from cluster.node.interpreter import Interpreter
 from cluster.node.lifecycle import NodeService, Supervisor
 from cluster.node.links.changes import LinkChanges

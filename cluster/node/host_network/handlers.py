@@ -16,8 +16,8 @@ from cluster.control.network_requests import (
 from cluster.control.responses import TaskStarted
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
-from cluster.node.bridges.trials import Bridges
 from cluster.node.dispatch import handles
+from cluster.node.host_network.trials import Bridges
 
 
 @dataclass(frozen=True)

@@ -5,9 +5,10 @@ import pytest
 from cluster.errors import TaskFailed
 from cluster.guests.config import parse
 from cluster.guests.vlans import Vlan
-from cluster.node.bridges import iproute, vlan_plan
-from cluster.node.bridges.nat import nat_bridges
-from cluster.node.bridges.vlans import VlanBridges
+from cluster.netconfig import iproute
+from cluster.node.guest_networks import vlan_plan
+from cluster.node.guest_networks.nat import nat_bridges
+from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.files import GuestFiles
 from tests.node.guests.office import MemoryStore
 

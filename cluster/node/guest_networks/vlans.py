@@ -13,7 +13,8 @@ from cluster.guests import adoption
 from cluster.guests.config import GuestConfig
 from cluster.guests.vlans import Vlan, vlans_of
 from cluster.message import Message
-from cluster.node.bridges import iproute, vlan_plan
+from cluster.netconfig import iproute
+from cluster.node.guest_networks import vlan_plan
 from cluster.node.guests.files import GuestFiles
 
 CLEAN_UP_EVERY_S = 60.0

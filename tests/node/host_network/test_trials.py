@@ -12,8 +12,9 @@ import pytest
 
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, InvalidInput
-from cluster.node.bridges import iproute, trials
-from cluster.node.bridges.trials import Bridges
+from cluster.netconfig import iproute
+from cluster.node.host_network import trials
+from cluster.node.host_network.trials import Bridges
 from cluster.node.tasks.task_runner import TaskRunner
 
 pytestmark = pytest.mark.corosync

@@ -22,9 +22,10 @@ from cluster.deadline import within
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.membership.workflow.journal import replace_durably
 from cluster.message import Message
-from cluster.node.bridges import iproute, netlink
-from cluster.node.bridges.nat import is_nat
-from cluster.node.bridges.plan import (
+from cluster.netconfig import iproute, netlink
+from cluster.node.guest_networks.nat import is_nat
+from cluster.node.guest_networks.vlan_plan import guest_ports, is_ours, kind_of
+from cluster.node.host_network.plan import (
     Bridge,
     Command,
     attaching,
@@ -35,7 +36,6 @@ from cluster.node.bridges.plan import (
     releasing,
     with_addresses_of,
 )
-from cluster.node.bridges.vlan_plan import guest_ports, is_ours, kind_of
 from cluster.node.lifecycle import NodeService
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 

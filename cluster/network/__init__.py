@@ -1,0 +1,1 @@
+"""Host and guest networks: their models, files and validation. Pure."""

@@ -1,0 +1,1 @@
+"""The network interfaces of one host, and changes to them. Pure."""

@@ -1,0 +1,1 @@
+"""Cluster-wide guest networks: the SDN files, their validation and IPAM. Pure."""

@@ -1,0 +1,1 @@
+"""This host's bridges, bonds, VLAN interfaces and addresses: pending changes, apply and rollback."""
