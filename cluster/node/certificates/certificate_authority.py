@@ -41,20 +41,20 @@ def new_authority(now: datetime) -> tuple[bytes, bytes]:
         ]
     )
     certificate = (
-        _builder(name, name, key.public_key(), now - BACKDATED, now + AUTHORITY_LIFETIME)
+        builder(name, name, key.public_key(), now - BACKDATED, now + AUTHORITY_LIFETIME)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(_key_usage(is_ca=True), critical=True)
+        .add_extension(key_usage(is_ca=True), critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )
-    return _certificate_pem(certificate), _key_pem(key)
+    return to_pem(certificate), key_to_pem(key)
 
 
 def new_node_certificate(
     authority_pem: bytes, authority_key_pem: bytes, name: str, addresses: Iterable[str], now: datetime
 ) -> tuple[bytes, bytes]:
     """Returns the certificate and the key. Raises Unavailable if the CA is damaged or about to expire."""
-    authority, authority_key = _load(authority_pem), _load_key(authority_key_pem)
+    authority, authority_key = load(authority_pem), load_key(authority_key_pem)
     if authority.not_valid_after_utc - now < AUTHORITY_LEFT_MIN:
         raise Unavailable("The cluster's certificate authority expires in less than 14 days; renew it first.")
     key = ec.generate_private_key(ec.SECP256R1())
@@ -67,31 +67,31 @@ def new_node_certificate(
     )
     until = min(now + NODE_LIFETIME, authority.not_valid_after_utc - REMAINDER)
     certificate = (
-        _builder(subject, authority.subject, key.public_key(), now - BACKDATED, until)
+        builder(subject, authority.subject, key.public_key(), now - BACKDATED, until)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-        .add_extension(_key_usage(is_ca=False), critical=True)
+        .add_extension(key_usage(is_ca=False), critical=True)
         .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
         .add_extension(_alternative_names(name, addresses), critical=False)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(authority_key.public_key()), critical=False)
         .sign(authority_key, hashes.SHA256())
     )
-    return _certificate_pem(certificate), _key_pem(key)
+    return to_pem(certificate), key_to_pem(key)
 
 
 def fingerprint(certificate_pem: bytes) -> str:
     """The SHA-256 fingerprint, as `AB:CD:…`."""
-    return _load(certificate_pem).fingerprint(hashes.SHA256()).hex(":").upper()
+    return load(certificate_pem).fingerprint(hashes.SHA256()).hex(":").upper()
 
 
 def ends_s(certificate_pem: bytes) -> float:
-    return _load(certificate_pem).not_valid_after_utc.timestamp()
+    return load(certificate_pem).not_valid_after_utc.timestamp()
 
 
 def addresses(certificate_pem: bytes) -> tuple[str, ...]:
     """The certificate's IP addresses, without loopback."""
     try:
-        names = _load(certificate_pem).extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        names = load(certificate_pem).extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
         return ()
     found = (str(address) for address in names.get_values_for_type(x509.IPAddress))
@@ -99,7 +99,7 @@ def addresses(certificate_pem: bytes) -> tuple[str, ...]:
 
 
 def is_issued_by(certificate_pem: bytes, authority_pem: bytes) -> bool:
-    certificate, authority = _load(certificate_pem), _load(authority_pem)
+    certificate, authority = load(certificate_pem), load(authority_pem)
     try:
         certificate.verify_directly_issued_by(authority)
     except (InvalidSignature, ValueError, TypeError):
@@ -111,7 +111,7 @@ def needs_renewal(
     certificate_pem: bytes, authority_pem: bytes, name: str, addresses: Iterable[str], now: datetime
 ) -> bool:
     """Whether the certificate expires soon, is from another CA, or lacks one of the names."""
-    certificate, authority = _load(certificate_pem), _load(authority_pem)
+    certificate, authority = load(certificate_pem), load(authority_pem)
     if not is_issued_by(certificate_pem, authority_pem):
         return True
     wanted = set(_alternative_names(name, addresses))
@@ -130,10 +130,10 @@ def belongs_together(certificate_pem: bytes, key_pem: bytes) -> bool:
         ours = serialization.load_pem_private_key(key_pem, password=None).public_key().public_bytes(*spki)
     except (ValueError, TypeError):
         raise Unavailable("A certificate's key is damaged and cannot be read.") from None
-    return hmac.compare_digest(_load(certificate_pem).public_key().public_bytes(*spki), ours)
+    return hmac.compare_digest(load(certificate_pem).public_key().public_bytes(*spki), ours)
 
 
-def _key_usage(*, is_ca: bool) -> x509.KeyUsage:
+def key_usage(*, is_ca: bool) -> x509.KeyUsage:
     return x509.KeyUsage(
         digital_signature=not is_ca,
         content_commitment=False,
@@ -147,7 +147,7 @@ def _key_usage(*, is_ca: bool) -> x509.KeyUsage:
     )
 
 
-def _builder(
+def builder(
     subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePublicKey, start: datetime, end: datetime
 ) -> x509.CertificateBuilder:
     return (
@@ -171,14 +171,14 @@ def _alternative_names(name: str, addresses: Iterable[str]) -> x509.SubjectAlter
     return x509.SubjectAlternativeName([*names, x509.DNSName(name)])
 
 
-def _load(pem: bytes) -> x509.Certificate:
+def load(pem: bytes) -> x509.Certificate:
     try:
         return x509.load_pem_x509_certificate(pem)
     except ValueError:
         raise Unavailable("A certificate is damaged and cannot be read.") from None
 
 
-def _load_key(pem: bytes) -> ec.EllipticCurvePrivateKey:
+def load_key(pem: bytes) -> ec.EllipticCurvePrivateKey:
     try:
         key = serialization.load_pem_private_key(pem, password=None)
     except (ValueError, TypeError):
@@ -188,11 +188,11 @@ def _load_key(pem: bytes) -> ec.EllipticCurvePrivateKey:
     return key
 
 
-def _certificate_pem(certificate: x509.Certificate) -> bytes:
+def to_pem(certificate: x509.Certificate) -> bytes:
     return certificate.public_bytes(serialization.Encoding.PEM)
 
 
-def _key_pem(key: ec.EllipticCurvePrivateKey) -> bytes:
+def key_to_pem(key: ec.EllipticCurvePrivateKey) -> bytes:
     return key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )

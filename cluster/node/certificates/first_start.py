@@ -14,7 +14,7 @@ from cluster.membership.keys import KEYS
 from cluster.membership.votes.witness_rule import PATH as WITNESS
 from cluster.node.access import tickets
 from cluster.node.access.keys import CSRF_KEY, TICKET_FORMER_KEY, TICKET_KEY, TICKET_PUBLIC_KEY
-from cluster.node.certificates import certificate_authority
+from cluster.node.certificates import certificate_authority, migration_authority
 from cluster.replica.tree import Tree
 
 AUTHORITY, AUTHORITY_KEY = "pve-root-ca.pem", "priv/pve-root-ca.key"
@@ -84,6 +84,7 @@ def is_the_clusters(path: str, own_folder: str, *, others: bool) -> bool:
         "corosync.conf.new",
         *KEYS,
         WITNESS,
+        migration_authority.PATH,
         *_SHARED,
         *certificate_paths(own_folder.removeprefix("nodes/")),
     ):

@@ -22,6 +22,7 @@ from cluster.node.migration import messages
 from cluster.node.migration.arrival import Arrival, has_arrived
 from cluster.node.migration.balance import Balance
 from cluster.node.migration.calls import Answer
+from cluster.node.migration.certificates import MigrationCertificates
 from cluster.node.migration.departure import Departure
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.maintenance import Maintenance
@@ -60,6 +61,7 @@ class Migration:
     ) -> None:
         self._files, self._hypervisor, lines = files, hypervisor, peers.open_line
         self._vlans = power.vlans
+        self.certificates = MigrationCertificates(files.node, store)
         self.leftovers = Leftovers(files, store, hypervisor, disks)
         self.planning = Planning(files, store, hypervisor, surveyor, lines, peers.names, containers.host)
         restart = Restart(files, containers)

@@ -1,0 +1,98 @@
+"""The migration CA and its certificates, as functions from PEM to PEM.
+
+Every QEMU on a node can read the node's migration key, so nothing but migration may trust this CA.
+"""
+
+from __future__ import annotations
+
+import uuid
+from datetime import datetime, timedelta
+
+import msgspec
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+
+from cluster.control.migration_tls import Credentials
+from cluster.errors import Unavailable
+from cluster.node.certificates import certificate_authority as pki
+
+PATH = "priv/migration-ca.json"
+COMMON_NAME = "Quire migration CA"
+LIFETIME = timedelta(days=365)  # of the CA, and so of its certificates
+
+
+class Authority(msgspec.Struct, frozen=True):
+    """`nodes` are the IDs of the members when it was created, and `epoch` identifies the corosync key at that time."""
+
+    certificate: str
+    key: str
+    nodes: tuple[int, ...]
+    epoch: str
+
+    def __repr__(self) -> str:
+        return "Authority(***)"
+
+    @property
+    def fingerprint(self) -> str:
+        return pki.fingerprint(self.certificate.encode())
+
+    def is_current(self, nodes: tuple[int, ...], epoch: str, now: datetime) -> bool:
+        """A removed node knows the key. It can read the store until the corosync key has been rotated, so both the
+        removal and the rotation outdate the CA."""
+        renew_s = pki.ends_s(self.certificate.encode()) - pki.RENEW_BEFORE.total_seconds()
+        return (self.nodes, self.epoch) == (nodes, epoch) and now.timestamp() < renew_s
+
+
+def read(data: bytes | None) -> Authority | None:
+    """None if the file is missing or damaged."""
+    try:
+        authority = msgspec.json.decode(data or b"", type=Authority)
+        return authority if pki.belongs_together(authority.certificate.encode(), authority.key.encode()) else None
+    except (msgspec.MsgspecError, ValueError, Unavailable):
+        return None
+
+
+def create(nodes: tuple[int, ...], epoch: str, now: datetime) -> Authority:
+    key = ec.generate_private_key(ec.SECP256R1())
+    name = x509.Name(
+        [
+            x509.NameAttribute(NameOID.COMMON_NAME, COMMON_NAME),
+            x509.NameAttribute(NameOID.ORGANIZATIONAL_UNIT_NAME, str(uuid.uuid4())),
+        ]
+    )
+    certificate = (
+        pki.builder(name, name, key.public_key(), now - pki.BACKDATED, now + LIFETIME)
+        .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
+        .add_extension(pki.key_usage(is_ca=True), critical=True)
+        .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
+        .sign(key, hashes.SHA256())
+    )
+    return Authority(pki.to_pem(certificate).decode(), pki.key_to_pem(key).decode(), nodes, epoch)
+
+
+def issue(authority: Authority, name: str) -> Credentials:
+    """The certificate has no key usage extension: QEMU would demand key encipherment, which EC keys cannot do."""
+    issuer, issuer_key = pki.load(authority.certificate.encode()), pki.load_key(authority.key.encode())
+    key = ec.generate_private_key(ec.SECP256R1())
+    subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name[:64])])
+    purposes = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
+    certificate = (
+        pki.builder(subject, issuer.subject, key.public_key(), issuer.not_valid_before_utc, issuer.not_valid_after_utc)
+        .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
+        .add_extension(purposes, critical=False)
+        .add_extension(x509.SubjectAlternativeName([x509.DNSName(name)]), critical=False)
+        .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key()), critical=False)
+        .sign(issuer_key, hashes.SHA256())
+    )
+    return Credentials(authority.certificate, pki.to_pem(certificate).decode(), pki.key_to_pem(key).decode())
+
+
+def is_ours(certificate_pem: bytes) -> bool:
+    """Whether a migration CA of any Quire cluster has issued the certificate, according to the issuer's name."""
+    try:
+        names = pki.load(certificate_pem).issuer.get_attributes_for_oid(NameOID.COMMON_NAME)
+    except Unavailable:
+        return False
+    return [name.value for name in names] == [COMMON_NAME]
