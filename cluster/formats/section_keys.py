@@ -18,11 +18,12 @@ BOOLEANS = _keys("""
     failback fuse groups-autocreate groups-overwrite krbd local mkdir nocow nofailback nowritecache protected
     query-userinfo quiet remove repeat-missed restricted saferemove secure shared skip-cert-verification
     snapshot-as-volume-chain sparse stdexcludes stop strict tagged_only verify
+    bridge-disable-mac-learning isolate-ports snat vlanaware
 """)
 # Fixed words, in any letter case.
 _KEYWORDS = _keys("""
     about affinity compress content format mailnotification mode notification-mode pbs-change-detection-mode
-    preallocation prune-backups remove_job state
+    preallocation prune-backups remove_job state dhcp
 """)
 # Numbers, names, and lists of them: none can contain a `#`.
 _NAMES = _keys("""
@@ -30,11 +31,14 @@ _NAMES = _keys("""
     lockwait max-protected-backups max_relocate max_restart maxfiles node nodes options performance pigz pool port
     prompt rate resources schedule server server1 server2 source sslversion stall-timeout stopwait storage
     sync-defaults-options sync_attributes tag target tfa threshold until user_attr user_classes vmid window zstd
+    bridge dhcp-dns-server dhcp-range fabric gateway ipam mtu peers target-address target-port vnet vxlan-port zone
 """)
 # These can contain a `#`, but not after a blank.
 _ADDRESSES = _keys("from issuer-url mailto restic-repository scopes to url")
 # These can contain both, as in `/mnt/disk #2`, so a `#` before a digit begins no comment.
 _PATHS = _keys("capath cert certkey content-dirs export is_mountpoint path")
+# These can occur several times in a section. Their values are joined by newlines.
+REPEATED = _keys("dhcp-range")
 _FREE_TEXT = {("fence", "port")}  # some fence agents take the name of a VM here
 
 

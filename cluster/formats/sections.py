@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
-from cluster.formats.section_keys import BOOLEANS, is_typed, value_of
+from cluster.formats.section_keys import BOOLEANS, REPEATED, is_typed, value_of
 from cluster.formats.text import read_text
 from cluster.message import Message
 
@@ -97,7 +97,9 @@ def parse(data: bytes) -> SectionFile:
             found[current.kind, current.name] = current
         elif current is not None and line[0].isspace():
             key, value = read_property(current.kind, line)
-            if current.properties.setdefault(key, value) != value:
+            if key in REPEATED and key in current.properties:
+                current.properties[key] += f"\n{value}"
+            elif current.properties.setdefault(key, value) != value:
                 notes.append(Note(number, Message("sets {key} again; the first value is used.", key=key)))
             elif key in BOOLEANS and not is_boolean(value):
                 notes.append(
@@ -158,6 +160,7 @@ def _text(section: Section, required: tuple[str, ...]) -> str:
     others = sorted(key for key in section.properties if key not in leading)
     lines = [f"{section.kind}: {section.name}"]
     for key in (*leading, *others):
-        value = section.properties[key]
-        lines.append(f"\t{key} {value}" if value else f"\t{key}")
+        text = section.properties[key]
+        for value in text.split("\n") if key in REPEATED else [text]:
+            lines.append(f"\t{key} {value}" if value else f"\t{key}")
     return "\n".join(lines) + "\n"

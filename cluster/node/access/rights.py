@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from cluster.access.names import ROOT, split_token
 from cluster.access.permissions import Held, Permissions, is_active
-from cluster.access.privileges import CAPABILITIES, CAPABILITY_PATHS, LISTED_PATHS
+from cluster.access.privileges import CAPABILITIES, CAPABILITY_PATHS, LISTED_PATHS, NO_ACCESS
 from cluster.access.user_cfg import UserConfig, kind_of
 from cluster.control.access_requests import AclRow, Flag, PathPrivileges, Privileges, ReasonRow, flag
 from cluster.errors import Forbidden, Unauthenticated
@@ -31,6 +31,15 @@ class Rights:
 
     def may(self, auth_id: str, path: str, privilege: str) -> bool:
         return privilege in self.held(auth_id, path)
+
+    def is_denied(self, auth_id: str, path: str, below: str) -> bool:
+        """Whether a NoAccess entry on or under `below` applies to the path, for the user or for this token."""
+        grants = (each for who in {auth_id, split_token(auth_id)[0]} for each in self._rules().reasons(who, path))
+        return any(each.role == NO_ACCESS and f"{each.path}/".startswith(f"{below}/") for each in grants)
+
+    def paths_below(self, path: str) -> list[str]:
+        """Those that have ACL entries."""
+        return [each for each in self._users().lists if each.startswith(f"{path}/")]
 
     def groups_of(self, user: str) -> list[str]:
         return self._rules().groups_of(user)

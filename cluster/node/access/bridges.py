@@ -1,0 +1,64 @@
+"""SDN.Use and SDN.Audit on bridges, VNets and VLANs.
+
+A VNet always needs them. A host bridge needs them once an administrator has restricted the bridges; until then it is
+open, as in release 0.2.0, to every user who has no NoAccess entry for it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from cluster.access.names import ROOT
+from cluster.errors import Forbidden
+from cluster.guests.keys import series_name
+from cluster.guests.properties import parse_properties
+from cluster.guests.vlans import vlan_of
+from cluster.message import Message
+from cluster.network.sdn.access import bridges_are_restricted, paths_of, zones_of
+from cluster.network.sdn.identifiers import HOST_ZONE, acl_path
+from cluster.node.access.rights import Rights
+from cluster.node.guests.files import Store
+
+USE, AUDIT = "SDN.Use", "SDN.Audit"
+
+
+class BridgeAccess:
+    def __init__(self, rights: Rights, store: Store) -> None:
+        self._rights, self._store = rights, store
+
+    def may_see(self, user: str, bridge: str) -> bool:
+        """Whether the user may audit or use the bridge or VNet, or one of its VLANs."""
+        return self._has_any(user, bridge, USE) or self._has_any(user, bridge, AUDIT)
+
+    def may_use(self, user: str, bridge: str) -> bool:
+        """Whether the user may attach a NIC to the bridge or VNet, or to one of its VLANs."""
+        return self._has_any(user, bridge, USE)
+
+    def demand_nics(self, user: str, values: Mapping[str, str]) -> None:
+        """For every NIC among a guest's settings. Raises Forbidden, InvalidInput."""
+        if user == ROOT:
+            return
+        for key, value in values.items():
+            if series_name(key) == "net" and "bridge" in (nic := parse_properties(value)):
+                vlan = vlan_of(key, nic)
+                self._demand(user, nic["bridge"], vlan.tag if vlan else 0, vlan.trunks if vlan else ())
+
+    def _demand(self, user: str, bridge: str, tag: int, trunks: tuple[tuple[int, int], ...]) -> None:
+        for zone in zones_of(self._store.tree.read, bridge):
+            is_open = self._is_open(zone)
+            for path in paths_of(acl_path(zone, bridge), tag, trunks):
+                if not self._holds(user, path, USE, is_open):
+                    raise Forbidden(Message("Permission check failed ({path}, {names})", path=path, names=USE))
+
+    def _has_any(self, user: str, bridge: str, privilege: str) -> bool:
+        zone = zones_of(self._store.tree.read, bridge)[0]
+        path, is_open = acl_path(zone, bridge), self._is_open(zone)
+        return any(self._holds(user, each, privilege, is_open) for each in (path, *self._rights.paths_below(path)))
+
+    def _is_open(self, zone: str) -> bool:
+        return zone == HOST_ZONE and not bridges_are_restricted(self._store.tree.read)
+
+    def _holds(self, user: str, path: str, privilege: str, is_open: bool) -> bool:
+        if self._rights.may(user, path, privilege):
+            return True
+        return is_open and self._rights.is_active(user) and not self._rights.is_denied(user, path, acl_path(HOST_ZONE))
