@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
 from cluster.errors import InvalidInput
+from cluster.formats.transport import Transport
 from cluster.guests import adoption, cloud_init
 from cluster.guests.config import GuestConfig
 from cluster.guests.disks import brings_unsafe_iothreads
@@ -17,6 +18,7 @@ from cluster.guests.firmware import TPM_DISK
 from cluster.guests.keys import Kind, is_drive, is_mount, series_name
 from cluster.guests.processors import OLDEST, Processor, common_model
 from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.routes import Addresses, Hindrance, Route, routing
 from cluster.guests.snapshots import STATE_KEYS
 from cluster.guests.vlans import vlans_of
 from cluster.message import Message, joined
@@ -54,6 +56,7 @@ class Host:
     lacks: dict[Kind, str] = field(default_factory=dict)  # why it cannot run a kind of guest
     loads_tpm: bool = False  # from tpmstate0; release 0.2.0 does not, and omits this field
     tags_nics: bool = False  # likewise: release 0.2.0 may put a tagged guest into the untagged network
+    addresses: Addresses | None = None  # likewise
 
     def shares(self, volume: str) -> bool:
         return self.storages.get(storage_of(volume), Space()).shared
@@ -79,6 +82,7 @@ class Migrant:
     running: bool = False
     memory: int = 0
     memory_used: int = 0
+    transport: Transport = Transport()
 
     @property
     def live(self) -> bool:
@@ -105,17 +109,10 @@ class Transfer:
 
 
 @dataclass(frozen=True, slots=True)
-class Hindrance:
-    cause: str
-    way_out: str = ""
-
-    def __str__(self) -> str:
-        return joined([self.cause, self.way_out])
-
-
-@dataclass(frozen=True, slots=True)
 class Plan:
-    """`discs` has the sizes of the ISO images that are copied to the target. `warnings` do not block."""
+    """`discs` has the sizes of the ISO images that are copied to the target. `warnings` do not block.
+
+    A plan without hindrances has no `route` only if the target runs release 0.2.0."""
 
     target: str
     transfers: tuple[Transfer, ...] = ()
@@ -123,6 +120,8 @@ class Plan:
     hindrances: tuple[Hindrance, ...] = ()
     warnings: tuple[Hindrance, ...] = ()
     missing_storages: tuple[str, ...] = ()
+    route: Route | None = None
+    transport: Transport = Transport()
 
     @property
     def refusal(self) -> str:
@@ -150,12 +149,14 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
     moved = Plan(target.name, tuple(_transfers(migrant, target, storages or {})), discs)
     needed = {*moved.room(), *(storage_of(each) for each in volumes_of(migrant.config) if source.shares(each))}
     missing = tuple(sorted(name for name in needed if not target.storages.get(name, Space(active=False)).active))
+    routed = routing(migrant.transport, (source.name, source.addresses), (target.name, target.addresses))
     hindrances = (
         *_of_settings(migrant, target), *_of_volumes(migrant, source, target), *_of_transfers(migrant, moved),
         *_of_storages(migrant, moved, target, missing), *_of_processor(migrant, source, target),
-        *_of_memory(migrant, target), *_of_iothreads(migrant, source, target),
+        *_of_memory(migrant, target), *_of_iothreads(migrant, source, target), *routed.hindrances,
     )  # fmt: skip
-    return Plan(target.name, moved.transfers, discs, hindrances, tuple(_warnings(migrant, source, target)), missing)
+    warnings = (*_warnings(migrant, source, target), *routed.warnings)
+    return Plan(target.name, moved.transfers, discs, hindrances, warnings, missing, routed.route, migrant.transport)
 
 
 def storage_map(text: str) -> dict[str, str]:

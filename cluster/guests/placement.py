@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from cluster.guests.migration import Hindrance, Host, Migrant, Plan, plan
+from cluster.guests.migration import Host, Migrant, Plan, plan
+from cluster.guests.routes import Hindrance
 from cluster.message import Message
 
 FULL, ROOMY = 0.8, 0.7  # shares of a node's memory; between them nothing moves, so nothing moves back

@@ -8,9 +8,10 @@ from dataclasses import dataclass
 from cluster.control import migration_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import InvalidInput
-from cluster.guests.migration import Hindrance, Migrant, Plan, devices_of, is_iso, plan, storage_map
+from cluster.guests.migration import Migrant, Plan, devices_of, is_iso, plan, storage_map
 from cluster.guests.placement import share
 from cluster.guests.processors import common_model
+from cluster.guests.routes import Hindrance
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights

@@ -17,7 +17,8 @@ from cluster.deadline import time_limit
 from cluster.errors import Conflict, Forbidden, QuireError, TaskFailed
 from cluster.guests import placement
 from cluster.guests.keys import Kind
-from cluster.guests.migration import Hindrance, Migrant, Plan
+from cluster.guests.migration import Migrant, Plan
+from cluster.guests.routes import Hindrance
 from cluster.message import Message
 from cluster.node.guests.bulk_actions import start_order
 from cluster.node.guests.files import GuestFiles, Store

@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import msgspec
 
@@ -14,6 +14,7 @@ from cluster.control.line import BULK_BYTES
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, PeerError, QuireError
 from cluster.formats.key_values import read_key_values
+from cluster.formats.transport import read_transports
 from cluster.guests.container import mounted
 from cluster.guests.forecast import Forecast, forecast, restart_forecast, wanted_pause_s
 from cluster.guests.keys import Kind
@@ -38,6 +39,7 @@ class Wish:
     """`storages` comes from `storage_map`. `limit_kib_s` is 0 for no limit, or None for the configured one.
 
     `online` allows a running guest to migrate. A container is then restarted, and has `shutdown_s` to shut down.
+    `network` and `type` override the datacenter's `migration` option.
     """
 
     guest_id: int
@@ -46,6 +48,8 @@ class Wish:
     storages: Mapping[str, str] = field(default_factory=dict)
     limit_kib_s: int | None = None
     shutdown_s: int = 180
+    network: str = ""
+    type: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +82,8 @@ class Planning:
         """Raises Conflict with all blockers."""
         found = self._files.here(wish.guest_id)
         now = await self.situation([found], [wish.target], wish.storages)
-        planned, run = plan(now.migrants[0], now.source, now.others[0], wish.storages), now.running.get(wish.guest_id)
+        migrant = replace(now.migrants[0], transport=now.migrants[0].transport.overridden(wish.network, wish.type))
+        planned, run = plan(migrant, now.source, now.others[0], wish.storages), now.running.get(wish.guest_id)
         if planned.hindrances:
             raise Conflict(planned.refusal)
         if now.migrants[0].restarts and not wish.online:
@@ -94,7 +99,10 @@ class Planning:
         source, running = await self.surveyor.host(), await self._containers.running()
         if any(each.kind is Kind.MACHINE for each in machines):  # a node may have no libvirt
             running |= await self._hypervisor.running()
-        migrants = await self.surveyor.migrants(machines, source, running)
+        transport = read_transports(self._store.tree.read(OPTIONS) or b"").migration
+        migrants = [
+            replace(each, transport=transport) for each in await self.surveyor.migrants(machines, source, running)
+        ]
         volumes = {volume for each in migrants for volume in each.images}
         request = Survey(tuple(sorted(each for each in volumes if not is_image(each) and not is_of_host(each))))
         if storages is not None:

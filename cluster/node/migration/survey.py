@@ -22,11 +22,18 @@ from cluster.netconfig import iproute
 from cluster.node.guests.disks import Volumes
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.listing import cores_and_memory
+from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.messages import Survey
 from cluster.node.storage.watch import StorageWatch
 
 
-async def this_host(name: str, hypervisor: Hypervisor, containers: ContainerHost, storages: StorageWatch) -> Host:
+async def this_host(
+    name: str,
+    hypervisor: Hypervisor,
+    containers: ContainerHost,
+    storages: StorageWatch,
+    endpoint: Endpoint | None = None,
+) -> Host:
     abilities, memory = await hypervisor.abilities(), psutil.virtual_memory()
     spaces = {
         each.name: Space(
@@ -52,6 +59,7 @@ async def this_host(name: str, hypervisor: Hypervisor, containers: ContainerHost
         lacks=lacks,
         loads_tpm=True,
         tags_nics=True,
+        addresses=await endpoint.addresses() if endpoint else None,
     )
     if not hypervisor.opens_disks:  # simulated guests use none of the real memory
         total = abilities.host_memory or memory.total
