@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from cluster.firewall.filters import Network
 from cluster.model import ClusterState
@@ -32,6 +32,7 @@ class Firewall(NodeService):
         local_store: LocalStore,
         state: Callable[[], ClusterState | None],
         cluster_log: Callable[[str], object],
+        node_addresses: Callable[[], Mapping[str, str]] = dict,
     ) -> None:
         store, self._local_store, self.is_real = ApiDoor(local_store), local_store, options.engine == "corosync"
 
