@@ -9,6 +9,7 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.guests import boot_order, nics, snapshots
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind, is_drive, series_of
+from cluster.guests.properties import parse_properties
 from cluster.message import Message
 
 # What the machine does not see, and what it can be told at any time.
@@ -35,6 +36,7 @@ _AT_ONCE = {
 }
 _PLUGGED = {"network": ("net",), "disk": ("scsi", "virtio"), "usb": ("usb",)}
 LIMITS = frozenset({"cores", "cpulimit", "cpuunits", "memory", "swap"})  # which a running container takes
+_CONTAINER_PORT = frozenset({"bridge", "firewall", "link_down", "mtu", "rate", "tag", "trunks", "type"})
 _HOTPLUG = "network,disk,usb"
 
 
@@ -66,7 +68,7 @@ def change(
             continue
         if not running or key in _AT_ONCE[config.kind] or _is_unseen(key, before, value):
             _put(config.main, key, value)
-        elif key in LIMITS if config.kind is Kind.CONTAINER else _is_plugged(config.main, key, before, value):
+        elif _is_live(config, key, before, value):
             plan.live[key] = (before, value)
             _put(config.main, key, value)
         else:
@@ -144,13 +146,26 @@ def _is_unseen(key: str, before: str | None, value: str | None) -> bool:
     return key.startswith("unused") or (key.startswith("net") and all(one.startswith("firewall=") for one in differing))
 
 
-def _is_plugged(values: Values, key: str, before: str | None, value: str | None) -> bool:
-    series = series_of(key)
+def _is_live(config: GuestConfig, key: str, before: str | None, value: str | None) -> bool:
+    if config.kind is Kind.CONTAINER:
+        return key in LIMITS or (key.startswith("net") and _differs_outside_container(before, value))
     if is_drive(key) and before is not None and value is not None:
         return "media=cdrom" in before and "media=cdrom" in value  # another disc in the drive
     if key.startswith("net") and before is not None and value is not None and nics.updates_in_place(before, value):
         return True
-    features = values.get("hotplug", _HOTPLUG)
+    return allows_hotplug(config.main, key)
+
+
+def _differs_outside_container(before: str | None, value: str | None) -> bool:
+    """Names and addresses are written into the container's files at its start."""
+    if before is None or value is None:
+        return False
+    old, new = parse_properties(before), parse_properties(value)
+    return all(old.get(name) == new.get(name) for name in {*old, *new} - _CONTAINER_PORT)
+
+
+def allows_hotplug(values: Values, key: str) -> bool:
+    series, features = series_of(key), values.get("hotplug", _HOTPLUG)
     features = _HOTPLUG if features == "1" else features
     return series is not None and any(series[0] in _PLUGGED.get(feature, ()) for feature in features.split(","))
 

@@ -15,6 +15,7 @@ from cluster.guests.vlans import bridge_of
 MARK = "# Written by Quire at every start. Change the guest's settings, not this file."
 PERIOD_US, PROCESSES_MAX = 100_000, 32_768
 LXCFS = "/var/lib/lxcfs"
+NIC_HOOK = "quire-nics.sh"  # connects the NICs to their bridges
 _ARCHITECTURES = {"arm64": "aarch64", "armhf": "arm"}
 
 Lines = Iterator[tuple[str, object]]
@@ -44,8 +45,20 @@ def lxc_file(guest_id: int, config: GuestConfig, host: Surroundings) -> str:
         lines += [(f"{cgroup}.devices.allow", f"{numbers} rw") for numbers in host.devices.values()]
     for number, card in series(values, "net").items():
         lines += [(f"lxc.net.{number}.{key}", text) for key, text in _card(guest_id, number, card, host)]
+    lines += [("lxc.hook.start-host", f"/bin/sh {host.folder}/{NIC_HOOK}")] if series(values, "net") else []
     lines += [line for line in config.raw.get("", ()) if line[0] != "lxc.idmap"]
     return f"{MARK}\n" + "".join(f"{key} = {text}\n" for key, text in lines)
+
+
+def nic_table(guest_id: int, values: Values) -> str:
+    """The input of NIC_HOOK: for each NIC its port, its bridge or `-`, its MTU and its limit in bytes per second."""
+    rows = []
+    for number, nic in series(values, "net").items():
+        bridge = "" if is_true(nic.get("link_down")) else bridge_of(f"net{number}", nic)
+        rate = float(nic.get("rate", 0))
+        limit = max(round(rate * (1 << 20)), 1000) if rate else 0
+        rows.append(f"{Kind.CONTAINER.device(guest_id, number)} {bridge or '-'} {int(nic.get('mtu', 0))} {limit}\n")
+    return "".join(rows)
 
 
 def limits(values: Values, unified: bool, counts_swap: bool) -> dict[str, str]:
@@ -136,8 +149,6 @@ def _card(guest_id: int, number: int, card: Properties, host: Surroundings) -> L
     yield "veth.pair", Kind.CONTAINER.device(guest_id, number)
     yield "flags", "up"
     yield from ((name, card[name]) for name in ("name", "hwaddr", "mtu") if card.get(name, "0") != "0")
-    if "bridge" in card and not is_true(card.get("link_down")):
-        yield "link", bridge_of(f"net{number}", card)
     if not host.sets_addresses or is_true(card.get("host-managed")):
         for family, address, gateway in (("ipv4", "ip", "gw"), ("ipv6", "ip6", "gw6")):
             if "/" in card.get(address, ""):

@@ -32,7 +32,9 @@ _MODELS = {
     "i82559er": "",
 }
 _LIBVIRT_MODELS = {"e1000-82540em": "e1000"}
-_BRIDGE_MTU = 1  # the value of `mtu` that means "the same as the bridge"
+BRIDGE_MTU = 1  # the value of `mtu` that means "the same as the bridge"
+DEFAULT_MTU = 1500
+_BURST_KIB = "1024"
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,6 +67,10 @@ def describe_nic(
         warn(f"{key}: {', '.join(ignored)} ignored because the NIC has no bridge.")
     if queues > 1 and model != "virtio":
         warn(f"{key}: queues is ignored because the model is not virtio.")
+    if bridge and mtu > BRIDGE_MTU and model != "virtio":
+        warn(f"{key}: Only VirtIO passes the MTU to the guest. Set it in the guest's operating system too.")
+    if mtu == BRIDGE_MTU or (bridge and not mtu and model == "virtio" and mtu_of(bridge) != DEFAULT_MTU):
+        mtu = mtu_of(bridge)
     return Network(
         key=key,
         model=model,
@@ -73,7 +79,7 @@ def describe_nic(
         tap=Kind.MACHINE.device(guest_id, int(key[3:])),
         slot=slot_of(key, type_.q35),
         queues=queues if model == "virtio" else 0,
-        mtu=mtu_of(bridge) if mtu == _BRIDGE_MTU else mtu,
+        mtu=mtu,
         rate_mib_s=float(given.get("rate", "0")),
         link_down=is_true(given.get("link_down")),
         rom=_MODELS.get(model, "") if type_.legacy_pxe else "",
@@ -113,8 +119,9 @@ def _add_port(element: ET.Element, network: Network) -> None:
     add(element, "source", bridge=network.bridge)
     add(element, "target", dev=network.tap)
     if network.rate_mib_s:
-        bandwidth, rate = add(element, "bandwidth"), str(round(network.rate_mib_s * 1024))
+        # libvirt documents KiB/s, but passes the number to tc(8) as thousands of bytes.
+        bandwidth, rate = add(element, "bandwidth"), str(max(round(network.rate_mib_s * (1 << 20) / 1000), 1))
         for direction in ("inbound", "outbound"):
-            add(bandwidth, direction, average=rate)
+            add(bandwidth, direction, average=rate, burst=_BURST_KIB)
     if network.mtu:
         add(element, "mtu", size=str(network.mtu))

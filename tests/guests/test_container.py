@@ -107,8 +107,8 @@ def test_lxc_sets_addresses_only_where_the_system_does_not() -> None:
 
 
 def test_what_is_not_used_is_named() -> None:
-    values = {"net0": "name=eth0,rate=5", "features": "mknod=0"}
-    assert schema.warnings(Kind.CONTAINER, values) == ["net0: option rate is not supported."]
+    values = {"net0": "name=eth0,rate=5", "features": "mknod=0", "rootfs": "local:1,backup=0"}
+    assert schema.warnings(Kind.CONTAINER, values) == ["rootfs: option backup is not supported."]
 
 
 def test_its_own_lines_stay_and_a_second_start_changes_nothing() -> None:

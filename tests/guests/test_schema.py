@@ -14,7 +14,7 @@ from cluster.guests.config import GuestConfig, parse, render
 from cluster.guests.domain import domain_xml
 from cluster.guests.drives import read_wish
 from cluster.guests.keys import Kind, is_drive
-from cluster.guests.lxc_file import Surroundings, lxc_file
+from cluster.guests.lxc_file import Surroundings, lxc_file, nic_table
 from cluster.guests.machine import Node, describe
 from cluster.guests.migration import volumes_of
 from cluster.guests.schema import Setting, Support, formats
@@ -128,7 +128,8 @@ def result(kind: Kind, values: dict[str, str]) -> object:
     config = GuestConfig(kind, values)
     storage = saved_disks(config), local_disks(config, set()), volumes_of(config)
     if kind is Kind.CONTAINER:
-        return storage, lxc_file(100, config, HOST), container_files.files(values, {}, "networkd", "")
+        files = container_files.files(values, {}, "networkd", "")
+        return storage, lxc_file(100, config, HOST), nic_table(100, values), files
     try:
         machine = describe(config, 100, NODE)
         xml = domain_xml(machine, Path("/run"))

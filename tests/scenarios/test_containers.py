@@ -133,6 +133,37 @@ def test_one_made_as_terraform_asks_is_unprivileged_named_connected_and_limited(
     assert web.node.get(f"{web.path}/interfaces") is None and not runs_on(hosts, web.vmid)
 
 
+def test_its_bridge_and_mtu_change_while_it_runs_and_survive_its_own_reboot(hosts: Visit, web: Container) -> None:
+    for words in ("link add vmbr8 up type bridge", "link set vmbr8 mtu 9000", "address add 10.98.0.1/24 dev vmbr8"):
+        lab_of(hosts).output("alpha", ["ip", *words.split()])
+    nic = "name=eth0,ip=10.98.0.5/24"
+
+    def reaches_vmbr8() -> bool:
+        return "1 packets received" in web.sh("ping -c 1 -W 1 10.98.0.1; true")
+
+    def change(options: str) -> tuple[list[str], str]:
+        web.node.put(f"{web.path}/config", net0=f"{nic},{options}")
+        pending = [row["key"] for row in web.node.get(f"{web.path}/pending") if "pending" in row]
+        return pending, web.sh("cat /sys/class/net/eth0/mtu")
+
+    web.make(net0=f"{nic},bridge=vmbr9")
+    assert not reaches_vmbr8()
+    assert change("bridge=vmbr8") == ([], "9000")
+    eventually("it reaches the new bridge", reaches_vmbr8, SOON_S)
+    assert change("bridge=vmbr8,mtu=1400") == ([], "1400")
+    assert change("bridge=vmbr9,mtu=9000") == change("bridge=missing0") == (["net0"], "1400")
+    assert reaches_vmbr8()
+
+    def init_pid() -> str:
+        return lab_of(hosts).output("alpha", ["lxc-info", "-n", str(web.vmid), "-pH"]).strip()
+
+    before = init_pid()
+    web.sh("reboot")
+    eventually("it has rebooted", lambda: init_pid() not in ("", before) and addresses(web), SOON_S)
+    assert reaches_vmbr8() and web.sh("cat /sys/class/net/eth0/mtu") == "1400"
+    assert change("bridge=vmbr8,link_down=1")[0] == [] and not reaches_vmbr8()
+
+
 def test_it_is_kept_broken_taken_back_cloned_grown_and_moved_to_another_storage(web: Container, tmp_path: Path) -> None:
     (tmp_path / "note").write_bytes(bytes(range(256)))
     web.make().pct("push", str(tmp_path / "note"), "/note")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from cluster.guests.schema.formats import Boolean, Choice, Format, Integer, Text
+from cluster.guests.schema.formats import Boolean, Choice, Format, Integer, ListOf, Text
 from cluster.guests.schema.setting import Options, Setting, Support
 from cluster.message import Message
 
@@ -21,6 +21,11 @@ _LABEL = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 DOMAINS = Text(Message("domain names separated by spaces"), r"[\w.,; -]*")
 INTERFACE = Text(Message("an interface name of at most 15 characters"), r"\w[\w.-]{0,14}")
 VLAN_TAG = Setting(Integer(0, 4094), "VLAN ID; 0 is untagged.", "0")
+_VLAN_ID = "0{0,3}(409[0-4]|40[0-8][0-9]|[1-3][0-9]{3}|[1-9][0-9]{0,2})"  # 1 to 4094
+VLAN_TRUNKS = Setting(
+    ListOf(Text(Message("a VLAN ID or a range like 10-20"), f"{_VLAN_ID}(-{_VLAN_ID})?")),
+    "VLANs to pass tagged. Needs a VLAN-aware bridge.",
+)
 
 
 def host_name(length: int) -> Text:

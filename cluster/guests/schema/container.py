@@ -13,6 +13,7 @@ from cluster.guests.schema.common import (
     NO_COMMENT,
     SIZE,
     VLAN_TAG,
+    VLAN_TRUNKS,
     flag,
     host_name,
     informational,
@@ -97,10 +98,10 @@ _NIC = {
     "firewall": flag("Filter traffic with the guest's firewall rules."),
     "host-managed": flag("The host sets the addresses, not the container's system."),
     "link_down": flag("Disconnect the interface from the bridge."),
-    "mtu": Setting(Integer(0, 65535), "MTU."),
-    "rate": unsupported(Setting(Number(), "Rate limit in MiB/s.", "0")),
+    "mtu": Setting(Integer(0, 65535), "MTU; the bridge's if omitted."),
+    "rate": Setting(Number(), "Rate limit in MiB/s.", "0"),
     "tag": VLAN_TAG,
-    "trunks": Setting(ListOf(Integer(1, 4094)), "VLANs to pass tagged."),
+    "trunks": VLAN_TRUNKS,
     "type": informational(Setting(Choice("veth"), "Interface type.", "veth")),
 }
 _NIC_HINTS = {"vlan": "tag", "vlanid": "tag", "mac": "hwaddr", "macaddr": "hwaddr", "gateway": "gw"}

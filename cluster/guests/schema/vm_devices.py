@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.guests.schema.common import INTERFACE, VLAN_TAG, WORD, flag, unsupported
+from cluster.guests.schema.common import INTERFACE, VLAN_TAG, VLAN_TRUNKS, WORD, flag, unsupported
 from cluster.guests.schema.formats import Choice, Integer, ListOf, MacAddress, Number, Text
 from cluster.guests.schema.setting import Options, Setting, Support
 from cluster.message import Message
@@ -11,21 +11,17 @@ _NIC_MODELS = (
     "virtio e1000 e1000e rtl8139 vmxnet3 e1000-82540em e1000-82544gc e1000-82545em i82551 i82557b i82559er ne2k_isa "
     "ne2k_pci pcnet"
 )
-_VLAN_ID = "0{0,3}(409[0-4]|40[0-8][0-9]|[1-3][0-9]{3}|[1-9][0-9]{0,2})"  # 1 to 4094
 _NIC = {
     "model": Setting(Choice(_NIC_MODELS), "NIC model. MODEL=MAC sets the model and the address.", "virtio"),
     "macaddr": Setting(MacAddress(), "MAC address; generated if omitted."),
     "bridge": Setting(INTERFACE, "Bridge to connect to. Without one, the VM is behind NAT."),
     "firewall": flag("Filter traffic with the guest's firewall rules."),
     "link_down": flag("Disconnect the virtual cable."),
-    "mtu": Setting(Integer(0, 65520), "MTU; 1 is the bridge's."),
+    "mtu": Setting(Integer(0, 65520), "MTU; the bridge's if omitted or 1."),
     "queues": Setting(Integer(0, 64), "Number of packet queues (VirtIO)."),
     "rate": Setting(Number(), "Rate limit in MiB/s."),
     "tag": VLAN_TAG,
-    "trunks": Setting(
-        ListOf(Text(Message("a VLAN ID or a range like 10-20"), f"{_VLAN_ID}(-{_VLAN_ID})?")),
-        "VLANs to pass tagged. Needs a VLAN-aware bridge.",
-    ),
+    "trunks": VLAN_TRUNKS,
 }
 _NIC_HINTS = {"vlan": "tag", "vlanid": "tag", "vid": "tag", "mac": "macaddr", "hwaddr": "macaddr", "type": "model"}
 NIC = Options(_NIC, "model", named_by_choice="macaddr", hints=_NIC_HINTS)

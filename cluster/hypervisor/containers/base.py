@@ -63,6 +63,9 @@ class ContainerHost(Protocol):
     async def limit(self, guest_id: int, values: Values) -> None:
         """Memory and processor time, while it runs."""
 
+    async def update_nic(self, guest_id: int, values: Values, key: str) -> None:
+        """Apply the bridge, VLANs, MTU and rate limit of one NIC while it runs. `values` has all NICs."""
+
     async def console(self, guest_id: int, mode: str) -> Line: ...
 
     async def interfaces(self, guest_id: int) -> list[Interface]: ...

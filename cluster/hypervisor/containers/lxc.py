@@ -25,9 +25,10 @@ from cluster.control.line import Line
 from cluster.deadline import time_limit
 from cluster.errors import NotFound, TaskFailed
 from cluster.guests.config import GuestConfig, Values, render
-from cluster.guests.lxc_file import MARK, limits
+from cluster.guests.keys import Kind
+from cluster.guests.lxc_file import MARK, NIC_HOOK, limits
 from cluster.hypervisor.base import Abilities, Adopted, Run, RunEvent, Usage
-from cluster.hypervisor.containers import cgroups
+from cluster.hypervisor.containers import cgroups, nics
 from cluster.hypervisor.containers.base import ForeignContainer, Paths, Seed
 from cluster.hypervisor.terminal import run_at_terminal
 from cluster.message import Message
@@ -140,6 +141,16 @@ class LxcContainers:
             await asyncio.to_thread(own.limit, wanted)
         except OSError as error:
             raise TaskFailed(f"The kernel rejected the limit: {error.strerror}.") from None
+
+    async def update_nic(self, guest_id: int, values: Values, key: str) -> None:
+        pid, name = (await self._one(guest_id)).init.pid, self._name(guest_id)
+        if NIC_HOOK not in _file_of(name):
+            raise TaskFailed(Message("The container was adopted, or started by an earlier release."))
+        nics.write_table(FOLDER / name, guest_id, values)
+        target = {"LXC_PID": str(pid), "QUIRE_PORT": Kind.CONTAINER.device(guest_id, int(key[3:]))}
+        script = str(FOLDER / name / NIC_HOOK)
+        if (await self._calls.run("sh", script, timeout_s=CALL_S, environment=ENVIRONMENT | target)).status:
+            raise TaskFailed(nics.failure(FOLDER / name))
 
     async def console(self, guest_id: int, mode: str) -> Line:
         named = ("-P", str(FOLDER), "-n", self._name(guest_id))

@@ -57,6 +57,9 @@ class SimulatedContainers:
     async def limit(self, guest_id: int, values: Values) -> None:
         await self.simulated.monitor(guest_id, "limit", values)
 
+    async def update_nic(self, guest_id: int, values: Values, key: str) -> None:
+        await self.simulated.monitor(guest_id, "update-nic", {key: values[key]})
+
     async def console(self, guest_id: int, mode: str) -> Line:
         return await self.simulated.console(guest_id, Path(mode))
 

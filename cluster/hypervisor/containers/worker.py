@@ -24,7 +24,7 @@ from cluster.guests.id_maps import IdRange, id_map, on_host
 from cluster.guests.keys import Kind
 from cluster.guests.lxc_file import LXCFS, MARK, Surroundings, lxc_file, restricts_mounts
 from cluster.guests.properties import is_true, parse_properties
-from cluster.hypervisor.containers import cgroups, inside, templates
+from cluster.hypervisor.containers import cgroups, inside, nics, templates
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
 from cluster.message import Message
 from cluster.storage import file_systems
@@ -61,6 +61,7 @@ def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
     )  # fmt: skip
     if host.apparmor and _hinders_systemd(config, ranges, place / "rootfs"):
         warnings.append(NEEDS_NESTING)
+    nics.install(place, int(place.name), config.main)
     (place / "config").touch(0o600)
     (place / "config").write_text(lxc_file(int(place.name), config, host))
     launch(folder, shlex.split(config.main.get("entrypoint", "")))
@@ -77,9 +78,8 @@ def launch(folder: str, command: list[str]) -> list[str]:
         run("lxc-start", "-P", str(place.parent), "-n", place.name, "-l", "ERROR", "-o", str(log), "--", *command)
     except TaskFailed as error:
         reasons = re.findall(r" ERROR .*?:[0-9]+ - (.*)", _text(str(log)))
-        raise TaskFailed(
-            Message("LXC failed to start the container: {reason}", reason=reasons[0] if reasons else error.message)
-        ) from None
+        reason = nics.failure(place) or (reasons[0] if reasons else error.message)
+        raise TaskFailed(Message("LXC failed to start the container: {reason}", reason=reason)) from None
     return []
 
 

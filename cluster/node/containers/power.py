@@ -92,6 +92,11 @@ class ContainerPower:
         finally:
             self._starting.remove(guest_id)
 
+    async def update_nic(self, guest_id: int, key: str, warn: Callable[[str], None]) -> None:
+        config = self._files.here(guest_id).config
+        await self._vlans.prepare(config, warn, key)
+        await self.host.update_nic(guest_id, config.main, key)
+
     async def check_host(self) -> None:
         if problem := (await self.host.abilities()).problem:
             raise Conflict(problem)

@@ -1,9 +1,12 @@
-"""Change a container's settings. Resource limits apply at once, and everything else at the next start."""
+"""Change a container's settings. Resource limits and NIC connections apply at once, the rest at the next start."""
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import os
+from collections.abc import Callable
+from weakref import WeakValueDictionary
 
 from cluster.errors import InvalidInput, QuireError
 from cluster.guests import changes, container, snapshots
@@ -23,8 +26,9 @@ class ContainerSettings:
         self, files: GuestFiles, tasks: Tasks, power: ContainerPower, volumes: ContainerVolumes, disks: Disks
     ) -> None:
         self._files, self._tasks, self._power, self._volumes, self._disks = files, tasks, power, volumes, disks
+        self._applying: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
-    async def change(self, guest_id: int, wanted: Wanted, user: str) -> list[str]:
+    async def change(self, guest_id: int, wanted: Wanted, user: str, warn: Callable[[str], None]) -> list[str]:
         """Returns the keys that are pending until the next start."""
         found = self._files.here(guest_id)
         now = found.config.main
@@ -54,21 +58,36 @@ class ContainerSettings:
             for wish in wishes:
                 values[wish.key] = await self._volumes.make(guest_id, found.config, wish, new.get(wish.key, ""))
             plan = await self._files.change(guest_id, edit, user, "" if images else wanted.digest)
-        return sorted([*plan.pending, *(await self._limit(guest_id, plan, user) if plan.live else ())])
+        return sorted([*plan.pending, *await self._apply_live(guest_id, plan, user, warn)])
 
-    async def _limit(self, guest_id: int, plan: changes.Plan, user: str) -> list[str]:
-        """Returns the keys that could not be applied."""
+    async def _apply_live(self, guest_id: int, plan: changes.Plan, user: str, warn: Callable[[str], None]) -> list[str]:
+        """Returns the keys that could not be applied, which are now pending."""
+        limits = [key for key in plan.live if key in changes.LIMITS]
+        refused: list[str] = []
 
-        def postpone(config: GuestConfig) -> None:
-            for key in plan.live:
-                changes.postpone(config, changes.Plan(dict(plan.live)), key)
+        async def postpone(keys: list[str], error: QuireError) -> None:
+            def edit(config: GuestConfig) -> None:
+                for key in keys:
+                    changes.postpone(config, changes.Plan(dict(plan.live)), key)
 
-        try:
-            await self._power.host.limit(guest_id, self._files.settings(guest_id))
-        except QuireError:
-            await self._files.change(guest_id, postpone, user)
-            return list(plan.live)
-        return []
+            warn(f"{', '.join(keys)} is pending until the next start: {error.message}")
+            await self._files.change(guest_id, edit, user)
+            refused.extend(keys)
+
+        async with self._applying.setdefault(guest_id, asyncio.Lock()):
+            try:
+                if limits:
+                    await self._power.host.limit(guest_id, self._files.settings(guest_id))
+            except QuireError as error:
+                await postpone(limits, error)
+            for key in sorted(plan.live.keys() - limits):
+                try:
+                    await self._power.update_nic(guest_id, key, warn)
+                except QuireError as error:
+                    await postpone([key], error)
+                    with contextlib.suppress(QuireError):  # it may have been applied in part
+                        await self._power.update_nic(guest_id, key, warn)
+        return refused
 
 
 def _check(config: GuestConfig, values: dict[str, str], delete: tuple[str, ...]) -> None:

@@ -61,8 +61,9 @@ class ConfigHandlers:
         wanted = Wanted(request.set, tuple(request.delete), tuple(request.revert), request.digest, request.force)
         if config.kind is Kind.CONTAINER:
             self.container_checks.values(user, guest_id, changed, privileged=not id_map(config))
-            pending = await self.containers.change(guest_id, wanted, user)
-            return {"pending": pending, "warnings": schema.warnings(Kind.CONTAINER, request.set)}
+            warnings = schema.warnings(Kind.CONTAINER, request.set)
+            pending = await self.containers.change(guest_id, wanted, user, warnings.append)
+            return {"pending": pending, "warnings": warnings}
         values = creation.checked(Kind.MACHINE, changed, cpu_models=self.files.cpu_models())
         demand_for_values(self.rights, self.disks.ownership, user, guest_id, values)
 

@@ -7,13 +7,12 @@ from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 
-import psutil
-
 from cluster.guests.cpu import HostCpu, custom_models
 from cluster.guests.machine import Node
 from cluster.guests.source import Source
 from cluster.hypervisor.base import Abilities
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.nic_mtu import bridge_mtu
 
 
 def this_node(files: GuestFiles, abilities: Abilities, source_of: Callable[[str], Source]) -> Node:
@@ -23,7 +22,7 @@ def this_node(files: GuestFiles, abilities: Abilities, source_of: Callable[[str]
         qemu=abilities.version,
         cpu=_host_cpu(),
         cpu_models=custom_models(files.cpu_models()),
-        bridge_mtu=_bridge_mtu,
+        bridge_mtu=bridge_mtu,
     )
 
 
@@ -32,9 +31,3 @@ def _host_cpu() -> HostCpu:
     cpuinfo = Path("/proc/cpuinfo").read_text()
     vendor, bits = re.search(r"vendor_id\s*: (\S+)", cpuinfo), re.search(r"([0-9]+) bits physical", cpuinfo)
     return HostCpu(vendor[1] if vendor else "", int(bits[1]) if bits else 0)
-
-
-def _bridge_mtu(bridge: str) -> int:
-    """0 for a missing bridge, which libvirt reports."""
-    found = psutil.net_if_stats().get(bridge)
-    return found.mtu if found else 0

@@ -6,9 +6,9 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import partial
 
-from cluster.errors import QuireError
+from cluster.errors import QuireError, TaskFailed
 from cluster.guests import nics
-from cluster.guests.changes import Plan
+from cluster.guests.changes import Plan, allows_hotplug
 from cluster.guests.config import GuestConfig
 from cluster.guests.domain import device_xml
 from cluster.guests.keys import is_drive
@@ -16,6 +16,7 @@ from cluster.guests.machine import Machine, describe
 from cluster.guests.properties import parse_properties
 from cluster.guests.source import Source
 from cluster.hypervisor.base import Hypervisor
+from cluster.message import Message
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
@@ -39,15 +40,35 @@ class Hotplug:
             undo: list[Callable[[], Awaitable[None]]] = []
             try:
                 await self._vlans.prepare(after, lambda warning: report(f"WARN: {warning}"), key)
-                if was is not None and becomes is not None and (is_drive(key) or nics.updates_in_place(was, becomes)):
+                if was is not None and becomes is not None and is_drive(key):
                     await self._update(guest_id, key, old, new)
-                else:
+                elif kept := await self._with_nic_in_place(guest_id, key, was, becomes, new):
+                    await self._update(guest_id, key, old, kept)
+                elif allows_hotplug(before.main, key) or allows_hotplug(after.main, key):
                     await self._replug(guest_id, key, old, new, undo)
+                else:
+                    raise TaskFailed(Message("The new bridge has another MTU, and network hotplug is disabled."))
             except QuireError as error:
                 report(f"WARN: {key} is pending until the next start: {error.message}")
                 refused.append(key)
                 await undo_all(undo, report)
         return refused
+
+    async def _with_nic_in_place(
+        self, guest_id: int, key: str, was: str | None, becomes: str | None, new: Machine
+    ) -> Machine | None:
+        """None if the device has to be replaced. A VirtIO NIC keeps the MTU with which it was plugged in."""
+        if was is None or becomes is None or not key.startswith("net") or not nics.updates_in_place(was, becomes):
+            return None
+        (nic,) = (each for each in new.networks if each.key == key)
+        if nic.model != "virtio" or not nic.bridge:
+            return new
+        mtu = await self._hypervisor.monitor(guest_id, "qom-get", {"path": f"ua-{key}", "property": "host_mtu"})
+        mtu = mtu if isinstance(mtu, int) else nic.mtu
+        moves = parse_properties(was).get("bridge") != parse_properties(becomes).get("bridge")
+        if moves and (mtu or nics.DEFAULT_MTU) != (nic.mtu or nics.DEFAULT_MTU):
+            return None
+        return replace(new, networks=tuple(replace(each, mtu=mtu) if each is nic else each for each in new.networks))
 
     async def _update(self, guest_id: int, key: str, old: Machine, new: Machine) -> None:
         """libvirt requires the device's current boot index, which differs from the config's once another is gone."""

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -19,7 +20,7 @@ from tests.node.migration.hall import ROOT, Hall, Node
 async def do(node: Node, what: str) -> str:
     own = node.containers
     if what == "mount":
-        await own.settings.change(100, Wanted({"mp0": "local:0.01,mp=/srv"}), ROOT)
+        await own.settings.change(100, Wanted({"mp0": "local:0.01,mp=/srv"}), ROOT, print)
         return "OK"
     if what == "create":
         upid, _ = await own.provisioning.create({"rootfs": "local:0.01"}, Seed("/template.tar"), ROOT)
@@ -64,7 +65,7 @@ async def node(tmp_path: Path) -> Node:
 
 
 async def test_a_running_one_takes_limits_at_once_and_the_rest_at_its_next_start(node: Node) -> None:
-    change = node.containers.settings.change
+    change = partial(node.containers.settings.change, warn=print)
     assert await change(100, Wanted({"memory": "64", "net0": "name=eth0"}), ROOT) == ["net0"]
     assert node.lxc.simulated.told(100)[-1][1]["memory"] == "64"
     node.lxc.simulated.refuse["limit"] = "too little"
@@ -84,7 +85,7 @@ async def test_a_running_one_takes_limits_at_once_and_the_rest_at_its_next_start
 async def test_its_walls_its_root_and_its_snapshots_are_not_changed_by_a_setting(node: Node, wanted: Wanted) -> None:
     await do(node, "take")
     with pytest.raises(InvalidInput):
-        await node.containers.settings.change(100, wanted, ROOT)
+        await node.containers.settings.change(100, wanted, ROOT, print)
 
 
 async def test_going_back_keeps_later_volumes_as_unused_ones_and_its_lxc_lines(node: Node) -> None:
@@ -92,7 +93,7 @@ async def test_going_back_keeps_later_volumes_as_unused_ones_and_its_lxc_lines(n
     assert [await do(node, each) for each in ("mount", "roll_back")] == ["OK", "OK"]
     config = node.files.here(100).config
     assert config.main["unused0"] == "local:100/vm-100-disk-2.raw" and config.raw[""] == [("lxc.init.cwd", "/app")]
-    await node.containers.settings.change(100, Wanted({}, ("unused0",)), ROOT)
+    await node.containers.settings.change(100, Wanted({}, ("unused0",)), ROOT, print)
     assert len(node.hall.images()) == 2
 
 

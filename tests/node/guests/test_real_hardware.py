@@ -237,6 +237,18 @@ async def test_link_and_bridge_change_without_unplugging_the_nic(host):
     assert "master vmbr1" in host.run("ip", "link", "show", "tap100i0")
 
 
+async def test_a_virtio_nic_gets_the_mtu_of_its_bridge_and_keeps_it_while_it_runs(host, monkeypatch):
+    mtus = {"vmbr0": 1450, "vmbr1": 1500}
+    monkeypatch.setattr("cluster.node.guests.host.bridge_mtu", mtus.get)  # the bridges are in libvirtd's namespace
+    await host.start(f"net0: {NIC},bridge=vmbr0\nhotplug: 0\n")
+    assert await host.get("ua-net0", "host_mtu") == 1450
+
+    mtus["vmbr0"] = 9000
+    assert await host.set(net0=f"{NIC},bridge=vmbr0,link_down=1") == []
+    assert await host.set(net0=f"{NIC},bridge=vmbr1") == ["net0"]
+    assert await host.get("ua-net0", "host_mtu") == 1450 and not await host.has_link()
+
+
 async def test_a_tagged_nic_joins_its_vlan_bridge_and_changes_its_tag_without_unplugging(host):
     await host.start(f"net0: {NIC},bridge=vmbr0,tag=20\nhotplug: 0\n")
     assert "master vmbr0v20 " in host.run("ip", "link", "show", "tap100i0")
