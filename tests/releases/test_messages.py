@@ -23,7 +23,7 @@ SENT = {
     "history": ("cluster.node.store.catch_up:History", "cluster.node.store.catch_up:History"),
 }
 # Messages that the previous release does not know, by channel. docs/internals/compatibility.md has the rules.
-NEW: dict[str, set[str]] = {"status": {"IdReserved", "HostChecksRequest", "HostReport"}}
+NEW: dict[str, set[str]] = {"status": {"IdReserved", "HostChecksRequest", "HostReport", "VnetsReported"}}
 
 
 def shapes(checkout: Path, names: Sequence[str]) -> list[Any]:

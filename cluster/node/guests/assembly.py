@@ -19,7 +19,7 @@ from cluster.hypervisor.containers.base import ContainerHost
 from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node.containers.assembly import Containers
-from cluster.node.guest_networks.vlans import VlanBridges
+from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests.addresses import AddressWatch
 from cluster.node.guests.adoption import Adoption
 from cluster.node.guests.agent import GuestAgent
@@ -45,6 +45,7 @@ from cluster.node.guests.tasks import GuestTasks
 from cluster.node.guests.usage_history import UsageHistory
 from cluster.node.guests.watch import GuestWatch
 from cluster.node.lifecycle import NodeService
+from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.assembly import Migration, Peers
 from cluster.node.migration.survey import Surveyor, this_host
 from cluster.node.peer_lines import OpenLine
@@ -87,6 +88,8 @@ class Guests(NodeService):
         container_host: ContainerHost,
         guard: Guard,
         is_protected: Callable[[int], bool],
+        endpoint: Endpoint,
+        vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         self.hypervisor, self.ids = hypervisor, Identifiers()
         self.tasks = guest_tasks = GuestTasks(tasks)
@@ -106,7 +109,7 @@ class Guests(NodeService):
             downloads, volumes, lambda: (one for one in storages.all() if storages.room(one.name)), peer_images
         )
         live_copies = LiveCopies(files, hypervisor, disks)
-        self.vlans = VlanBridges(is_real=is_real)
+        self.vlans = vlans
         self.power = PowerControl(files, guest_tasks, hypervisor, disks, folder, room, guard, self.vlans)
         self.settings = Settings(files, hypervisor, disks, os.urandom, self.vlans)
         self.snapshots = GuestSnapshots(files, guest_tasks, self.power, hypervisor, disks)
@@ -127,7 +130,7 @@ class Guests(NodeService):
             guard,
             self.vlans,
         )
-        host = partial(this_host, name, hypervisor, container_host, storages)
+        host = partial(this_host, name, hypervisor, container_host, storages, endpoint)
         self.migration = Migration(
             files,
             store,

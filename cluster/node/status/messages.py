@@ -18,6 +18,7 @@ from cluster.engine.base import MESSAGE_SIZE_MAX
 from cluster.model import LinkState, MachineState, StorageState, TotemState, WitnessSeen
 from cluster.node.checks.host_messages import HostChecksRequest, HostReport
 from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
+from cluster.node.guest_networks.messages import VnetsReported
 
 GROUP = "status"
 
@@ -194,6 +195,7 @@ AnyMessage = (
     | IdReserved
     | HostChecksRequest
     | HostReport
+    | VnetsReported
     | Together
 )
 

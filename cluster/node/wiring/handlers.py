@@ -29,6 +29,7 @@ from cluster.node.containers.checks import ContainerChecks
 from cluster.node.containers.handlers import ContainerHandlers
 from cluster.node.events.handlers import EventHandlers
 from cluster.node.firewall.handlers import FirewallHandlers
+from cluster.node.guest_networks.handlers import VnetStatusHandlers
 from cluster.node.guests.config_handlers import ConfigHandlers
 from cluster.node.guests.console_handlers import ConsoleHandlers
 from cluster.node.guests.disk_handlers import DiskHandlers, SnapshotHandlers
@@ -68,7 +69,8 @@ from cluster.node.wiring.services import Services
 
 
 def build_handlers(node: Services) -> list[object]:
-    return [*_status(node), *_events(node), *_access(node), *_membership(node), *_storage(node), *_guests(node)]
+    subjects = (_status, _events, _access, _network, _membership, _storage, _guests)
+    return [handlers for subject in subjects for handlers in subject(node)]
 
 
 def _status(node: Services) -> list[object]:
@@ -116,7 +118,14 @@ def _access(node: Services) -> list[object]:
         RealmHandlers(access.directory, access.sessions, node.tasks),
         CertificateHandlers(name, node.local_store, node.served),
         HostHandlers(name, access.rights),
+    ]
+
+
+def _network(node: Services) -> list[object]:
+    access, name = node.access, node.options.name
+    return [
         BridgeHandlers(name, node.bridges, access.rights, fallback=hardware.BRIDGES if node.environment.server else ()),
+        VnetStatusHandlers(node.guest_networks.running, node.guest_networks.reports, access.rights),
         FirewallHandlers(name, node.firewall, node.guests.containers.host, access.rights),
     ]
 

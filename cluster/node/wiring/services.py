@@ -26,6 +26,7 @@ from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.events.timeline import EventTimeline
 from cluster.node.firewall.assembly import Firewall
 from cluster.node.forwarding import Forwarding
+from cluster.node.guest_networks.assembly import GuestNetworks
 from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.id_reservations import IdReservations
 from cluster.node.host.notes import HostNotes, lost_link_addresses
@@ -46,6 +47,7 @@ from cluster.node.membership.workflows import Workflows
 from cluster.node.metrics.archive import Archive
 from cluster.node.metrics.sampling import Sampling
 from cluster.node.metrics.trends import TrendBoard
+from cluster.node.migration.addresses import Endpoint
 from cluster.node.options import Options
 from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.peer_lines import PeerLines
@@ -111,6 +113,7 @@ class Services:
             self.access,
             self.volumes,
             self.storages,
+            self.guest_networks,
             self.firewall,
             self.guests,
             self.backups,
@@ -232,10 +235,15 @@ class Services:
         self.bridges = Bridges(
             options.state_dir / "bridges.json", self.tasks, time.time, has_host=options.engine == "corosync"
         )
-        self.firewall = Firewall(options, store, self.publisher.current, self.cluster_log.write)
+        self.guest_networks = GuestNetworks(options, store, self.board, self.sender.send, self.publisher.current)
+        self.guest_networks.reports.changed.connect(lambda: self.publisher.publish("sdn", {}))
+        self.firewall = Firewall(
+            options, store, self.publisher.current, self.cluster_log.write, self.guest_networks.addresses.current
+        )
         self.hypervisor = make_hypervisor(options.machines_by, self.environment.simulated_memory)
         self.ha_files = Files(lambda: store.tree)
         self.guest_starting: AsyncSignal[[int]] = AsyncSignal()
+        self.endpoint = Endpoint(options.address, options.port, has_host=options.engine == "corosync")
         self.guests = Guests(
             name=options.name,
             local_store=store,
@@ -254,6 +262,8 @@ class Services:
             container_host=make_container_host(options.machines_by),
             guard=self.guest_starting.emit,
             is_protected=lambda guest_id: self.ha_files.is_managed(self.ha_files.sid(guest_id)),
+            endpoint=self.endpoint,
+            vlans=self.guest_networks.vlans,
         )
         store.committed.connect(lambda _changes, _whole: self.guests.migration.arrival.committed())
         self.board.member_joined.connect(self.guests.watcher.tell)
