@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ipaddress
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -18,6 +19,7 @@ GUEST_GROUP = "8006"  # the device group of the interfaces that Quire creates fo
 DEFAULT_MTU = 1500
 SYSFS_NET = Path("/sys/class/net")
 FAMILIES = {"inet": "-4", "inet6": "-6"}
+DEFAULT_ROUTES = {"inet": "0.0.0.0/0", "inet6": "::/0"}
 _GUEST_PORT = re.compile(r"(tap|veth|vnet|qvp|cali|lxc).*|virbr[0-9]+-nic")
 _FOREIGN_BRIDGES = {
     "Docker": r"docker[0-9]+|docker_gwbridge|br-[0-9a-f]{12}",
@@ -105,6 +107,13 @@ def cidr(address: Mapping[str, Any]) -> str:
     return f"{address['local']}/{address['prefixlen']}"
 
 
+def route_of(route: Mapping[str, Any], family: str) -> Route:
+    destination = DEFAULT_ROUTES[family] if route["dst"] == "default" else str(ipaddress.ip_network(route["dst"]))
+    metric = route.get("metric", 0)
+    is_default = family == "inet6" and metric == 1024
+    return Route(destination=destination, gateway=route.get("gateway", ""), metric=0 if is_default else metric)
+
+
 def is_guest_interface(link: Link) -> bool:
     is_port = kind(link) in ("tun", "veth") and bool(_GUEST_PORT.fullmatch(link["ifname"]))
     return is_port or link.get("group") == GUEST_GROUP or kind(link) == "macvtap"
@@ -150,21 +159,14 @@ def _addressing(state: State, name: str, family: str) -> Addressing:
     leased = tuple(cidr(each) for each in held if each.get("dynamic"))
     if leased and (family == "inet" or not static):  # the routes belong to the lease
         return Addressing(method="dhcp" if family == "inet" else "auto", addresses=static, leased=leased)
-    routes = [each for each in state.added_routes(name, family) if "table" not in each]
+    routes = [each for each in state.added_routes(name, family) if each.get("table", "main") == "main"]
     return Addressing(
         method="static" if static else "manual",
         addresses=static,
         gateway=next((each.get("gateway", "") for each in routes if each["dst"] == "default"), ""),
-        routes=tuple(_route(each, family) for each in routes if each["dst"] != "default"),
+        routes=tuple(route_of(each, family) for each in routes if each["dst"] != "default"),
         leased=leased,
     )
-
-
-def _route(route: Mapping[str, Any], family: str) -> Route:
-    destination = route["dst"] if "/" in route["dst"] else f"{route['dst']}/{32 if family == 'inet' else 128}"
-    metric = route.get("metric", 0)
-    is_default = family == "inet6" and metric == 1024
-    return Route(destination=destination, gateway=route.get("gateway", ""), metric=0 if is_default else metric)
 
 
 def _tagged_vlans(state: State, ports: tuple[str, ...]) -> tuple[tuple[int, int], ...]:
