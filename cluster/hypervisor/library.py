@@ -26,7 +26,7 @@ STATES = {1: "running", 2: "running", 3: "paused", 4: "running", 5: "stopped", 6
 COPY_TO_WHAT_IS_THERE, ABORT_PIVOT = 2, 2
 PAUSED_IOERROR = 5  # virDomainPausedReason
 # virDomainEventID, virDomainEventType
-EVENT_LIFECYCLE = 0
+EVENT_LIFECYCLE, EVENT_JOB_COMPLETED = 0, 21
 STARTED, SUSPENDED, RESUMED, STOPPED, PMSUSPENDED, CRASHED = 2, 3, 4, 5, 7, 8
 STARTED_MIGRATED, SUSPENDED_IOERROR = 1, 2
 SHUT_OFF_MIGRATED = (5, 4)  # virDomainState, virDomainShutoffReason
@@ -36,7 +36,7 @@ LIST_ACTIVE = 1  # virConnectListAllDomainsFlags
 UUID_CHARS = 37
 # virDomainMigrateFlags
 LIVE, PEER_TO_PEER, UNDEFINE_SOURCE, ARRIVE_PAUSED, WITH_DISKS = 1 << 0, 1 << 1, 1 << 4, 1 << 5, 1 << 6
-UNSAFE, ABORT_ON_ERROR, AUTO_CONVERGE = 1 << 9, 1 << 12, 1 << 13
+UNSAFE, ABORT_ON_ERROR, AUTO_CONVERGE, TLS, PARALLEL = 1 << 9, 1 << 12, 1 << 13, 1 << 16, 1 << 17
 KEEP_NVRAM, KEEP_TPM = 1 << 3, 1 << 6  # virDomainUndefineFlagsValues
 JOB_NONE = 0  # virDomainJobType
 STOPPED_REASONS = {0: "shutdown", 1: "destroyed", 2: "crashed", 3: "migrated", 4: "saved", 5: "failed", 6: "restored"}
@@ -45,7 +45,7 @@ STATS = 1 << 0 | 1 << 1 | 1 << 2 | 1 << 4 | 1 << 5
 STATS_DIRTY_RATE = 1 << 9
 # virTypedParameterType → member of the union
 MEMBERS = {1: "i", 2: "ui", 3: "l", 4: "ul", 5: "d", 6: "b", 7: "s"}
-STRING = 7
+INT, ULLONG, STRING = 1, 4, 7
 
 DECLARATIONS = """
 typedef struct _virConnect *virConnectPtr;
@@ -55,6 +55,8 @@ typedef struct { char field[80]; int type; union { int i; unsigned int ui; long 
 typedef struct { virDomainPtr dom; virTypedParameter *params; int nparams; } virDomainStatsRecord;
 typedef void (*virErrorFunc)(void *, void *);
 typedef int (*virConnectDomainEventCallback)(virConnectPtr, virDomainPtr, int event, int detail, void *opaque);
+typedef void (*virConnectDomainEventJobCompletedCallback)(virConnectPtr, virDomainPtr, virTypedParameter *, int,
+                                                          void *);
 int virInitialize(void);
 int virGetVersion(unsigned long *library, const char *type, unsigned long *version);
 void virSetErrorFunc(void *, virErrorFunc);
@@ -127,6 +129,7 @@ int virDomainSetAutostart(virDomainPtr, int);
 int virDomainSetMemoryFlags(virDomainPtr, unsigned long, unsigned int);
 int virDomainAddIOThread(virDomainPtr, unsigned int, unsigned int);
 void free(void *);
+int pidfd_getfd(int, int, unsigned int);
 """
 
 QEMU_DECLARATIONS = """

@@ -55,7 +55,7 @@ class LibvirtHypervisor:
     def __init__(self, uri: str = URI) -> None:
         self._uri = uri
         self._libvirt = Connection(uri, self._tell, self._forget_abilities)
-        self.migrator: Migrator = LibvirtMigrator(self._libvirt, SOCKETS)
+        self.migrator: Migrator = LibvirtMigrator(self._libvirt, SOCKETS, self.monitor)
         self.backups: MachineBackups = LibvirtBackups(self._libvirt, uri, self.monitor, self.ask_agent)
         self._callbacks: list[Callable[[RunEvent], None]] = []
         self._known: Abilities | None = None  # of this connection

@@ -1,4 +1,4 @@
-"""Live migration by libvirt, with every connection a UNIX socket that has the same path on both nodes.
+"""Live migration by libvirt. A tunneled connection is a UNIX socket that has the same path on both nodes.
 
 A machine's mark is a definition in libvirt, which removes it together with a machine that has migrated.
 """
@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 import os
 import shutil
 import socket
 import struct
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, get_args
@@ -19,6 +20,7 @@ from urllib.parse import quote
 from xml.etree import ElementTree as ET
 
 from cluster.control.line import BULK_BYTES, Line, StreamLine
+from cluster.deadline import time_limit
 from cluster.errors import NotFound, TaskFailed, Unavailable
 from cluster.hypervisor import library as c
 from cluster.hypervisor.libvirt_connection import (
@@ -31,8 +33,11 @@ from cluster.hypervisor.libvirt_connection import (
     typed_values,
 )
 from cluster.hypervisor.libvirt_statistics import sampled_dirty_rate
+from cluster.hypervisor.migrating_qemu import MigratingQemu
+from cluster.hypervisor.migration_bandwidth import initial_mib_s, shares
 from cluster.hypervisor.migration_target import Software, can_detect_zeroes, enable_discard, needs_discard, raw_disks
-from cluster.hypervisor.migrator import Carry, Channel, Progress
+from cluster.hypervisor.migration_xml import devices, exempt_shared, relocated, writable_files
+from cluster.hypervisor.migrator import Carry, Channel, Direct, Outgoing, Progress, Sent
 from cluster.hypervisor.nfs_disks import drop_exemptions
 
 FOLDER = Path("/run/libvirt/quire")
@@ -42,27 +47,36 @@ SAMPLE_S, LOOK_S, LOOKS_MAX = 1, 0.1, 600
 FLAGS = c.LIVE | c.PEER_TO_PEER | c.UNDEFINE_SOURCE | c.ARRIVE_PAUSED | c.UNSAFE | c.ABORT_ON_ERROR | c.AUTO_CONVERGE
 SOCKET_PATH_MAX = 107  # bytes
 CREDENTIALS = struct.Struct("iII")
+STATISTICS_S = 1.0  # for the event that follows a migration
+CHANNELS = min(max((os.cpu_count() or 1) // 4, 2), 8)  # multifd
+
+Parameters = list[tuple[str, str | int]]
+Monitor = Callable[[int, str, dict[str, Any] | None], Awaitable[Any]]
+
+log = logging.getLogger(__name__)
 
 
 class LibvirtMigrator:
     """`sockets` are where libvirt itself may listen."""
 
-    def __init__(self, libvirt: Connection, sockets: Sequence[Path]) -> None:
-        self._libvirt, self._sockets = libvirt, sockets
-        self._qemu_uid: int | None = None
+    def __init__(self, libvirt: Connection, sockets: Sequence[Path], monitor: Monitor) -> None:
+        self._libvirt, self._sockets, self._monitor = libvirt, sockets, monitor
+        self._account: tuple[int, int] | None = None
+        self._leaving: dict[int, MigratingQemu] = {}
+        self._sizes: dict[int, asyncio.Future[int]] = {}
+        libvirt.job_completed = self._on_job_completed
 
     async def reclaim(self, guest_id: int) -> None:
         """On a file system that it does not know as shared, the other node's libvirt has given the disks to root."""
         uid = await self._uid()
+        await self._libvirt.on(guest_id, lambda lib, domain: _give(writable_files(description(lib, domain)), uid))
 
-        def own(lib: c.Libvirt, domain: Any) -> None:
-            machine = description(lib, domain)
-            disks = (each.get("file") for each in machine.iterfind("devices/disk[@device='disk']/source"))
-            for path in filter(None, (*disks, machine.findtext("os/nvram"))):
-                with contextlib.suppress(OSError):  # a file server that refuses us has refused libvirt too
-                    os.chown(path, uid, -1)
+    async def software(self) -> Software:
+        return await self._libvirt.call(_software)
 
-        await self._libvirt.on(guest_id, own)
+    async def qemu_group(self) -> int:
+        self._account = self._account or await self._libvirt.call(_qemu_account)
+        return self._account[1]
 
     async def dirty_rate(self, guest_id: int) -> int:
         with contextlib.suppress(TaskFailed):  # it is being sampled for somebody else
@@ -82,12 +96,22 @@ class LibvirtMigrator:
         await self._libvirt.on(guest_id, define)
 
     @contextlib.asynccontextmanager
-    async def listening(self, guest_id: int, carry: Carry) -> AsyncIterator[None]:
+    async def listening(self, guest_id: int, carry: Carry, direct: Direct | None) -> AsyncIterator[None]:
         def accept(channel: Channel, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             carry(channel, StreamLine(reader, writer, BULK_BYTES))
 
         uid = await self._uid()
+        name = await self._libvirt.on(guest_id, lambda lib, one: lib.ffi.string(lib.main.virDomainGetName(one)))
         with contextlib.ExitStack() as afterwards:
+            try:
+                self._leaving[guest_id] = qemu = MigratingQemu(os.fsdecode(name))
+            except (OSError, ValueError) as error:
+                log.warning("Cannot find the QEMU process of VM %d: %s", guest_id, error)
+            else:
+                afterwards.callback(qemu.close)
+                afterwards.callback(self._leaving.pop, guest_id)
+                if direct:
+                    afterwards.callback(qemu.disconnect, direct.address, direct.ports)
             folder = _new_folder(guest_id)
             afterwards.callback(shutil.rmtree, folder, ignore_errors=True)
             for channel in get_args(Channel):
@@ -100,39 +124,33 @@ class LibvirtMigrator:
             folder.chmod(0o711)
             yield
 
-    async def send(self, guest_id: int, paths: Mapping[str, str], mirrored: frozenset[str]) -> list[str]:
-        uri = f"qemu+unix:///system?socket={_socket(guest_id, 'control')}".encode()
-
-        def migrate(lib: c.Libvirt, domain: Any) -> list[str]:
-            machine = description(lib, domain, c.XML_MIGRATABLE)
-            wanted = [("migrate_disks", device) for device in _devices(machine, mirrored)]
-            name, discarding = machine.findtext("name", ""), []
-            sparse = frozenset(filter(_is_sparse, raw_disks(machine, mirrored)))
-            if sparse or name != _usual_name(guest_id):
-                source, target = _software(lib, lib.main.virDomainGetConnect(domain)), _software_at(lib, uri)
-                if can_detect_zeroes(source, target):
-                    wanted += [("migrate_disks_detect_zeroes", device) for device in _devices(machine, sparse)]
-                if needs_discard(source, target):
-                    discarding = enable_discard(machine, sparse)
-                name = name if target.apparmor else _usual_name(guest_id)  # the only one that release 0.2.0 connects to
-            if mirrored:
-                wanted.append(("disks_uri", _socket_uri(guest_id, "disks", name)))
-            wanted.append(("migrate_uri", _socket_uri(guest_id, "memory", name)))
-            drop_exemptions(machine, mirrored)
-            wanted.append(("destination_xml", _relocated(machine, paths)))
-            texts = [(key.encode(), lib.ffi.new("char[]", text.encode())) for key, text in wanted]
-            parameters = lib.ffi.new("virTypedParameter[]", [(key, c.STRING, {"s": text}) for key, text in texts])
-            # No synchronous writes: QEMU 7.2 crashes on the source when the target is lost during one.
-            flags = FLAGS | (c.WITH_DISKS if mirrored else 0)
-            checked(lib, lib.main.virDomainMigrateToURI3(domain, uri, parameters, len(texts), flags))
-            return [
-                f"Discard is enabled for {paths[each]} until the VM stops, to keep it sparse." for each in discarding
-            ]
-
+    async def send(self, guest_id: int, outgoing: Outgoing) -> Sent:
+        self._sizes[guest_id] = size = asyncio.get_running_loop().create_future()
         try:
-            return list(await self._libvirt.on(guest_id, migrate, SEND_S))
+            notes = await self._libvirt.on(guest_id, partial(_migrate, guest_id, outgoing), SEND_S)
+            async with time_limit(STATISTICS_S):
+                return Sent(await size, notes)
+        except TimeoutError:
+            return Sent(0, notes)
         except NotFound:
             raise TaskFailed("QEMU exited on one of the two nodes.") from None
+        finally:
+            del self._sizes[guest_id]
+
+    async def released(self, guest_id: int) -> None:
+        qemu = self._leaving.get(guest_id)
+        await (asyncio.Event().wait() if qemu is None else qemu.kill_when_confirmed())
+
+    async def divide_limit(self, guest_id: int, limit: int, *, memory: bool) -> None:
+        """Through the monitor, because libvirt cannot change the speed of a migration's disk mirrors."""
+        jobs = await self._monitor(guest_id, "query-block-jobs", None)
+        if not jobs:
+            return
+        own, *others = shares(limit, [memory, *(not job["ready"] or job["offset"] < job["len"] for job in jobs)])
+        await self._monitor(guest_id, "migrate-set-parameters", {"max-bandwidth": own})
+        for job, speed in zip(jobs, others, strict=True):
+            if job["speed"] != speed:
+                await self._monitor(guest_id, "block-job-set-speed", {"device": job["device"], "speed": speed})
 
     async def progress(self, guest_id: int) -> Progress | None:
         found: Progress | None = await self._libvirt.on(guest_id, _progress)
@@ -173,15 +191,77 @@ class LibvirtMigrator:
         except OSError as error:
             raise Unavailable(f"Cannot connect to the incoming VM at {path}: {error.strerror}.") from None
         peer = writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, CREDENTIALS.size)
-        if channel != "control" and CREDENTIALS.unpack(peer)[1] != self._qemu_uid:  # its folder may hold any link
+        if channel != "control" and CREDENTIALS.unpack(peer)[1] != await self._uid():  # its folder may hold any link
             writer.close()
             raise Unavailable(f"The process listening at {path} is not QEMU.")
         return StreamLine(reader, writer)
 
     async def _uid(self) -> int:
-        if self._qemu_uid is None:
-            self._qemu_uid = await self._libvirt.call(qemu_uid)
-        return self._qemu_uid
+        self._account = self._account or await self._libvirt.call(_qemu_account)
+        return self._account[0]
+
+    def _on_job_completed(self, guest_id: int, statistics: Mapping[str, Any]) -> None:
+        if (size := self._sizes.get(guest_id)) is not None and not size.done():
+            size.set_result(statistics.get("data_processed", 0))
+
+
+def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> tuple[str, ...]:
+    """Returns notes for the task log."""
+    uri, mirrored = f"qemu+unix:///system?socket={_socket(guest_id, 'control')}".encode(), outgoing.mirrored
+    machine = description(lib, domain, c.XML_MIGRATABLE)
+    source, target = _software(lib, lib.main.virDomainGetConnect(domain)), outgoing.target or _software_at(lib, uri)
+    wanted: Parameters = [("migrate_disks", device) for device in devices(machine, mirrored)]
+    sparse = frozenset(filter(_is_sparse, raw_disks(machine, mirrored)))
+    if can_detect_zeroes(source, target):
+        wanted += [("migrate_disks_detect_zeroes", device) for device in devices(machine, sparse)]
+    discarding = enable_discard(machine, sparse) if needs_discard(source, target) else []
+    # No synchronous writes: QEMU 7.2 crashes on the source when the target is lost during one.
+    flags = FLAGS | (c.WITH_DISKS if mirrored else 0)
+    if outgoing.direct:
+        wanted += _direct(outgoing.direct, len(mirrored))
+        flags |= c.TLS | c.PARALLEL  # never TLS alone: GnuTLS can crash when it renews the keys of a two-way channel
+    else:  # release 0.2.0 connects only to the usual name
+        name = machine.findtext("name", "") if target.apparmor else _usual_name(guest_id)
+        wanted.append(("migrate_uri", _socket_uri(guest_id, "memory", name)))
+        if mirrored:
+            wanted.append(("disks_uri", _socket_uri(guest_id, "disks", name)))
+    shared = outgoing.shared.intersection(writable_files(machine))
+    exempt = shared if source.uid == target.uid and machine.find("seclabel[@model='dac']") is None else frozenset()
+    _give(exempt, source.uid)
+    exempt_shared(machine, exempt, with_variables=outgoing.target is not None)  # release 0.2.0 reads only plain nvram
+    drop_exemptions(machine, mirrored)
+    wanted.append(("destination_xml", relocated(machine, outgoing.paths)))
+    values = [(key.encode(), *_typed(lib, key, value)) for key, value in wanted]
+    parameters = lib.ffi.new("virTypedParameter[]", values)
+    checked(lib, lib.main.virDomainMigrateToURI3(domain, uri, parameters, len(values), flags))
+    _give(shared, target.uid)  # this node's libvirt may have given them to root after the VM resumed on the target
+    return tuple(
+        f"Discard is enabled for {outgoing.paths[each]} until the VM stops, to keep it sparse." for each in discarding
+    )
+
+
+def _direct(direct: Direct, disks: int) -> Parameters:
+    host = f"[{direct.address}]" if ":" in direct.address else direct.address
+    return [
+        ("migrate_uri", f"tcp://{host}:{direct.ports[0]}"),
+        ("listen_address", direct.address),
+        ("tls.destination", direct.name),
+        ("parallel.connections", CHANNELS),
+        *([("disks_port", direct.ports[1])] if disks else []),
+        *([("bandwidth", initial_mib_s(direct.limit, disks))] if direct.limit else []),
+    ]
+
+
+def _typed(lib: c.Libvirt, key: str, value: str | int) -> tuple[int, dict[str, Any]]:
+    if isinstance(value, str):
+        return c.STRING, {"s": lib.ffi.new("char[]", value.encode())}
+    return (c.ULLONG, {"ul": value}) if key == "bandwidth" else (c.INT, {"i": value})
+
+
+def _give(paths: Iterable[str], uid: int) -> None:
+    for path in paths:
+        with contextlib.suppress(OSError):  # a file server that refuses us has refused libvirt too
+            os.chown(path, uid, -1)
 
 
 def _usual_name(guest_id: int) -> str:
@@ -214,9 +294,8 @@ def _software(lib: c.Libvirt, connection: Any) -> Software:
     libvirt, qemu = lib.ffi.new("unsigned long *"), lib.ffi.new("unsigned long *")
     checked(lib, lib.main.virConnectGetLibVersion(connection, libvirt))
     checked(lib, lib.main.virConnectGetVersion(connection, qemu))
-    return Software(
-        libvirt[0], qemu[0], _capabilities(lib, connection).find("host/secmodel[model='apparmor']") is not None
-    )
+    host = _capabilities(lib, connection)
+    return Software(libvirt[0], qemu[0], host.find("host/secmodel[model='apparmor']") is not None, _account(host)[0])
 
 
 def _software_at(lib: c.Libvirt, uri: bytes) -> Software:
@@ -241,28 +320,16 @@ def _new_folder(guest_id: int) -> Path:
 
 
 def qemu_uid(lib: c.Libvirt, connection: Any) -> int:
-    host = _capabilities(lib, connection)
-    return int(host.findtext("host/secmodel[model='dac']/baselabel", "+0:+0").partition(":")[0])
+    return _qemu_account(lib, connection)[0]
 
 
-def _devices(machine: ET.Element, paths: frozenset[str]) -> list[str]:
-    """Raises TaskFailed: an image that is not mirrored would arrive empty."""
-    found = {
-        source.get("file"): target.attrib["dev"]
-        for disk in machine.iterfind("devices/disk")
-        if (source := disk.find("source")) is not None and (target := disk.find("target")) is not None
-    }
-    if missing := sorted(paths - found.keys()):
-        raise TaskFailed(f"The running VM does not use {missing[0]}. Reboot it, or migrate it offline.")
-    return [found[path] for path in sorted(paths)]
+def _qemu_account(lib: c.Libvirt, connection: Any) -> tuple[int, int]:
+    return _account(_capabilities(lib, connection))
 
 
-def _relocated(machine: ET.Element, paths: Mapping[str, str]) -> str:
-    for source in machine.iterfind(".//source[@file]"):
-        source.set("file", paths.get(source.attrib["file"], source.attrib["file"]))
-    for variables in machine.iterfind("os/nvram"):
-        variables.text = paths.get(variables.text or "", variables.text)
-    return ET.tostring(machine, encoding="unicode")
+def _account(capabilities: ET.Element) -> tuple[int, int]:
+    uid, _, gid = capabilities.findtext("host/secmodel[model='dac']/baselabel", "+0:+0").partition(":")
+    return int(uid), int(gid)
 
 
 def _progress(lib: c.Libvirt, domain: Any) -> Progress | None:

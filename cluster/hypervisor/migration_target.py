@@ -16,6 +16,7 @@ class Software:
     libvirt: int
     qemu: int
     apparmor: bool = False
+    uid: int = 0  # of QEMU's user
 
 
 def can_detect_zeroes(source: Software, target: Software) -> bool:

@@ -1,4 +1,4 @@
-"""A hypervisor's part in a live migration. It reaches no other node: its connections are handed to the daemon."""
+"""A hypervisor's part in a live migration. The daemon carries all connections that are not `Direct`."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Literal, Protocol
 
 from cluster.control.line import Line
+from cluster.hypervisor.migration_target import Software
 
 Channel = Literal["control", "memory", "disks"]
 Carry = Callable[[Channel, Line], None]  # to what `connect` gives on the target; whoever carries a line closes it
@@ -22,11 +23,48 @@ class Progress:
     rounds: int = 0
 
 
+@dataclass(frozen=True, slots=True)
+class Direct:
+    """Where the target's QEMU listens: the port for the memory, then one for the disks if any are mirrored.
+
+    `name` is in its certificate. `limit` is in bytes per second for all streams together; 0 for none."""
+
+    address: str
+    ports: tuple[int, ...]
+    name: str
+    limit: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Outgoing:
+    """`paths` maps the VM's files to those on the target. `mirrored` files are copied, and `shared` ones are the same
+    on both nodes. `target` is None for a node of release 0.2.0."""
+
+    paths: Mapping[str, str]
+    mirrored: frozenset[str] = frozenset()
+    shared: frozenset[str] = frozenset()
+    direct: Direct | None = None
+    target: Software | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Sent:
+    """`size` is in bytes, or 0 if it is unknown. `notes` are for the task log."""
+
+    size: int = 0
+    notes: tuple[str, ...] = ()
+
+
 class Migrator(Protocol):
     """Calls raise as those of `Hypervisor` do."""
 
     async def reclaim(self, guest_id: int) -> None:
         """On the node that has the machine in the end, before it is resumed: its disks are open to it."""
+
+    async def software(self) -> Software: ...
+
+    async def qemu_group(self) -> int:
+        """The ID of the group that QEMU runs as."""
 
     # --- on the source ----------------------------------------------------------------------------------------------
 
@@ -36,12 +74,18 @@ class Migrator(Protocol):
     async def mark(self, guest_id: int) -> None:
         """Before `send`. The mark goes when the machine has left, and outlives any other end of it and of its host."""
 
-    def listening(self, guest_id: int, carry: Carry) -> AbstractAsyncContextManager[None]:
-        """Around `send`."""
+    def listening(self, guest_id: int, carry: Carry, direct: Direct | None) -> AbstractAsyncContextManager[None]:
+        """Around `send` and `released`. Its end closes the direct connections."""
 
-    async def send(self, guest_id: int, paths: Mapping[str, str], mirrored: frozenset[str]) -> list[str]:
-        """Returns when the machine waits on the target, paused. `paths` says where its files are there; those that are
-        `mirrored` are filled on the way. The result is notes for the task log."""
+    async def send(self, guest_id: int, outgoing: Outgoing) -> Sent:
+        """Returns when the VM waits on the target, paused, and is gone from this node."""
+
+    async def released(self, guest_id: int) -> None:
+        """Call during the final pause. Returns, ahead of `send`, once the target has the VM's last state and the VM
+        can never run here again. May never return."""
+
+    async def divide_limit(self, guest_id: int, limit: int, *, memory: bool) -> None:
+        """Give most of a direct migration's bandwidth to the streams that need it. `memory`: that one does."""
 
     async def progress(self, guest_id: int) -> Progress | None:
         """None while nothing is being sent."""

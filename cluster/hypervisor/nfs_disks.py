@@ -7,6 +7,7 @@ already runs elsewhere, and NFS then refuses that VM's writes.
 from __future__ import annotations
 
 import contextlib
+import itertools
 import logging
 import os
 from collections.abc import Callable, Collection
@@ -55,7 +56,8 @@ def regain_ownership(saved_xml: str, qemu_uid: Callable[[], int]) -> None:
     root = ET.fromstring(saved_xml)
     if not root.findtext("name", "").startswith("quire-"):  # an adopted VM may have exemptions of its own
         return
-    for disk in root.iterfind(f"devices/disk/source/{EXEMPTION}/../.."):
+    exempted = (root.iterfind(f"{each}/source/{EXEMPTION}/../..") for each in ("devices/disk", "os/nvram"))
+    for disk in itertools.chain(*exempted):
         for source in disk.iterfind(".//source[@file]"):
             with contextlib.suppress(OSError):  # QEMU then reports which file it cannot open
                 os.chown(source.attrib["file"], qemu_uid(), -1)

@@ -4,21 +4,26 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import os
 import socket
 from collections.abc import AsyncIterator, Mapping
 from typing import Protocol
 
 from cluster.control.line import Line, StreamLine
 from cluster.errors import TaskFailed
-from cluster.hypervisor.migrator import Carry, Channel, Progress
+from cluster.hypervisor.migration_target import Software
+from cluster.hypervisor.migrator import Carry, Channel, Direct, Outgoing, Progress, Sent
 
 END = b"\0"
+CLEANUP_TURNS = 20  # of the event loop: as with libvirt, `send` returns after `released`
 
 
 class Host(Protocol):
     async def running(self) -> Mapping[int, object]: ...
 
     async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None: ...
+
+    async def pause(self, guest_id: int) -> None: ...
 
     def description(self, guest_id: int) -> str: ...
 
@@ -29,10 +34,17 @@ class SimulatedMigrator:
     def __init__(self, hypervisor: Host) -> None:
         self._hypervisor = hypervisor
         self._carry: dict[int, Carry] = {}
+        self._released: dict[int, asyncio.Event] = {}
         self.marked: set[int] = set()
 
     async def reclaim(self, guest_id: int) -> None:
         return
+
+    async def software(self) -> Software:
+        return Software(0, 0)
+
+    async def qemu_group(self) -> int:
+        return os.getgid()
 
     async def dirty_rate(self, guest_id: int) -> int:
         return 1 << 20
@@ -41,14 +53,14 @@ class SimulatedMigrator:
         self.marked.add(guest_id)
 
     @contextlib.asynccontextmanager
-    async def listening(self, guest_id: int, carry: Carry) -> AsyncIterator[None]:
-        self._carry[guest_id] = carry
+    async def listening(self, guest_id: int, carry: Carry, direct: Direct | None) -> AsyncIterator[None]:
+        self._carry[guest_id], self._released[guest_id] = carry, asyncio.Event()
         try:
             yield
         finally:
-            del self._carry[guest_id]
+            del self._carry[guest_id], self._released[guest_id]
 
-    async def send(self, guest_id: int, paths: Mapping[str, str], mirrored: frozenset[str]) -> list[str]:
+    async def send(self, guest_id: int, outgoing: Outgoing) -> Sent:
         xml = self._hypervisor.description(guest_id)
         near, far = [StreamLine(*await asyncio.open_unix_connection(sock=end)) for end in socket.socketpair()]
         with contextlib.closing(near):
@@ -56,9 +68,19 @@ class SimulatedMigrator:
             await near.write(xml.encode() + END)
             if await near.read() != END:
                 raise TaskFailed("Lost connection to destination host")
+        await self._hypervisor.pause(guest_id)
         self._hypervisor.end(guest_id, "migrated")
         self.marked.remove(guest_id)
-        return []
+        self._released[guest_id].set()
+        for _ in range(CLEANUP_TURNS):
+            await asyncio.sleep(0)
+        return Sent()
+
+    async def released(self, guest_id: int) -> None:
+        await self._released[guest_id].wait()
+
+    async def divide_limit(self, guest_id: int, limit: int, *, memory: bool) -> None:
+        return
 
     async def progress(self, guest_id: int) -> Progress | None:
         return None

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 
 from cluster.control.line import join
 from cluster.deadline import time_limit
-from cluster.errors import Conflict, NotFound, QuireError
+from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests import cloud_init, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
@@ -141,7 +141,11 @@ async def restore_run_state(hypervisor: Hypervisor, guest_id: int, run: str) -> 
     if now is not None:
         await hypervisor.migrator.reclaim(guest_id)
     if now is Run.PAUSED and run == Run.RUNNING.value:
-        await hypervisor.resume(guest_id)
+        try:
+            await hypervisor.resume(guest_id)
+        except TaskFailed:  # the other node's libvirt may have given the disks to root just now
+            await hypervisor.migrator.reclaim(guest_id)
+            await hypervisor.resume(guest_id)
     return now is not None
 
 

@@ -24,6 +24,7 @@ from cluster.node.migration.balance import Balance
 from cluster.node.migration.calls import Answer
 from cluster.node.migration.certificates import MigrationCertificates
 from cluster.node.migration.departure import Departure
+from cluster.node.migration.direct import DirectMigration
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.maintenance import Maintenance
 from cluster.node.migration.planning import Planning, Wish, Zeros
@@ -65,14 +66,16 @@ class Migration:
         self.leftovers = Leftovers(files, store, hypervisor, disks)
         self.planning = Planning(files, store, hypervisor, surveyor, lines, peers.names, containers.host)
         restart = Restart(files, containers)
+        direct = DirectMigration(files.node, hypervisor.migrator, self.certificates, lines)
         self.departure = Departure(
-            files, store, tasks, hypervisor, disks, power, self.planning, self.leftovers, lines, restart
+            files, store, tasks, hypervisor, disks, power, self.planning, self.leftovers, lines, restart, direct
         )
         self.arrival = Arrival(files, hypervisor, disks, power, self.leftovers, lines, peers.bring_disc, containers)
         self.maintenance = Maintenance(files, store, tasks, runner, self.planning, self.departure, lines, may)
         self.balance = Balance(files.node, store, self.planning, self.maintenance)
         self._handlers: dict[type, Callable[[Any], Coroutine[Any, Any, Any]]] = {
             messages.Survey: self._survey,
+            messages.Listen: direct.listen,
             messages.Expect: self.arrival.expect,
             messages.Prepare: self.arrival.prepare,
             messages.Fetch: self.arrival.fetch,

@@ -11,7 +11,7 @@ import contextlib
 import errno
 import time
 from collections.abc import Callable
-from typing import Any
+from functools import partial
 
 from cluster.control.line import Line
 from cluster.deadline import within
@@ -28,6 +28,7 @@ from cluster.node.guests.tasks import Task, Tasks
 from cluster.node.migration import leftovers
 from cluster.node.migration.arrival import cold_start, restore_run_state
 from cluster.node.migration.calls import call
+from cluster.node.migration.direct import DirectMigration
 from cluster.node.migration.messages import Expect, Holds
 from cluster.node.migration.planning import Planning, Wish
 from cluster.node.migration.restart import Restart
@@ -53,10 +54,11 @@ class Departure:
         left: leftovers.Leftovers,
         open_line: OpenLine,
         restart: Restart,
+        direct: DirectMigration,
     ) -> None:
         self._files, self._store, self._tasks, self._hypervisor, self._disks = files, store, tasks, hypervisor, disks
         self._power, self._planning, self._leftovers, self._open_line = power, planning, left, open_line
-        self._restart, self._places = restart, asyncio.Semaphore(AT_ONCE)
+        self._restart, self._direct, self._places = restart, direct, asyncio.Semaphore(AT_ONCE)
         self.offers: dict[str, Line] = {}
 
     async def begin(self, wish: Wish, user: str) -> str:
@@ -88,6 +90,7 @@ class Departure:
         elif run and target and not await self._hypervisor.migrator.has_stayed(guest_id):
             if await call(self._open_line, target, Holds(guest_id, upid)):
                 await self._hand_over(task, guest_id)
+                await self._power.firmware.forget(guest_id)
                 return f"VM {guest_id} is on {target}."
             await self._files.change(guest_id, unfinished.end, task.user)
             if run == Run.RUNNING.value:
@@ -107,12 +110,14 @@ class Departure:
         await self._power.firmware.save(guest_id)
         found, plan, run = await self._planning.checked(wish)  # it may have waited
         await self._lock(task, found, plan, run)
-        arrival = asyncio.create_task(call(self._open_line, plan.target, Expect(guest_id, task.upid)))
+        arrival = asyncio.create_task(self._expect(plan.target, Expect(guest_id, task.upid)))
         tunnel = Tunnel(self.offers, self._planning.limit(wish))
         tunnel.depend_on(arrival)
-        sending = Sending(task, found, plan, tunnel, self._hypervisor, self._disks, self._open_line)
+        sending = Sending(task, found, plan, tunnel, self._hypervisor, self._disks, self._open_line, self._direct)
         try:
-            await self._decide(task, guest_id, sending, run, wish.shutdown_s)
+            async with self._leftovers.turn(guest_id):  # no cleanup while libvirt still finishes after the handover
+                await self._decide(task, guest_id, sending, run, wish.shutdown_s)
+            await self._power.firmware.forget(guest_id)
             resumed_s = await _wait_for_target(task, arrival)
         finally:
             arrival.cancel()
@@ -128,17 +133,21 @@ class Departure:
         duration = time.strftime("%H:%M:%S", time.gmtime(time.monotonic() - began_s))
         task.log(f"migration finished successfully (duration {duration})")
 
+    async def _expect(self, target: str, request: Expect) -> tuple[list[str], float]:
+        """Returns the target's warnings, and the time at which they arrived."""
+        return await call(self._open_line, target, request), time.monotonic()
+
     async def _decide(self, task: Task, guest_id: int, sending: Sending, run: Run | None, shutdown_s: int) -> None:
         """Returns when the target owns the guest."""
         try:
             async with contextlib.aclosing(sending.tunnel):
                 if sending.found.kind is Kind.CONTAINER:
                     await self._restart.send(sending, run, shutdown_s)
+                    await self._hand_over(task, guest_id)
                 elif await self._power.is_up(guest_id) != (run is not None):
                     raise Changed("The VM has just started or stopped. Try again.")
                 else:
-                    await sending.send(live=run is not None)
-                await self._hand_over(task, guest_id)
+                    await sending.send(partial(self._hand_over, task, guest_id), live=run is not None)
         except (QuireError, asyncio.CancelledError) as error:
             try:
                 outcome = await self.settle(task, guest_id, at_once=True)
@@ -177,10 +186,11 @@ class Departure:
         config.special[unfinished.SECTION] |= {unfinished.SOURCE: found.node, unfinished.RUN: run}
         if not run:
             unfinished.end(config)
-        left = leftovers.noting(found.node, guest_id, task.upid, copies, first=False) if copies else []
+        marked = bool(run) and found.kind is Kind.MACHINE
+        left = leftovers.noting(found.node, guest_id, task.upid, copies, first=False, marked=marked)
+        left = left if copies or marked else []
         left += [leftovers.forgetting(target, guest_id), *moves.copy_dropped(self._store.tree, target, guest_id)]
         await self._store.propose([*written(found, target), *left], task.user)
-        await self._power.firmware.forget(guest_id)
 
     async def _keep(self, task: Task, guest_id: int, run: str) -> None:
         """Resumes first, which needs no quorum. The VM is unmarked only once the config names no target."""
@@ -204,12 +214,14 @@ def _ending(upid: str) -> Callable[[GuestConfig], None]:
     return lambda config: unfinished.end(config) if unfinished.get(config, unfinished.TASK) == upid else None
 
 
-async def _wait_for_target(task: Task, arrival: asyncio.Task[Any]) -> float:
+async def _wait_for_target(task: Task, arrival: asyncio.Task[tuple[list[str], float]]) -> float:
     """Returns the time at which the target resumed the guest."""
     try:
-        for warning in await within(arrival, TARGET_ACTS_S):
-            task.warn(warning)
+        warnings, resumed_s = await within(arrival, TARGET_ACTS_S)
     except (QuireError, TimeoutError) as error:
         reason = error.message if isinstance(error, QuireError) else "The request timed out."
         task.warn(f"The guest is on the target, which has not confirmed that it resumed. {reason}")
-    return time.monotonic()
+        return time.monotonic()
+    for warning in warnings:
+        task.warn(warning)
+    return resumed_s

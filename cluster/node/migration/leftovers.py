@@ -27,13 +27,18 @@ log = logging.getLogger(__name__)
 
 
 class Left(msgspec.Struct, frozen=True):
+    """`marked`: the VM has left, and its mark remains if libvirt was interrupted."""
+
     task: str
     volumes: tuple[str, ...]
+    marked: bool = False
 
 
-def noting(node: str, guest_id: int, task: str, volumes: Iterable[str], *, first: bool) -> list[AnyOperation]:
+def noting(
+    node: str, guest_id: int, task: str, volumes: Iterable[str], *, first: bool, marked: bool = False
+) -> list[AnyOperation]:
     """With `first`, the change fails if that node still has leftovers of this guest."""
-    data = codec.to_json(Left(task, tuple(volumes))) + b"\n"
+    data = codec.to_json(Left(task, tuple(volumes), marked)) + b"\n"
     return [Mkdir(_folder(node), parents=True), Write(f"{_folder(node)}/{guest_id}", data, create=first)]
 
 
@@ -89,6 +94,8 @@ class Leftovers:
             is_here = found is not None and found.node == self._files.node  # recreated, or moved by hand
             if not is_here and ":vzmigrate:" not in left.task and guest_id in await self._hypervisor.running():
                 await self._hypervisor.stop(guest_id)
+            if not is_here and left.marked:
+                await self._hypervisor.migrator.unmark(guest_id)
             for volume in (each for each in left.volumes if owner_of(each) == guest_id):
                 try:
                     await self._disks.free(guest_id, [volume], log.info)

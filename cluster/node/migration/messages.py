@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
+from cluster.hypervisor.migration_target import Software
 from cluster.hypervisor.migrator import Channel
 
 
@@ -23,6 +24,23 @@ class Pull(msgspec.Struct, frozen=True, tag="pull"):
     """Sent to the source, for the stream that waits under this ticket."""
 
     ticket: str
+
+
+class Listen(msgspec.Struct, frozen=True, tag="listen"):
+    """Installs QEMU's certificates from the CA with this fingerprint, and opens that many `ports` for a probe."""
+
+    authority: str
+    address: str
+    ports: int
+
+
+class Listening(msgspec.Struct, frozen=True):
+    """The response to `Listen`. Each port sends `token` to its first client, and is then free for QEMU."""
+
+    software: Software
+    problem: str = ""
+    ports: tuple[int, ...] = ()
+    token: str = ""
 
 
 class OfMigration(msgspec.Struct, frozen=True):
@@ -69,5 +87,5 @@ class SendBack(msgspec.Struct, frozen=True, tag="send-back"):
     user: str
 
 
-Call = Survey | Expect | Prepare | Fetch | Connect | Holds | SendBack
+Call = Survey | Listen | Expect | Prepare | Fetch | Connect | Holds | SendBack
 Message = Call | Probe | Pull

@@ -5,27 +5,31 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
 from typing import Any
 
 from cluster.control.line import Line
-from cluster.errors import Busy, NotFound, TaskFailed
-from cluster.guests.forecast import ROUNDS_MAX, allowed_pause_s, wanted_pause_s
+from cluster.errors import TaskFailed
+from cluster.guests.forecast import wanted_pause_s
 from cluster.guests.migration import Plan, Transfer, is_of_host
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
-from cluster.hypervisor.migrator import Channel, Progress
+from cluster.hypervisor.migrator import Channel, Outgoing, Sent
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found
 from cluster.node.guests.power import opened_volumes
 from cluster.node.guests.tasks import Task
 from cluster.node.migration.calls import call
+from cluster.node.migration.direct import DataPath, DirectMigration
 from cluster.node.migration.messages import Call, Connect, Fetch, Prepare
+from cluster.node.migration.steering import Steering
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.peer_lines import OpenLine
 from cluster.storage import streams
 
-LOOK_S, LOOKS_PER_LINE = 1.0, 10
-DISK_ROUNDS_MAX = 4
+LOOK_S = 1.0
+
+HandOver = Callable[[], Awaitable[None]]
 
 
 @dataclass
@@ -39,10 +43,12 @@ class Sending:
     hypervisor: Hypervisor
     disks: Disks
     open_line: OpenLine
+    direct: DirectMigration
     paused_s: float = 0.0
+    _paused: asyncio.Event = field(default_factory=asyncio.Event)
 
-    async def send(self, *, live: bool) -> None:
-        """Returns when the target has all data and the VM is gone from this node."""
+    async def send(self, hand_over: HandOver, *, live: bool) -> None:
+        """Calls `hand_over` as soon as the target has all data and the VM can no longer run on this node."""
         for warning in self.plan.warnings:
             self.task.log(str(warning))
         mirrored = [each for each in self.plan.transfers if each.mirrored and self.hypervisor.opens_disks]
@@ -59,12 +65,27 @@ class Sending:
         preparing = self.tunnel.start(
             self._call(Prepare(self.found.guest_id, self.task.upid, self.task.user, empty, discs))
         )
-        opened = opened_volumes(self.found.config) if live else []
-        here = {volume: (await self.disks.source(volume)).path for volume in opened}
+        if not live:
+            await preparing
+            await hand_over()
+            return
+        negotiating = self.tunnel.start(self._choose_path(len(mirrored)))
+        here = {volume: (await self.disks.source(volume)).path for volume in opened_volumes(self.found.config)}
         there, names = await preparing, {each.volume: each.to for each in self.plan.transfers}
-        if live:
-            paths = {path: there[names.get(volume, volume)] for volume, path in here.items()}
-            await self._send_machine(paths, frozenset(each.image.path for each in mirrored))
+        paths = {path: there[names.get(volume, volume)] for volume, path in here.items()}
+        shared = frozenset(path for volume, path in here.items() if volume not in names)
+        chosen, images = await negotiating, frozenset(each.image.path for each in mirrored)
+        await self._send_machine(Outgoing(paths, images, shared, chosen.direct, chosen.target), hand_over)
+
+    async def _choose_path(self, disks: int) -> DataPath:
+        if not self.hypervisor.opens_disks:
+            return DataPath()
+        chosen = await self.direct.negotiate(self.plan.target, self.plan.route, disks, self.tunnel.limit)
+        if chosen.direct:
+            self.task.log(f"Sending directly to QEMU on {chosen.direct.address}, with TLS and multifd.")
+        else:
+            self.task.log(f"Using the slower tunnel instead of a direct connection: {chosen.reason}.")
+        return chosen
 
     async def _call(self, request: Call) -> Any:
         return await call(self.open_line, self.plan.target, request)
@@ -79,22 +100,42 @@ class Sending:
             self.task.step("copying the disks", self.tunnel.sent / (self.plan.disk_bytes or 1))
             await asyncio.sleep(LOOK_S)
 
-    async def _send_machine(self, paths: dict[str, str], mirrored: frozenset[str]) -> None:
+    async def _send_machine(self, outgoing: Outgoing, hand_over: HandOver) -> None:
         guest_id, migrator = self.found.guest_id, self.hypervisor.migrator
         marking = asyncio.ensure_future(migrator.mark(guest_id))
         try:
             await asyncio.shield(marking)
         finally:
             await marking  # a mark that is set after a canceled task has ended would stay
-        await migrator.allow_pause(guest_id, wanted_pause_s(self.found.config))
-        async with contextlib.AsyncExitStack() as afterwards:
-            await afterwards.enter_async_context(migrator.listening(guest_id, self._carry))
-            afterwards.callback(self.hypervisor.subscribe(self._on_event))
-            afterwards.callback(self.tunnel.start(self._steer()).cancel)
-            for note in await self.tunnel.run(migrator.send(guest_id, paths, mirrored)):
-                self.task.log(note)
-        if await migrator.has_stayed(guest_id):  # libvirt reports success also where it could not end the machine
-            raise TaskFailed("libvirt did not stop the VM on this node.")
+        wanted_s = wanted_pause_s(self.found.config)
+        await migrator.allow_pause(guest_id, wanted_s)
+        disk_bytes = sum(each.image.size for each in self.plan.transfers if each.mirrored)
+        steering = Steering(self.task, guest_id, migrator, self.tunnel, outgoing.direct, disk_bytes, wanted_s)
+        async with migrator.listening(guest_id, self._carry, outgoing.direct):
+            with contextlib.ExitStack() as afterwards:
+                afterwards.callback(self.hypervisor.subscribe(self._on_event))
+                afterwards.callback(self.tunnel.start(steering.run(self._paused.is_set)).cancel)
+                sending = self.tunnel.start(migrator.send(guest_id, outgoing))
+                released = self.tunnel.start(self._released())
+                afterwards.callback(released.cancel)
+                either: list[asyncio.Task[Sent] | asyncio.Task[None]] = [sending, released]
+                await self.tunnel.run(asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED))
+            if sending.done():
+                sending.result()
+                if await migrator.has_stayed(guest_id):  # libvirt reports success also where it could not end QEMU
+                    raise TaskFailed("libvirt did not stop the VM on this node.")
+            else:
+                released.result()
+            await hand_over()
+            await self.tunnel.run(asyncio.wait([sending]))
+        sent = sending.result()
+        steering.count(sent.size)
+        for note in sent.notes:
+            self.task.log(note)
+
+    async def _released(self) -> None:
+        await self._paused.wait()
+        await self.hypervisor.migrator.released(self.found.guest_id)
 
     def _carry(self, channel: Channel, line: Line) -> None:
         ticket = self.tunnel.offer(line, counted=channel != "control")
@@ -103,23 +144,4 @@ class Sending:
     def _on_event(self, happening: RunEvent) -> None:
         if (happening.guest_id, happening.run) == (self.found.guest_id, Run.PAUSED):
             self.paused_s = self.paused_s or time.monotonic()
-
-    async def _steer(self) -> None:
-        """Report progress, and allow more downtime if the migration does not converge."""
-        guest_id, migrator, looks = self.found.guest_id, self.hypervisor.migrator, 0
-        wanted_s = allowed_s = wanted_pause_s(self.found.config)
-        progress, disks = Progress(), sum(each.image.size for each in self.plan.transfers if each.mirrored)
-        while progress.rounds <= ROUNDS_MAX or self.paused_s:
-            if disks and not progress.rounds and progress.done > DISK_ROUNDS_MAX * disks:
-                raise TaskFailed("The VM writes to its disks faster than they can be sent. Pause it and retry.")
-            whole = progress.done + progress.left
-            self.task.step("migrating the running VM", progress.done / (whole or 1))
-            if (looks := looks + 1) % LOOKS_PER_LINE == 0:
-                self.task.log(f"migration active, transferred {progress.done >> 20} MiB of {whole >> 20} MiB")
-            await asyncio.sleep(LOOK_S)
-            with contextlib.suppress(Busy, NotFound, TaskFailed):  # it is finishing, and `send` reports the outcome
-                progress = await migrator.progress(guest_id) or progress
-                if allowed_s != (allowed_s := allowed_pause_s(wanted_s, progress.rounds)):
-                    await migrator.allow_pause(guest_id, allowed_s)
-                    self.task.log(f"The VM changes its memory quickly. Allowed downtime is now {allowed_s:g} s.")
-        raise TaskFailed("The VM changes its memory faster than it can be sent. Pause it and retry.")
+            self._paused.set()

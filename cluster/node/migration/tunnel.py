@@ -24,7 +24,7 @@ class Tunnel:
     """`offers` has all streams that wait on this node. `limit` is in bytes per second; 0 for none."""
 
     def __init__(self, offers: dict[str, Line], limit: int) -> None:
-        self._offers, self._limit = offers, limit
+        self._offers, self.limit = offers, limit
         self._lines: dict[str, _Offered] = {}
         self._tasks: list[asyncio.Task[Any]] = []
         self._failure: asyncio.Future[BaseException] = asyncio.get_running_loop().create_future()
@@ -71,13 +71,17 @@ class Tunnel:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
+    def add(self, size: int) -> None:
+        """Count bytes that took another path."""
+        self.sent += size
+
     def count(self, size: int) -> float:
         """Returns the seconds to wait before sending."""
         self.sent += size
-        if not self._limit:
+        if not self.limit:
             return 0.0
         now_s = asyncio.get_running_loop().time()
-        self._due_s = max(self._due_s, now_s - BURST_S) + size / self._limit
+        self._due_s = max(self._due_s, now_s - BURST_S) + size / self.limit
         return self._due_s - now_s
 
 

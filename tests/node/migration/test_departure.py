@@ -11,7 +11,7 @@ import pytest
 from cluster.errors import Conflict, QuireError
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.migrator import Progress
-from cluster.node.migration import calls, sending, tunnel
+from cluster.node.migration import calls, steering, tunnel
 from cluster.node.migration.planning import Wish
 from tests.node.migration.hall import ROOT, Hall
 
@@ -163,7 +163,7 @@ async def test_a_machine_that_changes_faster_than_it_is_sent_stays(
     hall: Hall, monkeypatch: pytest.MonkeyPatch, progress: Progress, what: str
 ) -> None:
     await hall.alpha.make()
-    monkeypatch.setattr(sending, "LOOK_S", 0.01)
+    monkeypatch.setattr(steering, "POLL_S", 0.01)
     migrator = hall.alpha.hypervisor.migrator
     migrator.send, migrator.progress = lambda *_: asyncio.Event().wait(), AsyncMock(return_value=progress)
     assert f"its {what} faster than" in await hall.alpha.migrate("beta")

@@ -1,0 +1,58 @@
+"""Follows a live migration: reports its progress, divides its bandwidth, and helps it converge."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from cluster.errors import Busy, NotFound, TaskFailed
+from cluster.guests.forecast import ROUNDS_MAX, allowed_pause_s
+from cluster.hypervisor.migrator import Direct, Migrator, Progress
+from cluster.node.guests.tasks import Task
+from cluster.node.migration.tunnel import Tunnel
+
+POLL_S, POLLS_PER_LINE = 1.0, 10
+DISK_ROUNDS_MAX = 4
+
+
+@dataclass
+class Steering:
+    """`disk_bytes` is the size of the mirrored disks, and `wanted_s` the configured downtime."""
+
+    task: Task
+    guest_id: int
+    migrator: Migrator
+    tunnel: Tunnel
+    direct: Direct | None
+    disk_bytes: int
+    wanted_s: float
+    _counted: int = 0
+
+    async def run(self, is_paused: Callable[[], bool]) -> None:
+        """Never returns. Raises TaskFailed if the migration does not converge."""
+        progress, allowed_s, polls = Progress(), self.wanted_s, 0
+        while progress.rounds <= ROUNDS_MAX or is_paused():
+            if self.disk_bytes and not progress.rounds and progress.done > DISK_ROUNDS_MAX * self.disk_bytes:
+                raise TaskFailed("The VM writes to its disks faster than they can be sent. Pause it and retry.")
+            whole = progress.done + progress.left
+            self.task.step("migrating the running VM", progress.done / (whole or 1))
+            if (polls := polls + 1) % POLLS_PER_LINE == 0:
+                self.task.log(f"migration active, transferred {progress.done >> 20} MiB of {whole >> 20} MiB")
+            await asyncio.sleep(POLL_S)
+            with contextlib.suppress(Busy, NotFound, TaskFailed):  # it is finishing, and `send` reports the outcome
+                progress = await self.migrator.progress(self.guest_id) or progress
+                self.count(progress.done)
+                if allowed_s != (allowed_s := allowed_pause_s(self.wanted_s, progress.rounds)):
+                    await self.migrator.allow_pause(self.guest_id, allowed_s)
+                    self.task.log(f"The VM changes its memory quickly. Allowed downtime is now {allowed_s:g} s.")
+                if self.direct and self.direct.limit and self.disk_bytes and not is_paused():
+                    await self.migrator.divide_limit(self.guest_id, self.direct.limit, memory=progress.rounds > 0)
+        raise TaskFailed("The VM changes its memory faster than it can be sent. Pause it and retry.")
+
+    def count(self, done: int) -> None:
+        """Report libvirt's total to the tunnel, which detects stalls but does not see a direct transfer."""
+        if self.direct and done > self._counted:
+            self.tunnel.add(done - self._counted)
+            self._counted = done
