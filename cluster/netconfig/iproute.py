@@ -33,6 +33,10 @@ async def port_vlans() -> list[dict[str, Any]]:
     return list(await _run("bridge", ("-json", "-compressvlans"), ("vlan", "show")))
 
 
+async def fdb(device: str) -> list[dict[str, Any]]:
+    return list(await _run("bridge", ("-json",), ("fdb", "show", "dev", device, "self")))
+
+
 async def links() -> dict[str, dict[str, Any]]:
     return {each["ifname"]: each for each in await ip("address", "show")}
 
