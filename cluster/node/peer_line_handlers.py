@@ -19,6 +19,7 @@ from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.dispatch import handles
 from cluster.node.guests.consoles import Consoles
 from cluster.node.migration.assembly import Migration
+from cluster.node.migration.messages import FetchDisc
 from cluster.node.replication.assembly import Replication
 from cluster.node.replication.messages import CopyCall
 from cluster.node.storage.peer_images import PeerImages
@@ -42,8 +43,9 @@ class PeerLineHandlers:
             raise NotInCluster(Message("This node is not in a cluster."))
         check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), self.seen)
         wanted = peer_lines.read(request.body)
-        if isinstance(wanted, peer_lines.ImageWanted):
+        if isinstance(wanted, peer_lines.ImageWanted | FetchDisc):
             demand_read(self.rights, wanted.user, wanted.volume)
+        if isinstance(wanted, peer_lines.ImageWanted):
             return await self.images.give(wanted.volume)
         if isinstance(wanted, peer_lines.JobWanted):
             return self.backup_jobs.line_for(wanted)

@@ -57,6 +57,7 @@ from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
+from cluster.storage.bandwidth import BandwidthLimits
 
 
 def make_hypervisor(kind: str, host_memory: int = 0) -> Hypervisor:
@@ -89,6 +90,7 @@ class Guests(NodeService):
         guard: Guard,
         is_protected: Callable[[int], bool],
         endpoint: Endpoint,
+        may_on_path: Callable[[str, str, str], bool],
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         self.hypervisor, self.ids = hypervisor, Identifiers()
@@ -102,7 +104,8 @@ class Guests(NodeService):
         )
         self._publish = say
         self._is_ready = lambda: local_store.is_open and local_store.replica.writable
-        self.disks = disks = Disks(volumes, storages.one, Ownership(files, store, storages.all))
+        limits = BandwidthLimits(lambda path: store.tree.read(path), may_on_path)
+        self.disks = disks = Disks(volumes, storages.one, Ownership(files, store, storages.all), limits)
         is_real = isinstance(hypervisor, LibvirtHypervisor)
         room = Room(lambda: int(psutil.virtual_memory().available) if is_real else None, storages.size)
         self.images = Images(
@@ -141,7 +144,7 @@ class Guests(NodeService):
             self.power,
             self.containers.power,
             Surveyor(files, volumes, host, self.watcher.memory_used),
-            Peers(others, open_line, self.images.from_peers),
+            Peers(others, open_line, self.images.from_peers, endpoint),
             partial(may, "VM.Migrate"),
         )
         self.adoption = Adoption(files, guest_tasks, hypervisor, disks, self.power, self.provisioning)

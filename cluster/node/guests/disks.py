@@ -15,6 +15,7 @@ from cluster.message import Message
 from cluster.node.guests.ownership import Ignored, Ownership, nothing
 from cluster.node.guests.tasks import Task
 from cluster.storage import names
+from cluster.storage.bandwidth import NO_LIMITS, BandwidthLimits
 from cluster.storage.definition import Storage
 
 Work = Callable[[Task], Awaitable[None]]
@@ -32,8 +33,14 @@ class Volumes(Protocol):
 class Disks:
     """`storage` returns a storage's definition."""
 
-    def __init__(self, volumes: Volumes, storage: Callable[[str], Storage], ownership: Ownership) -> None:
-        self._volumes, self._storage, self.ownership = volumes, storage, ownership
+    def __init__(
+        self,
+        volumes: Volumes,
+        storage: Callable[[str], Storage],
+        ownership: Ownership,
+        limits: BandwidthLimits = NO_LIMITS,
+    ) -> None:
+        self._volumes, self._storage, self.ownership, self.limits = volumes, storage, ownership, limits
         self._turns: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
     def format_of(self, storage: str) -> str:

@@ -14,7 +14,7 @@ from cluster.message import Message
 from cluster.node.guests.disks import Volumes
 from cluster.node.guests.tasks import Task
 from cluster.node.storage.downloads import Downloads, WebImage
-from cluster.node.storage.peer_images import PeerImages, is_of_library
+from cluster.node.storage.peer_images import PeerImages, Supply, is_of_library
 from cluster.storage import names
 from cluster.storage.definition import LOCAL, Storage
 
@@ -61,13 +61,13 @@ class Images:
                 name = await self._downloads.bring(task, storage, image, existing="rename")
         return replace(wish, source=f"{storage}:{name}", storage=storage if wish.wish is Wish.THERE else wish.storage)
 
-    async def from_peers(self, task: Task, volume: str) -> None:
+    async def from_peers(self, task: Task, volume: str, supply: Supply | None = None) -> None:
         storage, _, name = volume.partition(":")
         async with self._fetching.setdefault(volume, asyncio.Lock()):
             try:
                 await self._volumes.look(storage, "look", name=name)
             except NotFound:
-                await self._peers.bring(task, volume, task.user)
+                await self._peers.bring(task, volume, task.user, supply)
         if name.startswith("import/") and name.lower().endswith(".vmdk"):
             for extent in await self._volumes.look(storage, "extents", name=name):
                 await self._extent_from_peers(task, storage, extent)

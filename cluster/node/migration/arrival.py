@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Awaitable, Callable
 
 from cluster.control.line import join
 from cluster.deadline import time_limit
@@ -21,10 +20,11 @@ from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.power import PowerControl, opened_volumes
 from cluster.node.guests.tagged_nics import move_to_vlans
 from cluster.node.guests.tasks import Account, Task
+from cluster.node.migration.discs import BringDisc
 from cluster.node.migration.leftovers import Leftovers
-from cluster.node.migration.messages import Connect, Expect, Fetch, Holds, OfMigration, Prepare, Pull
+from cluster.node.migration.messages import Connect, Expect, Fetch, Holds, OfMigration, Prepare
 from cluster.node.migration.restart import run_again
-from cluster.node.peer_lines import OpenLine
+from cluster.node.migration.transfers import Transfers
 from cluster.storage import streams
 
 BEHIND_S = 10.0  # how far this node's store may lag behind the source's
@@ -42,12 +42,12 @@ class Arrival:
         disks: Disks,
         power: PowerControl,
         leftovers: Leftovers,
-        open_line: OpenLine,
-        bring_disc: Callable[[Task, str], Awaitable[None]],
+        transfers: Transfers,
+        bring_disc: BringDisc,
         containers: ContainerPower,
     ) -> None:
         self._files, self._hypervisor, self._disks, self._power = files, hypervisor, disks, power
-        self._leftovers, self._open_line, self._bring_disc = leftovers, open_line, bring_disc
+        self._leftovers, self._transfers, self._bring_disc = leftovers, transfers, bring_disc
         self._containers, self._committed = containers, asyncio.Event()
 
     def committed(self) -> None:
@@ -70,7 +70,7 @@ class Arrival:
         async with self._leftovers.turn(guest_id):
             config = (await self._coming(request)).config
             for volume in request.discs:
-                await self._bring_disc(Account(request.task, request.user), volume)
+                await self._bring_disc(Account(request.task, request.user), volume, None)
             for volume, size in request.empty.items():
                 await self._disks.empty(guest_id, volume, size)
             if not unfinished.get(config, unfinished.RUN):
@@ -89,15 +89,17 @@ class Arrival:
                 await self._disks.free(request.guest_id, [request.volume], lambda line: None)
             if not request.again:
                 await self._disks.empty(request.guest_id, request.volume, 0)
-            with contextlib.closing(await self._open_line(source, Pull(request.ticket))) as line:
-                await streams.write((await self._disks.source(request.volume)).path, line, over=request.again)
+            path = (await self._disks.source(request.volume)).path
+            await self._transfers.receive(
+                source, request.ticket, request.pickup, lambda stream: streams.write(path, stream, over=request.again)
+            )
             if "/base-" in request.volume:
                 await self._disks.act(request.volume, "become_base")
 
     async def connect(self, request: Connect) -> None:
         source = (await self._coming(request)).node
         with contextlib.closing(await self._hypervisor.migrator.connect(request.guest_id, request.channel)) as near:
-            await join(await self._open_line(source, Pull(request.ticket)), near)
+            await join(await self._transfers.pull(source, request.ticket, request.pickup), near)
 
     async def holds(self, request: Holds) -> bool:
         await self._coming(request)

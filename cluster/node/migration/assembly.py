@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -18,7 +18,8 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.tasks import Task, Tasks
-from cluster.node.migration import messages
+from cluster.node.migration import discs, messages
+from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.arrival import Arrival, has_arrived
 from cluster.node.migration.balance import Balance
 from cluster.node.migration.calls import Answer
@@ -27,9 +28,11 @@ from cluster.node.migration.departure import Departure
 from cluster.node.migration.direct import DirectMigration
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.maintenance import Maintenance
-from cluster.node.migration.planning import Planning, Wish, Zeros
+from cluster.node.migration.planning import Planning, Wish
 from cluster.node.migration.restart import Restart
+from cluster.node.migration.speed import Speeds, Zeros
 from cluster.node.migration.survey import Surveyor
+from cluster.node.migration.transfers import Transfers
 from cluster.node.peer_lines import OpenLine
 from cluster.node.tasks.task_runner import TaskRunner
 
@@ -42,7 +45,8 @@ class Peers:
 
     names: Callable[[], Sequence[str]]
     open_line: OpenLine
-    bring_disc: Callable[[Task, str], Awaitable[None]]
+    bring_disc: discs.BringDisc
+    endpoint: Endpoint
 
 
 class Migration:
@@ -64,16 +68,23 @@ class Migration:
         self._vlans = power.vlans
         self.certificates = MigrationCertificates(files.node, store)
         self.leftovers = Leftovers(files, store, hypervisor, disks)
-        self.planning = Planning(files, store, hypervisor, surveyor, lines, peers.names, containers.host)
+        self.transfers = transfers = Transfers(files.node, peers.endpoint, self.certificates, lines)
+        speeds = Speeds(transfers)
+        self.planning = Planning(
+            files, store, hypervisor, surveyor, lines, peers.names, containers.host, speeds, disks.limits
+        )
         restart = Restart(files, containers)
         direct = DirectMigration(files.node, hypervisor.migrator, self.certificates, lines)
         self.departure = Departure(
-            files, store, tasks, hypervisor, disks, power, self.planning, self.leftovers, lines, restart, direct
+            files, store, tasks, hypervisor, disks, power, self.planning, self.leftovers, transfers, restart, direct
         )
-        self.arrival = Arrival(files, hypervisor, disks, power, self.leftovers, lines, peers.bring_disc, containers)
+        self.arrival = Arrival(files, hypervisor, disks, power, self.leftovers, transfers, peers.bring_disc, containers)
         self.maintenance = Maintenance(files, store, tasks, runner, self.planning, self.departure, lines, may)
         self.balance = Balance(files.node, store, self.planning, self.maintenance)
         self._handlers: dict[type, Callable[[Any], Coroutine[Any, Any, Any]]] = {
+            messages.ListAddresses: lambda request: peers.endpoint.addresses(),
+            messages.Measure: speeds.measure,
+            messages.FetchDisc: lambda request: discs.fetch(transfers, peers.bring_disc, request),
             messages.Survey: self._survey,
             messages.Listen: direct.listen,
             messages.Expect: self.arrival.expect,
@@ -92,7 +103,7 @@ class Migration:
             return Zeros()
         if not isinstance(request, messages.Pull):
             return Answer(self._handlers[type(request)](request))
-        if (line := self.departure.offers.pop(request.ticket, None)) is None:
+        if (line := self.transfers.offers.pop(request.ticket, None)) is None:
             raise NotFound("That migration has ended.")
         return line
 

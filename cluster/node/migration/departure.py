@@ -13,7 +13,6 @@ import time
 from collections.abc import Callable
 from functools import partial
 
-from cluster.control.line import Line
 from cluster.deadline import within
 from cluster.errors import Changed, QuireError, StoreRefusal, TaskFailed
 from cluster.guests import unfinished
@@ -30,11 +29,12 @@ from cluster.node.migration.arrival import cold_start, restore_run_state
 from cluster.node.migration.calls import call
 from cluster.node.migration.direct import DirectMigration
 from cluster.node.migration.messages import Expect, Holds
+from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.planning import Planning, Wish
 from cluster.node.migration.restart import Restart
 from cluster.node.migration.sending import Sending
+from cluster.node.migration.transfers import Transfers
 from cluster.node.migration.tunnel import Tunnel
-from cluster.node.peer_lines import OpenLine
 from cluster.replication import moves
 
 AT_ONCE = 8
@@ -52,14 +52,14 @@ class Departure:
         power: PowerControl,
         planning: Planning,
         left: leftovers.Leftovers,
-        open_line: OpenLine,
+        transfers: Transfers,
         restart: Restart,
         direct: DirectMigration,
     ) -> None:
         self._files, self._store, self._tasks, self._hypervisor, self._disks = files, store, tasks, hypervisor, disks
-        self._power, self._planning, self._leftovers, self._open_line = power, planning, left, open_line
+        self._power, self._planning, self._leftovers, self._open_line = power, planning, left, transfers.open_line
         self._restart, self._direct, self._places = restart, direct, asyncio.Semaphore(AT_ONCE)
-        self.offers: dict[str, Line] = {}
+        self._transfers = transfers
 
     async def begin(self, wish: Wish, user: str) -> str:
         """Returns the UPID. Raises Conflict with all blockers."""
@@ -109,11 +109,16 @@ class Departure:
         began_s, guest_id = time.monotonic(), wish.guest_id
         await self._power.firmware.save(guest_id)
         found, plan, run = await self._planning.checked(wish)  # it may have waited
+        limit = self._planning.limit(wish, plan, live=run is not None and found.kind is Kind.MACHINE)
         await self._lock(task, found, plan, run)
         arrival = asyncio.create_task(self._expect(plan.target, Expect(guest_id, task.upid)))
-        tunnel = Tunnel(self.offers, self._planning.limit(wish))
+        tunnel = Tunnel(self._transfers.offers, limit)
+        outbound = Outbound(self._transfers, tunnel, plan.target, plan.route, task.log)
+        outbound.describe(plan.transport)
         tunnel.depend_on(arrival)
-        sending = Sending(task, found, plan, tunnel, self._hypervisor, self._disks, self._open_line, self._direct)
+        sending = Sending(
+            task, found, plan, tunnel, self._hypervisor, self._disks, self._open_line, self._direct, outbound
+        )
         try:
             async with self._leftovers.turn(guest_id):  # no cleanup while libvirt still finishes after the handover
                 await self._decide(task, guest_id, sending, run, wish.shutdown_s)

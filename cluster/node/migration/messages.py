@@ -43,6 +43,41 @@ class Listening(msgspec.Struct, frozen=True):
     token: str = ""
 
 
+class Pickup(msgspec.Struct, frozen=True):
+    """How the target gets a stream: from its address `target`, at the address `source`, with a certificate of the CA
+    `authority`. Without `tunnel_port`, the tunnel goes through the site. Release 0.2.0 neither sends nor reads this."""
+
+    source: str
+    target: str
+    authority: str
+    relay_port: int = 0
+    tunnel_port: int = 0
+
+
+class ListAddresses(msgspec.Struct, frozen=True, tag="list-addresses"):
+    """Returns the node's `Addresses`."""
+
+
+class Measure(msgspec.Struct, frozen=True, tag="measure"):
+    """Pulls a stream of zeros, and returns its bytes per second."""
+
+    source: str
+    ticket: str
+    pickup: Pickup | None
+
+
+class FetchDisc(msgspec.Struct, frozen=True, tag="fetch-disc"):
+    """Pulls an ISO image that the node lacks, if `user` may read it."""
+
+    source: str
+    task: str
+    user: str
+    volume: str
+    size: int
+    ticket: str
+    pickup: Pickup | None
+
+
 class OfMigration(msgspec.Struct, frozen=True):
     guest_id: int
     task: str
@@ -66,6 +101,7 @@ class Fetch(OfMigration, frozen=True, tag="fetch"):
     ticket: str
     volume: str
     again: bool = False
+    pickup: Pickup | None = None
 
 
 class Connect(OfMigration, frozen=True, tag="connect"):
@@ -73,6 +109,7 @@ class Connect(OfMigration, frozen=True, tag="connect"):
 
     ticket: str
     channel: Channel
+    pickup: Pickup | None = None
 
 
 class Holds(OfMigration, frozen=True, tag="holds"):
@@ -87,5 +124,5 @@ class SendBack(msgspec.Struct, frozen=True, tag="send-back"):
     user: str
 
 
-Call = Survey | Listen | Expect | Prepare | Fetch | Connect | Holds | SendBack
+Call = ListAddresses | Measure | FetchDisc | Survey | Listen | Expect | Prepare | Fetch | Connect | Holds | SendBack
 Message = Call | Probe | Pull

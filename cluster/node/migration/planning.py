@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
-import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 import msgspec
 
-from cluster.control.line import BULK_BYTES
+from cluster.access.names import ROOT
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, PeerError, QuireError
 from cluster.formats.key_values import read_key_values
@@ -19,18 +17,18 @@ from cluster.guests.container import mounted
 from cluster.guests.forecast import Forecast, forecast, restart_forecast, wanted_pause_s
 from cluster.guests.keys import Kind
 from cluster.guests.migration import LOCAL, Host, Migrant, Plan, is_image, is_of_host, plan, storage_of
-from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined
 from cluster.node.guests.files import OPTIONS, Found, GuestFiles, Store
 from cluster.node.migration.calls import call
-from cluster.node.migration.messages import Probe, Survey
+from cluster.node.migration.messages import Survey
+from cluster.node.migration.speed import Speeds
 from cluster.node.migration.survey import Surveyor
 from cluster.node.peer_lines import OpenLine
+from cluster.storage.bandwidth import BandwidthLimits
 
 SURVEY_S = 8.0
-PROBE_S, PROBE_BYTES, RATE_HOLDS_S = 1.0, 32 << 20, 600.0
 FORECASTS_MAX = 256
 
 
@@ -39,7 +37,7 @@ class Wish:
     """`storages` comes from `storage_map`. `limit_kib_s` is 0 for no limit, or None for the configured one.
 
     `online` allows a running guest to migrate. A container is then restarted, and has `shutdown_s` to shut down.
-    `network` and `type` override the datacenter's `migration` option.
+    `network` and `type` override the datacenter's `migration` option. `user` has requested the limit.
     """
 
     guest_id: int
@@ -50,6 +48,7 @@ class Wish:
     shutdown_s: int = 180
     network: str = ""
     type: str = ""
+    user: str = ROOT
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,10 +71,12 @@ class Planning:
         open_line: OpenLine,
         others: Callable[[], Sequence[str]],
         containers: ContainerHost,
+        speeds: Speeds,
+        limits: BandwidthLimits,
     ) -> None:
         self._files, self._store, self._hypervisor, self.surveyor = files, store, hypervisor, surveyor
         self._open_line, self._others, self._containers = open_line, others, containers
-        self._rates: dict[str, tuple[float, float]] = {}  # by node: time of measurement, and bytes per second
+        self._speeds, self._limits = speeds, limits
         self._foreseen: dict[tuple[int, str], Forecast] = {}
 
     async def checked(self, wish: Wish) -> tuple[Found, Plan, Run | None]:
@@ -118,11 +119,11 @@ class Planning:
         if not migrant.running and not planned.disk_bytes:
             return Forecast(0, 0.0)
         try:
-            rate = await self._rate(planned.target)
+            rate = await self._speeds.rate(planned.target, planned.route)
             dirty_rate = await migrator.dirty_rate(guest_id) if migrant.live else 0
         except QuireError:
             return None
-        rate = min(rate, self.limit(Wish(guest_id, planned.target)) or rate)
+        rate = min(rate, self.limit(Wish(guest_id, planned.target), planned, live=migrant.live) or rate)
         if len(self._foreseen) >= FORECASTS_MAX:
             self._foreseen.clear()
         estimate = forecast(planned.disk_bytes, migrant.memory_used, dirty_rate, rate, wanted_pause_s(migrant.config))
@@ -138,14 +139,17 @@ class Planning:
             return ""
         return f"Estimate: {estimate.duration_s:.1f} s, {estimate.size >> 20} MiB, downtime {estimate.pause_s:.2f} s."
 
-    def limit(self, wish: Wish) -> int:
-        """Bytes per second; 0 for no limit."""
-        if wish.limit_kib_s is not None:
-            return wish.limit_kib_s << 10
-        limits = parse_properties(self.option("bwlimit"))
-        common = limits.get("migration", limits.get("default", "")).partition(".")[0]
-        own = int(self._files.settings(wish.guest_id).get("migrate_speed", 0)) << 20
-        return min(filter(None, (own, int(common) << 10 if common.isdecimal() else 0)), default=0)
+    def limit(self, wish: Wish, planned: Plan, *, live: bool) -> int:
+        """Bytes per second; 0 for no limit. RAM is on no storage, so the datacenter's limit always applies to it."""
+        copied = (volume for each in planned.transfers for volume in (each.volume, each.to) if not is_of_host(volume))
+        storages = list(map(storage_of, (*copied, *planned.discs)))
+        limits = [
+            self._limits.kib_s("migration", each, wish.limit_kib_s, wish.user) << 10
+            for each in ((storages, []) if live else (storages,))
+        ]
+        if wish.limit_kib_s is None:
+            limits.append(int(self._files.settings(wish.guest_id).get("migrate_speed", 0)) << 20)
+        return min(filter(None, limits), default=0)
 
     def option(self, name: str) -> str:
         return read_key_values(self._store.tree.read(OPTIONS) or b"").values.get(name, "").lower()
@@ -158,34 +162,3 @@ class Planning:
             return Host(name, Message("{name} does not answer.", name=name))
         except QuireError as error:
             return Host(name, joined([f"{name}:", error.message]))
-
-    async def _rate(self, node: str) -> float:
-        """Measured from that node to this one, the only direction in which a stream can be timed."""
-        if node not in self._rates or time.monotonic() - self._rates[node][0] > RATE_HOLDS_S:
-            with contextlib.closing(await self._open_line(node, Probe())) as line, contextlib.suppress(TimeoutError):
-                began_s, size = time.monotonic(), 0
-                async with time_limit(PROBE_S):
-                    while size < PROBE_BYTES and (piece := await line.read()):
-                        size += len(piece)
-            if not size:
-                raise PeerError(Message("{node} does not answer.", node=node))
-            self._rates[node] = (began_s, size / (time.monotonic() - began_s))
-        return self._rates[node][1]
-
-
-class Zeros:
-    """The stream that answers `Probe`."""
-
-    def __init__(self) -> None:
-        self._left = PROBE_BYTES
-
-    async def read(self) -> bytes:
-        size = min(self._left, BULK_BYTES)
-        self._left -= size
-        return bytes(size)
-
-    async def write(self, data: bytes) -> None:
-        raise ConnectionResetError
-
-    def close(self) -> None:
-        self._left = 0

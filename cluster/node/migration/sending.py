@@ -19,9 +19,11 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found
 from cluster.node.guests.power import opened_volumes
 from cluster.node.guests.tasks import Task
+from cluster.node.migration import discs
 from cluster.node.migration.calls import call
 from cluster.node.migration.direct import DataPath, DirectMigration
 from cluster.node.migration.messages import Call, Connect, Fetch, Prepare
+from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.steering import Steering
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.peer_lines import OpenLine
@@ -44,6 +46,7 @@ class Sending:
     disks: Disks
     open_line: OpenLine
     direct: DirectMigration
+    outbound: Outbound
     paused_s: float = 0.0
     _paused: asyncio.Event = field(default_factory=asyncio.Event)
 
@@ -59,11 +62,13 @@ class Sending:
                 self.task.log("This file is not on a storage. It is kept on this node and will be out of date.")
             if each not in mirrored:
                 await self.tunnel.run(self.copy(each))
+        for volume, size in self.plan.discs.items() if self.plan.route else ():
+            await discs.send(self.outbound, self.task, volume, (await self.disks.source(volume)).path, size)
         reporting.cancel()
         self.task.step(f"preparing {self.plan.target}", 0.0)
-        empty, discs = {each.to: each.image.size for each in mirrored}, tuple(self.plan.discs)
+        empty, isos = {each.to: each.image.size for each in mirrored}, tuple(self.plan.discs)
         preparing = self.tunnel.start(
-            self._call(Prepare(self.found.guest_id, self.task.upid, self.task.user, empty, discs))
+            self._call(Prepare(self.found.guest_id, self.task.upid, self.task.user, empty, isos))
         )
         if not live:
             await preparing
@@ -91,9 +96,13 @@ class Sending:
         return await call(self.open_line, self.plan.target, request)
 
     async def copy(self, transfer: Transfer, digests: str = "", *, again: bool = False) -> None:
-        """`digests` is as in `streams.reading`."""
-        async with streams.reading(transfer.image.path, digests) as line:
-            await self._call(Fetch(self.found.guest_id, self.task.upid, self.tunnel.offer(line), transfer.to, again))
+        """`digests` is as in `streams.read`."""
+        async with self.outbound.stream() as stream:
+            reading = self.tunnel.start(streams.read(transfer.image.path, stream.sink, digests))
+            await self._call(
+                Fetch(self.found.guest_id, self.task.upid, stream.ticket, transfer.to, again, stream.pickup)
+            )
+            await reading
 
     async def report_progress(self) -> None:
         while True:
@@ -139,7 +148,12 @@ class Sending:
 
     def _carry(self, channel: Channel, line: Line) -> None:
         ticket = self.tunnel.offer(line, counted=channel != "control")
-        self.tunnel.start(self._call(Connect(self.found.guest_id, self.task.upid, ticket, channel)))
+
+        async def connect() -> None:
+            async with contextlib.nullcontext() if channel == "control" else self.outbound.tunneled(ticket) as pickup:
+                await self._call(Connect(self.found.guest_id, self.task.upid, ticket, channel, pickup))
+
+        self.tunnel.start(connect())
 
     def _on_event(self, happening: RunEvent) -> None:
         if (happening.guest_id, happening.run) == (self.found.guest_id, Run.PAUSED):

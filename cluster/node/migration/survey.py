@@ -32,7 +32,7 @@ async def this_host(
     hypervisor: Hypervisor,
     containers: ContainerHost,
     storages: StorageWatch,
-    endpoint: Endpoint | None = None,
+    endpoint: Endpoint,
 ) -> Host:
     abilities, memory = await hypervisor.abilities(), psutil.virtual_memory()
     spaces = {
@@ -59,7 +59,7 @@ async def this_host(
         lacks=lacks,
         loads_tpm=True,
         tags_nics=True,
-        addresses=await endpoint.addresses() if endpoint else None,
+        addresses=await endpoint.addresses(),
     )
     if not hypervisor.opens_disks:  # simulated guests use none of the real memory
         total = abilities.host_memory or memory.total

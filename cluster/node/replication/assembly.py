@@ -20,7 +20,6 @@ from cluster.node.guests.assembly import Guests
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.calls import Answer
 from cluster.node.options import Options
-from cluster.node.peer_lines import OpenLine
 from cluster.node.replication import status
 from cluster.node.replication.edits import Edits
 from cluster.node.replication.messages import CopyCall
@@ -47,16 +46,15 @@ class Replication(NodeService):
         state: Callable[[], ClusterState | None],
         storages: StorageWatch,
         guests: Guests,
-        open_line: OpenLine,
     ) -> None:
         self._store, self._state, self._guests = store, state, guests
         files, disks, api = guests.files, guests.disks, ApiDoor(store)
         folder, is_simulated = options.state_dir / "replication", options.engine == "simulated"
         self._wake, self._conditions = asyncio.Event(), tuple[Condition, ...]()
-        self._receiver = Receiver(files, api, storages, disks, open_line, self._run_of, is_simulated=is_simulated)
+        transfers = guests.migration.transfers
+        self._receiver = Receiver(files, api, storages, disks, transfers, self._run_of, is_simulated=is_simulated)
         self._snapshots = Snapshots(api, guests.hypervisor, guests.containers.host, disks, folder)
-        offers = guests.migration.departure.offers
-        source = Source(files, api, disks, self._snapshots, open_line, offers, is_simulated=is_simulated)
+        source = Source(files, api, disks, self._snapshots, transfers, is_simulated=is_simulated)
         self.runs = Runs(source, folder, guests.tasks.holders, self.look_soon)
         self.edits = Edits(files, api, lambda: self._nodes(online=False))
 

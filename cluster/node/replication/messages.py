@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
+from cluster.node.migration.messages import Pickup
+
 
 class OfCopy(msgspec.Struct, frozen=True):
     guest_id: int
@@ -34,6 +36,7 @@ class ReceiveCopy(OfCopy, frozen=True, tag="receive-copy"):
     sizes: dict[str, int]
     bases: dict[str, str]
     ticket: str
+    pickup: Pickup | None = None
 
 
 class SettleCopy(OfCopy, frozen=True, tag="settle-copy"):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from typing import Any
 from weakref import WeakValueDictionary
@@ -16,8 +17,7 @@ from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, written
-from cluster.node.migration.messages import Pull
-from cluster.node.peer_lines import OpenLine
+from cluster.node.migration.transfers import Transfers
 from cluster.node.proposals import propose
 from cluster.node.replication import messages
 from cluster.node.replication.replicas import present_disks, shared
@@ -43,13 +43,13 @@ class Receiver:
         store: Store,
         storages: StorageWatch,
         disks: Disks,
-        open_line: OpenLine,
+        transfers: Transfers,
         run_of: Callable[[int], Awaitable[Run | None]],
         *,
         is_simulated: bool = False,
     ) -> None:
         self._files, self._store, self._storages, self._disks = files, store, storages, disks
-        self._open_line, self._run_of, self._is_simulated = open_line, run_of, is_simulated
+        self._transfers, self._run_of, self._is_simulated = transfers, run_of, is_simulated
         self._locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self._receiving: dict[int, asyncio.Task[Any]] = {}
         self._swept: dict[str, set[int]] = {}  # by storage, the guests that it may have copies of
@@ -75,16 +75,14 @@ class Receiver:
 
     async def _receive(self, request: messages.ReceiveCopy) -> None:
         disks = self._disks_of(request.guest_id, request.sizes, request.bases)
-        async with process.started(
-            "receive", disks=disks, counting=request.counting, generation=request.generation
-        ) as worker:
-            with contextlib.closing(await self._open_line(request.source, Pull(request.ticket))) as line:
-                feeding = asyncio.create_task(worker.feed(line))
-                try:
-                    await worker.answer()
-                finally:
-                    feeding.cancel()
-                    await asyncio.gather(feeding, return_exceptions=True)
+
+        async def consume(stream: socket.socket) -> None:
+            async with process.started(
+                "receive", stream, disks=disks, counting=request.counting, generation=request.generation
+            ) as worker:
+                await worker.answer()
+
+        await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
 
     @contextlib.asynccontextmanager
     async def _validated(self, request: messages.OfCopy) -> AsyncIterator[Copy | None]:

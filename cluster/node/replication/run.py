@@ -13,16 +13,17 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from cluster.control.line import Line
 from cluster.errors import Changed, Conflict
+from cluster.formats.transport import read_transports
 from cluster.guests.keys import Kind
 from cluster.hypervisor.backups import Export
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles, Store
+from cluster.node.guests.files import OPTIONS, GuestFiles, Store
 from cluster.node.migration.calls import call
+from cluster.node.migration.outbound import Outbound
+from cluster.node.migration.transfers import Transfers
 from cluster.node.migration.tunnel import Tunnel
-from cluster.node.peer_lines import OpenLine
 from cluster.node.proposals import propose
 from cluster.node.replication import messages
 from cluster.node.replication.replicas import shared
@@ -40,14 +41,13 @@ PROGRESS_S = 10.0
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """The services of a run. `offers` are the streams that wait on this node for another node to pull them."""
+    """The services of a run."""
 
     files: GuestFiles
     store: Store
     disks: Disks
     snapshots: Snapshots
-    open_line: OpenLine
-    offers: dict[str, Line]
+    transfers: Transfers
     now_s: Callable[[], float] = time.time
     is_simulated: bool = False
 
@@ -62,7 +62,7 @@ class Run:
         self._current = self._before.generation if self._before else ""
         self._generation, self._time_s = secrets.token_hex(8), source.now_s()
         self._header = (job.guest_id, source.files.node, self._current)
-        self._tunnel = Tunnel(source.offers, int(job.rate * 1_000_000))
+        self._tunnel = Tunnel(source.transfers.offers, int(job.rate * 1_000_000))
 
     @property
     def sent(self) -> int:
@@ -104,7 +104,7 @@ class Run:
 
     async def _transfer(self, disks: dict[str, SourceDisk], wanted: list[volumes.LocalDisk]) -> list[str]:
         """Returns the stamps of the disks."""
-        found, snapshots = self._found, self._source.snapshots
+        found, snapshots, outbound = self._found, self._source.snapshots, await self._outbound()
         sizes = {volume: disk.size for volume, disk in disks.items()}
         bases = await self._call(messages.PrepareCopy(*self._header, self._generation, sizes))
         keys = {each.key: each.volume for each in wanted if each.is_written and found.kind is Kind.MACHINE}
@@ -134,22 +134,33 @@ class Run:
                 for number, (volume, disk) in enumerate(disks.items()):
                     if disk.is_unchanged:  # so far
                         disks[volume] = await self._with_digests(volume, disk, bases[volume], Path(folder, str(number)))
-                return await self._of_container(disks, bases)
+                return await self._of_container(outbound, disks, bases)
             self._time_s = self._source.now_s()
             if tracked:
                 snapshot = snapshots.of_machine(found, paths, self._current, self._generation, self._log)
                 exports, buffer = await afterwards.enter_async_context(snapshot)
                 disks |= {keys[key]: _exported(disks[keys[key]], key, one, buffer) for key, one in exports.items()}
-            return await self._stream(disks, bases)
+            return await self._stream(outbound, disks, bases)
 
-    async def _of_container(self, disks: dict[str, SourceDisk], bases: dict[str, str]) -> list[str]:
+    async def _outbound(self) -> Outbound:
+        """Raises Conflict if the replication network cannot be used."""
+        source, target = self._source, self._job.target
+        transport = read_transports(source.store.tree.read(OPTIONS) or b"").replication
+        routed = await source.transfers.routing(transport, target)
+        if routed.hindrances:
+            raise Conflict(joined(map(str, routed.hindrances)))
+        outbound = Outbound(source.transfers, self._tunnel, target, routed.route, self._log)
+        outbound.describe(transport)
+        return outbound
+
+    async def _of_container(self, outbound: Outbound, disks: dict[str, SourceDisk], bases: dict[str, str]) -> list[str]:
         async with self._source.snapshots.of_container(self._found, self._log) as hold_or_release:
 
             async def serve(request: str) -> None:
                 self._time_s = self._source.now_s()  # the container is frozen until now
                 await hold_or_release(request)
 
-            return await self._stream(disks, bases, serve)
+            return await self._stream(outbound, disks, bases, serve)
 
     async def _with_digests(self, volume: str, disk: SourceDisk, base: str, into: Path) -> SourceDisk:
         """The digests are fetched before the snapshot, to keep it short."""
@@ -161,14 +172,22 @@ class Run:
         return replace(disk, digests=str(into), is_unchanged=False)
 
     async def _stream(
-        self, disks: dict[str, SourceDisk], bases: dict[str, str], serve: Callable[[str], Awaitable[None]] | None = None
+        self,
+        outbound: Outbound,
+        disks: dict[str, SourceDisk],
+        bases: dict[str, str],
+        serve: Callable[[str], Awaitable[None]] | None = None,
     ) -> list[str]:
         sizes, tunnel = {volume: disk.size for volume, disk in disks.items()}, self._tunnel
         given = {"disks": list(disks.values()), "generation": self._generation, "is_running": serve is not None}
-        async with process.started("send", **given) as worker, contextlib.aclosing(tunnel):
+        async with (
+            outbound.stream() as stream,
+            process.started("send", stream.sink, **given) as worker,
+            contextlib.aclosing(tunnel),
+        ):
             sending = tunnel.start(worker.answer(serve))
             tunnel.start(self._log_progress())
-            request = messages.ReceiveCopy(*self._header, self._generation, sizes, bases, tunnel.offer(worker.line))
+            request = messages.ReceiveCopy(*self._header, self._generation, sizes, bases, stream.ticket, stream.pickup)
             await tunnel.run(self._call(request))
             stamps: list[str] = await sending
             return stamps
@@ -179,7 +198,7 @@ class Run:
             self._log(f"{self.sent >> 20} MiB sent")
 
     async def _call(self, request: messages.CopyCall) -> Any:
-        return await call(self._source.open_line, self._job.target, request)
+        return await call(self._source.transfers.open_line, self._job.target, request)
 
 
 def _exported(disk: SourceDisk, key: str, export: Export, buffer: str) -> SourceDisk:

@@ -9,7 +9,9 @@ import asyncio
 import contextlib
 import shutil
 import struct
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from cluster.control.line import BLOCK_BYTES, Line
@@ -28,6 +30,14 @@ SILENT_S = 60.0
 
 def is_of_library(volume: str) -> bool:
     return volume.partition(":")[2].startswith(("iso/", "import/", "vztmpl/"))
+
+
+@dataclass(frozen=True, slots=True)
+class Supply:
+    """An image that another node is offering. `write` receives it into a file."""
+
+    size: int
+    write: Callable[[Path], Awaitable[None]]
 
 
 class PeerImages:
@@ -50,27 +60,38 @@ class PeerImages:
         )
         return _FileLine(reading, found["size"])
 
-    async def bring(self, task: Task, volume: str, user: str) -> None:
-        """From the first node that has it. Raises NotFound, PeerError, Unavailable."""
-        storage, _, name = volume.partition(":")
-        place = place_of(name)
+    async def bring(self, task: Task, volume: str, user: str, supply: Supply | None = None) -> None:
+        """From `supply`, or else from the first node that has it. Raises NotFound, PeerError, Unavailable."""
+        if supply is not None:
+            await self._store(volume, supply.write, supply.size)
+            return
         for node in self._others():
             try:
                 line = await self._open_line(node, ImageWanted(volume, user))
             except QuireError as error:
                 task.log(f"{node}: {error.message}")
                 continue
-            with contextlib.ExitStack() as afterwards:
-                afterwards.callback(line.close)
-                path = self._uploads.place()
-                afterwards.callback(path.unlink, missing_ok=True)
+            with contextlib.closing(line):
                 task.log(f"Copying {volume} from {node}.")
-                await _receive(task, line, path)
-                await self._volumes.work(
-                    storage, "take", source=str(path), content=place.content, file=place.file, verbatim=True
-                )
+                await self._store(volume, partial(_receive, task, line))
             return
         raise NotFound(f"volume '{volume}' does not exist")
+
+    async def _store(self, volume: str, write: Callable[[Path], Awaitable[None]], size: int = 0) -> None:
+        storage, _, name = volume.partition(":")
+        place, path = place_of(name), self._uploads.place()
+        with contextlib.ExitStack() as afterwards:
+            afterwards.callback(path.unlink, missing_ok=True)
+            _check_room(path, size)
+            await write(path)
+            await self._volumes.work(
+                storage, "take", source=str(path), content=place.content, file=place.file, verbatim=True
+            )
+
+
+def _check_room(path: Path, size: int) -> None:
+    if size > shutil.disk_usage(path.parent).free:
+        raise Unavailable(f"The image needs {size >> 20} MiB, but {path.parent} has too little free space.")
 
 
 async def _receive(task: Task, line: Line, path: Path) -> None:
@@ -84,8 +105,7 @@ async def _receive(task: Task, line: Line, path: Path) -> None:
     while len(head) < SIZE.size:
         head += await more()
     (size,), told = SIZE.unpack_from(head), 0
-    if size > shutil.disk_usage(path.parent).free:
-        raise Unavailable(f"The image needs {size >> 20} MiB, but {path.parent} has too little free space.")
+    _check_room(path, size)
     with path.open("r+b") as file:
         done = file.write(head[SIZE.size :])
         while done < size:

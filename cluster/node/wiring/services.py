@@ -262,6 +262,7 @@ class Services:
             container_host=make_container_host(options.machines_by),
             guard=self.guest_starting.emit,
             is_protected=lambda guest_id: self.ha_files.is_managed(self.ha_files.sid(guest_id)),
+            may_on_path=self.access.rights.may,
             endpoint=self.endpoint,
             vlans=self.guest_networks.vlans,
         )
@@ -275,7 +276,7 @@ class Services:
         options, state, tasks, rights = self.options, self.publisher.current, self.tasks, self.access.rights
         storages, guests, open_line = self.storages, self.guests, self.peer_lines.open
         self.backups = Backups(options, ApiDoor(store), state, tasks, rights, storages, self.volumes, guests)
-        self.replication = Replication(options, store, state, storages, guests, open_line)
+        self.replication = Replication(options, store, state, storages, guests)
         self.availability = Availability(
             options,
             store,

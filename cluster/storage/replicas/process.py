@@ -6,7 +6,8 @@ import asyncio
 import contextlib
 import os
 import signal
-from asyncio.subprocess import PIPE, Process
+import socket
+from asyncio.subprocess import DEVNULL, PIPE, Process
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
 
@@ -14,7 +15,6 @@ import msgspec
 
 from cluster import codec
 from cluster.control.failures import from_wire
-from cluster.control.line import BULK_BYTES, Line, StreamLine
 from cluster.deadline import time_limit, within
 from cluster.errors import Unavailable
 from cluster.message import Message, joined
@@ -28,9 +28,8 @@ _COMMAND = command("cluster.storage.replicas.worker")
 
 class Worker:
     def __init__(self, process: Process) -> None:
-        assert process.stdin is not None and process.stdout is not None and process.stderr is not None
+        assert process.stdin is not None and process.stderr is not None
         self._input, self._output = process.stdin, process.stderr
-        self.line: Line = StreamLine(process.stdout, process.stdin, BULK_BYTES)
 
     async def answer(self, serve: Callable[[str], Awaitable[None]] | None = None) -> Any:
         """`serve` handles the worker's requests meanwhile. Raises the operation's errors."""
@@ -51,11 +50,6 @@ class Worker:
             f"The replication worker exited unexpectedly. {last.decode(errors='replace').strip()}".strip()
         )
 
-    async def feed(self, line: Line) -> None:
-        with contextlib.suppress(OSError), contextlib.closing(self._input):  # the process says why
-            while data := await line.read():
-                await self.line.write(data)
-
 
 async def ask(name: str, *, timeout_s: float = ACT_S, **given: Any) -> Any:
     """Runs an operation that needs no stream."""
@@ -67,14 +61,17 @@ async def ask(name: str, *, timeout_s: float = ACT_S, **given: Any) -> Any:
 
 
 @contextlib.asynccontextmanager
-async def started(name: str, **given: Any) -> AsyncIterator[Worker]:
+async def started(name: str, stream: socket.socket | None = None, **given: Any) -> AsyncIterator[Worker]:
+    """The worker sends its frames to `stream`, or receives them from it."""
+    inherited = [stream.fileno()] if stream else []
     try:
         process = await asyncio.create_subprocess_exec(
             *_COMMAND,
             env=environment(),
             stdin=PIPE,
-            stdout=PIPE,
+            stdout=DEVNULL,
             stderr=PIPE,
+            pass_fds=inherited,
             start_new_session=True,
             umask=0o022,
             limit=LINE_BYTES_MAX,
@@ -83,16 +80,16 @@ async def started(name: str, **given: Any) -> AsyncIterator[Worker]:
         raise Unavailable(f"Cannot start the replication worker: {error.strerror}.") from None
     assert process.stdin is not None
     try:
-        process.stdin.write(codec.to_json({"act": name, "given": given}) + b"\n")
+        process.stdin.write(codec.to_json({"act": name, "given": given, "streams": inherited}) + b"\n")
         yield Worker(process)
     finally:
         process.stdin.close()
-        if name == "receive":  # at the end of its input it takes back what it has begun
+        if name == "receive":  # it cleans up at the end of its stream
             with contextlib.suppress(TimeoutError):
                 await within(process.wait(), END_S)
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
-        with contextlib.suppress(TimeoutError, RuntimeError):  # the latter: its line is still being read
+        with contextlib.suppress(TimeoutError, RuntimeError):  # the latter: its answer is still being read
             await within(process.communicate(), END_S)
         with contextlib.suppress(OSError):  # what it did not read any more; else asyncio logs that
             await within(process.stdin.wait_closed(), END_S)

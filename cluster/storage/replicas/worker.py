@@ -1,7 +1,7 @@
 """Runs one replication operation for `process.py`.
 
-The first input line is `{act, given}`. It writes `{answer}`, `{error}` or `{asks}` lines to standard error, and waits
-for a line after `{asks}`. Frames go to standard output, or follow the first input line.
+The first input line is `{act, given, streams}`. It writes `{answer}`, `{error}` or `{asks}` lines to standard error,
+and waits for a line after `{asks}`. `streams` has the inherited socket of an operation that sends or receives frames.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import json
 import os
 import sys
 from collections.abc import Callable
-from typing import IO, Any
+from typing import Any
 
 from cluster.control.failures import to_wire
 from cluster.errors import Changed, QuireError, Unavailable
@@ -28,20 +28,22 @@ ACTS: dict[str, Callable[..., Any]] = {
 }  # fmt: skip
 
 
-def act(name: str, given: dict[str, Any], stream: IO[bytes], ask: Callable[[str], None]) -> Any:
+def act(name: str, given: dict[str, Any], streams: list[int], ask: Callable[[str], None]) -> Any:
     if name == "send":
         disks = [SourceDisk(**each) for each in given["disks"]]
-        return sending.send(disks, given["generation"], stream, ask if given["is_running"] else None)
+        return sending.send(
+            disks, given["generation"], os.fdopen(streams[0], "wb"), ask if given["is_running"] else None
+        )
     given |= {key: [receiving.ReplicaDisk(**each) for each in given[key]] for key in ("disks", "held") if key in given}
     given |= {"disk": receiving.ReplicaDisk(**given["disk"])} if "disk" in given else {}
     if name == "receive":
-        return receiving.receive(**given, stream=sys.stdin.buffer)
+        return receiving.receive(**given, stream=os.fdopen(streams[0], "rb"))
     return ACTS[name](**given)
 
 
 def main() -> None:
-    """Keeps qemu-nbd's output out of both channels."""
-    stream, errors, printed = os.fdopen(os.dup(1), "wb"), os.dup(2), os.memfd_create("printed")
+    """Keeps qemu-nbd's output out of the answers."""
+    errors, printed = os.dup(2), os.memfd_create("printed")
     for each in (1, 2):
         os.dup2(printed, each)
 
@@ -56,7 +58,7 @@ def main() -> None:
 
     try:
         request = json.loads(sys.stdin.buffer.readline())
-        send({"answer": act(request["act"], request["given"], stream, ask)})
+        send({"answer": act(request["act"], request["given"], request["streams"], ask)})
     except QuireError as error:
         error.message = joined((error.message, os.pread(printed, 500, 0).decode(errors="replace").strip()))
         send({"error": to_wire(Unavailable(error.message) if isinstance(error, Unavailable) else error)})

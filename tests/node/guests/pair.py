@@ -14,6 +14,7 @@ from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node import peer_lines
 from cluster.node.backup.assembly import Backups
 from cluster.node.guests.assembly import Guests
+from cluster.node.migration.addresses import Endpoint
 from cluster.node.options import Options
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
@@ -61,6 +62,8 @@ class Node:
             container_host=SimulatedContainers(time.time),
             guard=AsyncMock(),
             is_protected=lambda _: False,
+            may_on_path=lambda *_: True,
+            endpoint=Endpoint(options.address, options.port),
         )
         self.backups = Backups(
             options, ApiDoor(store), lambda: None, self.tasks, Mock(), storages, self.volumes, self.guests

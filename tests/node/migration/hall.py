@@ -33,10 +33,12 @@ from cluster.node.guests.power import PowerControl
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.recovery import Recovery
 from cluster.node.guests.tasks import Account, GuestTasks
+from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.assembly import Migration, Peers
 from cluster.node.migration.planning import Wish
 from cluster.node.migration.survey import Surveyor
 from cluster.node.tasks.task_runner import TaskRunner
+from cluster.storage.bandwidth import BandwidthLimits
 from cluster.storage.definition import Storage, storages
 from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.volumes import act
@@ -68,11 +70,12 @@ class Node:
     def __init__(self, hall: Hall, name: str) -> None:
         self.hall, self.name, self.folder, self.tree = hall, name, hall.folder / name, hall.store.tree
         self.hypervisor, self.is_dead = SimulatedHypervisor(time.time), False
+        self.endpoint = Endpoint("127.0.0.1", 0)
         self.runner = TaskRunner(self.folder / "tasks", name, time.time)
         own, hypervisor, tasks = Door(self, self), Door(self, self.hypervisor), GuestTasks(self.runner)
         self.files = GuestFiles(name, own)
         self.ownership = Ownership(self.files, own, lambda: map(self.storage, ("local", "fast")))
-        disks = Disks(own, self.storage, self.ownership)
+        disks = Disks(own, self.storage, self.ownership, BandwidthLimits(self.tree.read, lambda user, *_: user == ROOT))
         self.power = PowerControl(self.files, tasks, hypervisor, disks, self.folder)
         self.lxc, self.deleted = SimulatedContainers(time.time), DeletedGuests(self.files, own, tasks, disks)
         copies = LiveCopies(self.files, hypervisor, disks)
@@ -83,7 +86,8 @@ class Node:
         self.migration = Migration(
             self.files, own, tasks, self.runner, hypervisor, disks, self.power, self.containers.power,
             Surveyor(self.files, self, self.host, lambda guest_id: 0),
-            Peers(lambda: sorted(hall.nodes.keys() - {name}), own.open_line, None), lambda user, _: user == ROOT,
+            Peers(lambda: sorted(hall.nodes.keys() - {name}), own.open_line, None, self.endpoint),
+            lambda user, _: user == ROOT,
         )  # fmt: skip
         self.recovery = Recovery(
             self.files, self.runner, guests, *[None] * 3, tasks.is_held, None, self.migration.settle,
@@ -124,7 +128,8 @@ class Node:
 
     async def host(self) -> Host:
         free = MEMORY - sum(each.memory_host for each in await self.hypervisor.usage())
-        return Host(self.name, memory=MEMORY, memory_free=free, storages={"local": Space(), "fast": Space()})
+        spaces, addresses = {"local": Space(), "fast": Space()}, await self.endpoint.addresses()
+        return Host(self.name, memory=MEMORY, memory_free=free, storages=spaces, addresses=addresses)
 
     async def make(self, guest_id: int = 100, more: str = "", *, memory: int = 100, runs: bool = True) -> None:
         name = await self.work("local", "allocate", guest=guest_id, size=0, format="raw")

@@ -29,7 +29,9 @@ class Copier:
         self.hall, self.node, self.holders = hall, node, list[str]()
         own = Door(node, node)
         self.disks = Disks(own, node.storage, node.ownership)
-        self.receiver = Receiver(node.files, own, self, self.disks, self.open_line, self.run_of)
+        self.transfers = node.migration.transfers
+        self.transfers.open_line = self.open_line
+        self.receiver = Receiver(node.files, own, self, self.disks, self.transfers, self.run_of)
         self.edits = Edits(node.files, own, hall.nodes.keys)
         self.start()
 
@@ -39,8 +41,7 @@ class Copier:
         node.folder.mkdir(exist_ok=True)
         self.snapshots = Snapshots(own, node.hypervisor, Door(node, node.lxc), self.disks, folder)
         self.snapshots.find_left()
-        offers = node.migration.departure.offers
-        source = Source(node.files, own, self.disks, self.snapshots, self.open_line, offers, lambda: self.hall.now_s)
+        source = Source(node.files, own, self.disks, self.snapshots, self.transfers, lambda: self.hall.now_s)
         self.runs = Runs(source, folder, lambda guest_id: self.holders, lambda: None)
 
     def here(self, name: str) -> Storage:
