@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
+import hashlib
+import os
+import re
 import signal
 import stat
 import uuid
+from collections.abc import Iterator
+from pathlib import Path
+from typing import BinaryIO
 
 from lab import processes
 from lab.hosts import Lab
@@ -25,14 +32,14 @@ namespaces = []
 """
 
 
-def start(lab: Lab, node: str) -> None:
+def start(lab: Lab, node: str, settings: str = "") -> None:
     """Also after `kill`: the new one finds the machines that run."""
     for file, lines in ACCOUNTS.items():
         known = lab.path(node, file).read_text()
         missing = [f"{line}\n" for line in lines if f"\n{line.partition(':')[0]}:" not in known]
         if missing:
             lab.path(node, file).write_text(known + "".join(missing))
-    lab.path(node, "/etc/libvirt/qemu.conf").write_text(QEMU_CONF)
+    lab.path(node, "/etc/libvirt/qemu.conf").write_text(QEMU_CONF + settings)
     host = uuid.uuid5(uuid.NAMESPACE_DNS, node)  # the nodes share one mainboard
     lab.path(node, "/etc/libvirt/libvirtd.conf").write_text(f'auth_unix_rw = "none"\nhost_uuid = "{host}"\n')
     _hide_closed_kvm(lab, node)
@@ -60,3 +67,29 @@ def machines(lab: Lab, node: str) -> dict[int, int]:
     """By guest id, the process of each QEMU."""
     named = ((command.partition(" guest=quire-")[2], pid) for pid, command in lab.processes(node).items())
     return {int(rest.partition(",")[0]): pid for rest, pid in named if rest}
+
+
+def fill_memory(pid: int, ram_mib: int, mib: int) -> str:
+    """Write random bytes to the middle of a guest's RAM, which the lab's guests do not use. Returns their digest."""
+    with _ram(pid, ram_mib, mib) as ram:
+        for _ in range(mib):
+            ram.write(os.urandom(1 << 20))
+    return memory_digest(pid, ram_mib, mib)
+
+
+def memory_digest(pid: int, ram_mib: int, mib: int) -> str:
+    digest = hashlib.sha256()
+    with _ram(pid, ram_mib, mib) as ram:
+        for _ in range(mib):
+            digest.update(ram.read(1 << 20))
+    return digest.hexdigest()
+
+
+@contextlib.contextmanager
+def _ram(pid: int, ram_mib: int, mib: int) -> Iterator[BinaryIO]:
+    """The RAM is the only writable mapping of its size."""
+    mappings = re.findall(r"^(\w+)-(\w+) rw-p", Path(f"/proc/{pid}/maps").read_text(), re.MULTILINE)
+    (start,) = (int(start, 16) for start, end in mappings if int(end, 16) - int(start, 16) == ram_mib << 20)
+    with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
+        memory.seek(start + ((ram_mib - mib) << 19))
+        yield memory

@@ -33,7 +33,7 @@ from cluster.hypervisor.libvirt_connection import (
     typed_values,
 )
 from cluster.hypervisor.libvirt_statistics import sampled_dirty_rate
-from cluster.hypervisor.migrating_qemu import MigratingQemu
+from cluster.hypervisor.migrating_qemu import MigratingQemu, has_backlog, pace
 from cluster.hypervisor.migration_bandwidth import initial_mib_s, shares
 from cluster.hypervisor.migration_target import Software, can_detect_zeroes, enable_discard, needs_discard, raw_disks
 from cluster.hypervisor.migration_xml import devices, exempt_shared, relocated, writable_files
@@ -63,7 +63,7 @@ class LibvirtMigrator:
         self._libvirt, self._sockets, self._monitor = libvirt, sockets, monitor
         self._account: tuple[int, int] | None = None
         self._leaving: dict[int, MigratingQemu] = {}
-        self._sizes: dict[int, asyncio.Future[int]] = {}
+        self._sizes: dict[int, asyncio.Future[tuple[int, int]]] = {}
         libvirt.job_completed = self._on_job_completed
 
     async def reclaim(self, guest_id: int) -> None:
@@ -75,8 +75,7 @@ class LibvirtMigrator:
         return await self._libvirt.call(_software)
 
     async def qemu_group(self) -> int:
-        self._account = self._account or await self._libvirt.call(_qemu_account)
-        return self._account[1]
+        return (await self._ids())[1]
 
     async def dirty_rate(self, guest_id: int) -> int:
         with contextlib.suppress(TaskFailed):  # it is being sampled for somebody else
@@ -129,9 +128,10 @@ class LibvirtMigrator:
         try:
             notes = await self._libvirt.on(guest_id, partial(_migrate, guest_id, outgoing), SEND_S)
             async with time_limit(STATISTICS_S):
-                return Sent(await size, notes)
+                memory, disks = await size
+            return Sent(memory, disks, notes)
         except TimeoutError:
-            return Sent(0, notes)
+            return Sent(notes=notes)
         except NotFound:
             raise TaskFailed("QEMU exited on one of the two nodes.") from None
         finally:
@@ -141,16 +141,21 @@ class LibvirtMigrator:
         qemu = self._leaving.get(guest_id)
         await (asyncio.Event().wait() if qemu is None else qemu.kill_when_confirmed())
 
-    async def divide_limit(self, guest_id: int, limit: int, *, memory: bool) -> None:
-        """Through the monitor, because libvirt cannot change the speed of a migration's disk mirrors."""
+    async def divide_limit(self, guest_id: int, direct: Direct, *, memory: bool) -> None:
+        """The kernel takes over limiting the disks, because QEMU also charges a mirror for the holes that it skips."""
         jobs = await self._monitor(guest_id, "query-block-jobs", None)
-        if not jobs:
+        if not jobs or (qemu := self._leaving.get(guest_id)) is None:
             return
-        own, *others = shares(limit, [memory, *(not job["ready"] or job["offset"] < job["len"] for job in jobs)])
+        with qemu.connections(direct.address, direct.ports[1:]) as disks:
+            if len(disks) < len(jobs):
+                return
+            own, *others = shares(direct.limit, [memory, *map(has_backlog, disks)])
+            for connection, rate in zip(disks, others, strict=True):
+                pace(connection, rate)
         await self._monitor(guest_id, "migrate-set-parameters", {"max-bandwidth": own})
-        for job, speed in zip(jobs, others, strict=True):
-            if job["speed"] != speed:
-                await self._monitor(guest_id, "block-job-set-speed", {"device": job["device"], "speed": speed})
+        for job in jobs:
+            if job["speed"]:
+                await self._monitor(guest_id, "block-job-set-speed", {"device": job["device"], "speed": 0})
 
     async def progress(self, guest_id: int) -> Progress | None:
         found: Progress | None = await self._libvirt.on(guest_id, _progress)
@@ -197,12 +202,16 @@ class LibvirtMigrator:
         return StreamLine(reader, writer)
 
     async def _uid(self) -> int:
-        self._account = self._account or await self._libvirt.call(_qemu_account)
-        return self._account[0]
+        return (await self._ids())[0]
+
+    async def _ids(self) -> tuple[int, int]:
+        if self._account is None:
+            self._account = await self._libvirt.call(_qemu_account)
+        return self._account
 
     def _on_job_completed(self, guest_id: int, statistics: Mapping[str, Any]) -> None:
         if (size := self._sizes.get(guest_id)) is not None and not size.done():
-            size.set_result(statistics.get("data_processed", 0))
+            size.set_result((statistics.get("memory_processed", 0), statistics.get("disk_processed", 0)))
 
 
 def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> tuple[str, ...]:

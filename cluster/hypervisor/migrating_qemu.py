@@ -1,4 +1,4 @@
-"""The QEMU process of an outgoing migration, for two things that libvirt's API does not offer.
+"""The QEMU process of an outgoing migration, for what libvirt's API does not offer.
 
 Reasons: docs/decisions/guests.md.
 """
@@ -8,13 +8,16 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import errno
+import fcntl
 import ipaddress
 import logging
 import os
 import re
 import signal
 import socket
-from collections.abc import Collection
+import struct
+import termios
+from collections.abc import Collection, Iterator
 from pathlib import Path
 
 import psutil
@@ -24,6 +27,7 @@ from cluster.hypervisor import library
 STATE_FOLDER = Path("/run/libvirt/qemu")
 CONFIRMED = re.compile(rb"<job [^>]*async='migration out' phase='confirm3'")
 POLL_S = 0.002
+SO_MAX_PACING_RATE = 47
 
 log = logging.getLogger(__name__)
 
@@ -50,30 +54,41 @@ class MigratingQemu:
     def disconnect(self, address: str, ports: Collection[int]) -> None:
         """Shut down QEMU's connections to these ports. A QEMU that writes to a dead host cannot cancel its migration,
         and stays paused until TCP gives up."""
-        try:
-            for each in psutil.Process(self._pid).net_connections("tcp"):
-                peer = each.raddr
-                if peer and peer.port in ports and ipaddress.ip_address(peer.ip) == ipaddress.ip_address(address):
-                    self._shut_down(each.fd, peer.port)
-        except psutil.NoSuchProcess:
-            return
-        except (psutil.AccessDenied, PermissionError) as error:
-            log.warning("Cannot close the migration connections of QEMU %d: %s", self._pid, error)
+        with self.connections(address, ports) as connections:
+            for connection in connections:
+                with contextlib.suppress(OSError):  # already reset
+                    connection.shutdown(socket.SHUT_RDWR)
 
-    def _shut_down(self, descriptor: int, port: int) -> None:
+    @contextlib.contextmanager
+    def connections(self, address: str, ports: Collection[int]) -> Iterator[list[socket.socket]]:
+        """Duplicates of QEMU's sockets that are connected to these ports."""
+        with contextlib.ExitStack() as afterwards:
+            found = []
+            try:
+                for each in psutil.Process(self._pid).net_connections("tcp"):
+                    if _is_peer(each.raddr, address, ports) and (connection := self._duplicate(each.fd)):
+                        afterwards.enter_context(connection)
+                        with contextlib.suppress(OSError):  # QEMU may have reused the number meanwhile
+                            if connection.family != socket.AF_UNIX and connection.getpeername()[1] in ports:
+                                found.append(connection)
+            except psutil.NoSuchProcess:
+                log.debug("QEMU %d has exited.", self._pid)
+            except (psutil.AccessDenied, PermissionError) as error:
+                log.warning("Cannot access the migration connections of QEMU %d: %s", self._pid, error)
+            yield found
+
+    def _duplicate(self, descriptor: int) -> socket.socket | None:
+        """None if QEMU has closed it."""
         lib = library.load()
         if (copy := lib.main.pidfd_getfd(self._pidfd, descriptor, 0)) < 0:
             if lib.ffi.errno in (errno.EPERM, errno.EACCES):
                 raise PermissionError(lib.ffi.errno, os.strerror(lib.ffi.errno))
-            return  # QEMU has closed it
+            return None
         try:
-            connection = socket.socket(fileno=copy)
-        except OSError:  # QEMU has reused the number
+            return socket.socket(fileno=copy)
+        except OSError:
             os.close(copy)
-            return
-        with connection, contextlib.suppress(OSError):
-            if connection.family != socket.AF_UNIX and connection.getpeername()[1] == port:
-                connection.shutdown(socket.SHUT_RDWR)
+            return None
 
     def _is_confirmed(self) -> bool:
         try:
@@ -81,3 +96,16 @@ class MigratingQemu:
         except OSError:
             return False
         return bool(CONFIRMED.search(status.partition(b"<domain ")[0]))  # the definition may contain any metadata
+
+
+def has_backlog(connection: socket.socket) -> bool:
+    return any(fcntl.ioctl(connection, termios.TIOCOUTQ, bytes(4)))
+
+
+def pace(connection: socket.socket, rate: int) -> None:
+    """Have the kernel limit the connection to `rate` bytes per second."""
+    connection.setsockopt(socket.SOL_SOCKET, SO_MAX_PACING_RATE, struct.pack("L", rate))
+
+
+def _is_peer(peer: tuple[str, int] | tuple[()], address: str, ports: Collection[int]) -> bool:
+    return len(peer) == 2 and peer[1] in ports and ipaddress.ip_address(peer[0]) == ipaddress.ip_address(address)

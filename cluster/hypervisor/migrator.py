@@ -49,9 +49,10 @@ class Outgoing:
 
 @dataclass(frozen=True, slots=True)
 class Sent:
-    """`size` is in bytes, or 0 if it is unknown. `notes` are for the task log."""
+    """The sizes are in bytes, or 0 if unknown. `disks` can include holes. `notes` are for the task log."""
 
-    size: int = 0
+    memory: int = 0
+    disks: int = 0
     notes: tuple[str, ...] = ()
 
 
@@ -84,7 +85,7 @@ class Migrator(Protocol):
         """Call during the final pause. Returns, ahead of `send`, once the target has the VM's last state and the VM
         can never run here again. May never return."""
 
-    async def divide_limit(self, guest_id: int, limit: int, *, memory: bool) -> None:
+    async def divide_limit(self, guest_id: int, direct: Direct, *, memory: bool) -> None:
         """Give most of a direct migration's bandwidth to the streams that need it. `memory`: that one does."""
 
     async def progress(self, guest_id: int) -> Progress | None:

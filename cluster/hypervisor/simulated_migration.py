@@ -79,7 +79,7 @@ class SimulatedMigrator:
     async def released(self, guest_id: int) -> None:
         await self._released[guest_id].wait()
 
-    async def divide_limit(self, guest_id: int, limit: int, *, memory: bool) -> None:
+    async def divide_limit(self, guest_id: int, direct: Direct, *, memory: bool) -> None:
         return
 
     async def progress(self, guest_id: int) -> Progress | None:

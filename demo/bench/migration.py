@@ -1,37 +1,52 @@
-"""Live migration beside plain virsh and plain QEMU: `script/bench migration`.
+"""Live migration beside `virsh migrate` with the same TLS and multifd settings: `script/bench migration`.
 
-The lab's counter has no network, so silence is taken at its serial port: from its last line on the source to its first
-on the target, which includes up to one of its ticks of 55 ms. The peers use local sockets, without TLS.
+The guest answers pings, and half of its memory holds random bytes. Downtime is the longest gap between its replies.
 """
 
 from __future__ import annotations
 
-import contextlib
-import json
-import shlex
-import socket
+import itertools
+import os
 import statistics
 import subprocess
 import tempfile
+import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
 import psutil
 
+from cluster.control.blocking import BlockingClient
+from cluster.guests.forecast import PAUSE_S
+from cluster.hypervisor.libvirt_migration import CHANNELS
+from cluster.node.migration.certificates import qemu_name
 from demo import containers
 from demo.bench.ui import Line, Readings
 from demo.machines import COUNTER, LOCAL, Machine, furnish, lab_of
-from demo.noise import noise
+from demo.noise import TICKS_PER_S, noise, used_ticks
 from demo.visitor import Visit, eventually, visit
-from lab import guest, libvirt
+from lab import guest, libvirt, pings, processes
 
-ROUNDS, IN_A_ROW, EMPTIED, DISK_MB, SOON_S = 4, 100, 10, 250, 120.0
-CONTAINER_MB = 200
+ROUNDS, IN_A_ROW, EMPTIED, SOON_S = 4, 30, 10, 120.0
+RAM_MIB, DISK_MB, CONTAINER_MB = 1024, 250, 200
+ECHO = "local:import/echo.raw"
 WAYS = [("alpha", "beta"), ("beta", "alpha")]
-Timing = tuple[float, float]  # seconds in all, and of silence
+WRITE_EVERY_S, IDLE_S = 0.01, 5.0
+Move = Callable[[Visit, int, str, str], Callable[[], object]]  # prepares a migration, and returns it
+
+
+@dataclass(frozen=True)
+class Timing:
+    """Medians, except for the CPU times, which are means."""
+
+    total_s: float
+    downtime_s: float
+    cpu_s: float
+    daemons_s: float
 
 
 def run_migration(first_address: str) -> list[Line]:
@@ -42,37 +57,30 @@ def run_migration(first_address: str) -> list[Line]:
     ):
         here.form()
         furnish(here)
-        for part in (beside_peers, in_a_row, restarted, emptied):
+        pings.connect(lab_of(here))
+        guest.build(lab_of(here).path("alpha", f"{LOCAL}/import/echo.raw"), "echo.s")
+        for part in (shared_disk, local_disks, in_a_row, restarted, emptied):
             with noise(f"QUIRE_DEMO={here.state}") as during:
                 read = list(part(here))
             lines += [Line(*each[:4], during.foreign_share, each[4]) for each in read]
     return lines
 
 
-def beside_peers(here: Visit) -> Readings:
-    qemu = _medians([_by_qemu() for _ in range(ROUNDS)])
-    for vmid, storage, name in ((100, "shared", "shared disk"), (101, "local", f"local disks, {DISK_MB} MB")):
-        machine = Machine(here.first, vmid).create(
-            storage=storage, image=COUNTER, start=0, scsi1=f"{storage}:1,format=qcow2"
-        )
-        if storage == "local":
-            disk = f"{LOCAL}/images/{vmid}/vm-{vmid}-disk-1.qcow2"
-            here.first.command("qemu-io", "-c", f"write -P 7 0 {DISK_MB}M", disk).check_returncode()
-        machine.do("status/start")
-        machine.check()
-        ours, virsh = (
-            _medians(
-                [
-                    _timed(move(here, vmid, *way), *(_serial(here, each, vmid) for each in way))
-                    for way in WAYS * (ROUNDS // 2)
-                ]
-            )
-            for move in (_by_quire, _by_virsh)
-        )
-        machine.do("status/stop")
-        yield f"{name}: in all", ours[0], "s", round(virsh[0] + 1, 2), f"virsh {virsh[0]:.2f} s; medians of {ROUNDS}"
-        beside = f"virsh {virsh[1]:.2f} s, qemu with a shared disk {qemu[1]:.2f} s"
-        yield f"{name}: silent", ours[1], "s", round(1.5 * qemu[1], 2), beside
+def shared_disk(here: Visit) -> Readings:
+    machine = _started(here, 100, "shared")
+    yield from _beside_virsh(here, machine, "shared disk")
+    idle = _write_p99_ms(here, partial(time.sleep, IDLE_S))
+    ours, virsh = (
+        _write_p99_ms(here, partial(_there_and_back, here, machine, move)) for move in (_by_quire, _by_virsh)
+    )
+    machine.do("status/stop")
+    yield "store write p99 on the source", ours, "ms", round(2 * idle, 1), f"idle {idle:.1f} ms, virsh {virsh:.1f} ms"
+
+
+def local_disks(here: Visit) -> Readings:
+    machine = _started(here, 101, "local")
+    yield from _beside_virsh(here, machine, f"local disks, {DISK_MB} MB")
+    machine.do("status/stop")
 
 
 def in_a_row(here: Visit) -> Readings:
@@ -110,84 +118,100 @@ def restarted(here: Visit) -> Readings:
     yield f"container of {CONTAINER_MB} MB, local: stopped", stopped_s, "s", 2.5, f"median of {ROUNDS}"
 
 
-def _medians(timings: list[Timing]) -> list[float]:
-    return [statistics.median(each) for each in zip(*timings, strict=True)]
+def _started(here: Visit, vmid: int, storage: str) -> Machine:
+    machine = Machine(here.first, vmid).create(
+        storage=storage, image=ECHO, start=0, memory=RAM_MIB, net0=pings.NIC, scsi1=f"{storage}:1,format=qcow2"
+    )
+    if storage == "local":
+        disk = f"{LOCAL}/images/{vmid}/vm-{vmid}-disk-1.qcow2"
+        here.first.command("qemu-io", "-c", f"write -P 7 0 {DISK_MB}M", disk).check_returncode()
+    machine.do("status/start")
+    libvirt.fill_memory(libvirt.machines(lab_of(here), "alpha")[vmid], RAM_MIB, RAM_MIB // 2)
+    return machine
 
 
-def _serial(here: Visit, node: str, vmid: int) -> Path:
-    return lab_of(here).path(node, f"/run/quire/guests/{vmid}/serial0")
+def _beside_virsh(here: Visit, machine: Machine, name: str) -> Readings:
+    """Quire goes first: it installs the certificates, and virsh leaves old images behind."""
+    with pings.pinging(lab_of(here), "gamma") as replies:
+        ours, virsh = (_timed(here, machine.vmid, move, replies) for move in (_by_quire, _by_virsh))
+    goal_s, beside = 1.2 * virsh.total_s + 0.3, f"virsh {virsh.total_s:.2f} s; medians of {ROUNDS}"
+    yield f"{name}: total time", ours.total_s, "s", round(goal_s, 2), beside
+    ours_ms, virsh_ms = 1000 * ours.downtime_s, 1000 * virsh.downtime_s
+    yield f"{name}: downtime", ours_ms, "ms", round(virsh_ms + 50), f"virsh {virsh_ms:.0f} ms"
+    beside = f"{ours.daemons_s:.2f} of {ours.cpu_s:.2f} s; with virsh {virsh.daemons_s:.2f} of {virsh.cpu_s:.2f} s"
+    yield f"{name}: the daemons' CPU time", 100 * ours.daemons_s / ours.cpu_s, "%", 10, beside
 
 
-def _connected(path: Path) -> socket.socket:
-    line = socket.socket(socket.AF_UNIX)
-    line.settimeout(SOON_S)
-    eventually(f"somebody listens at {path}", lambda: line.connect_ex(str(path)) == 0, SOON_S)
-    return line
+def _timed(here: Visit, vmid: int, move: Move, replies: pings.Replies) -> Timing:
+    rows = []
+    for way in WAYS * (ROUNDS // 2):
+        migrate = move(here, vmid, *way)
+        before, began_s = _cpu_s(here), time.monotonic()
+        migrate()
+        total_s, after = time.monotonic() - began_s, _cpu_s(here)
+        replies.await_more()
+        rows.append((total_s, replies.longest_gap_s(began_s), after[0] - before[0], after[1] - before[1]))
+    totals, gaps, used, by_daemons = zip(*rows, strict=True)
+    return Timing(statistics.median(totals), statistics.median(gaps), *map(statistics.mean, (used, by_daemons)))
 
 
-def _timed(move: Callable[[], object], source: Path, target: Path) -> Timing:
-    def last_heard_s(line: socket.socket) -> float:
-        heard_s = time.monotonic()
-        while line.recv(4096):
-            heard_s = time.monotonic()
-        return heard_s
+def _cpu_s(here: Visit) -> tuple[float, float]:
+    """Of all processes on the two nodes, and of Quire's among them: daemons, web servers and workers. A process that
+    has exited counts for its parent."""
+    pids = [pid for node in WAYS[0] for pid in lab_of(here).processes(node)]
+    own = {each.pid for node in WAYS[0] for each in psutil.Process(here[node].pid).children(recursive=True)}
+    own = {pid for pid in own if "python" in processes.command(pid)} | {here[node].pid for node in WAYS[0]}
+    return sum(map(used_ticks, pids)) / TICKS_PER_S, sum(map(used_ticks, own)) / TICKS_PER_S
 
-    def first_heard_s() -> float:
-        with _connected(target) as line:
-            line.recv(1)
-            return time.monotonic()
 
-    with _connected(source) as line, ThreadPoolExecutor() as threads:
-        line.recv(1)
-        last, first, began_s = threads.submit(last_heard_s, line), threads.submit(first_heard_s), time.monotonic()
-        move()
-        return time.monotonic() - began_s, first.result() - last.result()
+def _there_and_back(here: Visit, machine: Machine, move: Move) -> None:
+    for way in WAYS:
+        move(here, machine.vmid, *way)()
+
+
+def _write_p99_ms(here: Visit, meanwhile: Callable[[], object]) -> float:
+    def latencies_s() -> Iterator[float]:
+        for number in itertools.takewhile(lambda _: not done.wait(WRITE_EVERY_S), itertools.count()):
+            began_s = time.monotonic()
+            control.call({"method": "store.write", "path": f"bench-{number % 10}", "data": os.urandom(100)})
+            yield time.monotonic() - began_s
+
+    done, control = threading.Event(), BlockingClient(here.first.socket)
+    with ThreadPoolExecutor(1) as thread:
+        measured = thread.submit(lambda: list(latencies_s()))
+        try:
+            meanwhile()
+        finally:
+            done.set()
+        return 1000 * statistics.quantiles(measured.result(), n=100)[-1]
 
 
 def _by_quire(here: Visit, vmid: int, source: str, target: str) -> Callable[[], object]:
-    return partial(Machine(here[source], vmid).migrate, here[target])
+    """Polls the task on the control socket: twenty API calls a second would cost more than the migration."""
+    node, control = here[source], BlockingClient(here[source].socket)
+
+    def migrate() -> None:
+        upid = node.post(f"{Machine(node, vmid).path}/migrate", target=target, online=1)
+        status = {"method": "task.status", "upid": upid}
+        eventually("the task has ended", lambda: control.call(status).get("end_time_s"), SOON_S, pause_s=0.05)
+        log = " ".join(node.task_log(upid))
+        assert "Sending directly" in log and "TASK OK" in log, log
+
+    return migrate
 
 
 def _by_virsh(here: Visit, vmid: int, source: str, target: str) -> Callable[[], object]:
-    lab, sockets = lab_of(here), Path(tempfile.mkdtemp(dir=here.state))
-    sockets.chmod(0o777)
+    lab, address = lab_of(here), lab_of(here).management_address(target)
     near, far = (f"qemu+unix:///system?socket={lab.path(each, libvirt.SOCKET)}" for each in (source, target))
-    command = f"virsh -q -c {near} migrate --live --unsafe quire-{vmid} {far} --migrateuri unix://{sockets}/memory"
+    command = (
+        f"migrate-setmaxdowntime quire-{vmid} {PAUSE_S * 1000:.0f}; migrate quire-{vmid} {far} --live --unsafe"
+        f" --auto-converge --migrateuri tcp://{address} --listen-address {address}"
+        f" --tls --tls-destination {qemu_name(target)} --parallel --parallel-connections {CHANNELS}"
+    )
     folder = f"{LOCAL}/images/{vmid}"
-    if lab.path(source, folder).exists():
-        command += f" --copy-storage-all --disks-uri unix://{sockets}/disks"
+    if any(lab.path(source, folder).glob("*.qcow2")):
+        command += " --copy-storage-all"
         lab.path(target, folder).mkdir(exist_ok=True)
-        for number, size in enumerate((guest.COUNTER_SIZE, 1 << 30)):
+        for number, size in enumerate((guest.SIZE, 1 << 30)):
             here[target].command(*f"qemu-img create -f qcow2 {folder}/vm-{vmid}-disk-{number}.qcow2 {size}".split())
-    return partial(subprocess.run, shlex.split(command), check=True, timeout=SOON_S)
-
-
-def _by_qemu() -> Timing:
-    with tempfile.TemporaryDirectory() as name, contextlib.ExitStack() as afterwards:
-        folder = Path(name)
-        disk = guest.build(folder / "disk", "counter.s", guest.COUNTER_SIZE)
-
-        def start(end: str, more: str = "") -> None:
-            command = (
-                "qemu-system-x86_64 -accel tcg -nodefaults -m 32 -display none -device VGA -device virtio-scsi-pci"
-                f" -drive if=none,id=disk,format=raw,file={disk} -device scsi-hd,drive=disk {more}"
-                f" -serial unix:{folder}/{end},server=on,wait=off -qmp unix:{folder}/{end}.qmp,server=on,wait=off"
-            )
-            afterwards.callback(afterwards.enter_context(subprocess.Popen(shlex.split(command))).kill)
-
-        def move() -> None:
-            start("target", f"-incoming unix:{folder}/memory")
-            eventually("the target listens", (folder / "memory").exists, SOON_S)
-            with _connected(folder / "source.qmp") as line, line.makefile("rw") as monitor:
-
-                def ask(command: str, **arguments: str) -> dict[str, str]:
-                    print(json.dumps({"execute": command, "arguments": arguments}), file=monitor, flush=True)
-                    return next(told["return"] for told in map(json.loads, monitor) if "return" in told)
-
-                ask("qmp_capabilities")
-                ask("migrate", uri=f"unix:{folder}/memory")
-                eventually("it has moved", lambda: ask("query-migrate")["status"] == "completed", SOON_S)
-                ask("quit")
-
-        start("source")
-        return _timed(move, folder / "source", folder / "target")
+    return partial(subprocess.run, ["virsh", "-q", "-c", near, command], check=True, timeout=SOON_S)

@@ -118,7 +118,8 @@ class Sending:
             await marking  # a mark that is set after a canceled task has ended would stay
         wanted_s = wanted_pause_s(self.found.config)
         await migrator.allow_pause(guest_id, wanted_s)
-        disk_bytes = sum(each.image.size for each in self.plan.transfers if each.mirrored)
+        images = [each.image for each in self.plan.transfers if each.mirrored]
+        disk_bytes = sum(each.size for each in images)
         steering = Steering(self.task, guest_id, migrator, self.tunnel, outgoing.direct, disk_bytes, wanted_s)
         async with migrator.listening(guest_id, self._carry, outgoing.direct):
             with contextlib.ExitStack() as afterwards:
@@ -138,7 +139,7 @@ class Sending:
             await hand_over()
             await self.tunnel.run(asyncio.wait([sending]))
         sent = sending.result()
-        steering.count(sent.size)
+        steering.finish(sent, sum(max(each.size - each.used, 0) for each in images))
         for note in sent.notes:
             self.task.log(note)
 

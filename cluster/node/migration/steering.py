@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from cluster.errors import Busy, NotFound, TaskFailed
 from cluster.guests.forecast import ROUNDS_MAX, allowed_pause_s
-from cluster.hypervisor.migrator import Direct, Migrator, Progress
+from cluster.hypervisor.migrator import Direct, Migrator, Progress, Sent
 from cluster.node.guests.tasks import Task
 from cluster.node.migration.tunnel import Tunnel
 
@@ -43,15 +43,20 @@ class Steering:
             await asyncio.sleep(POLL_S)
             with contextlib.suppress(Busy, NotFound, TaskFailed):  # it is finishing, and `send` reports the outcome
                 progress = await self.migrator.progress(self.guest_id) or progress
-                self.count(progress.done)
+                self._count(progress.done)
                 if allowed_s != (allowed_s := allowed_pause_s(self.wanted_s, progress.rounds)):
                     await self.migrator.allow_pause(self.guest_id, allowed_s)
                     self.task.log(f"The VM changes its memory quickly. Allowed downtime is now {allowed_s:g} s.")
                 if self.direct and self.direct.limit and self.disk_bytes and not is_paused():
-                    await self.migrator.divide_limit(self.guest_id, self.direct.limit, memory=progress.rounds > 0)
+                    await self.migrator.divide_limit(self.guest_id, self.direct, memory=progress.rounds > 0)
         raise TaskFailed("The VM changes its memory faster than it can be sent. Pause it and retry.")
 
-    def count(self, done: int) -> None:
+    def finish(self, sent: Sent, holes: int) -> None:
+        """Correct the tunnel's count. A disk mirror counts holes as processed, although it does not send them."""
+        if self.direct and sent.memory:
+            self.tunnel.add(sent.memory + sent.disks - (holes if sent.disks >= self.disk_bytes else 0) - self._counted)
+
+    def _count(self, done: int) -> None:
         """Report libvirt's total to the tunnel, which detects stalls but does not see a direct transfer."""
         if self.direct and done > self._counted:
             self.tunnel.add(done - self._counted)
