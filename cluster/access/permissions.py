@@ -89,6 +89,11 @@ class Permissions:
         here, through_pools = self._grants(auth_id, self._place(path))
         return here + through_pools
 
+    def is_denied(self, auth_id: str, path: str, below: str) -> bool:
+        """Whether a NoAccess entry on or under `below` applies to the path, for the user or for this token."""
+        grants = (each for who in {auth_id, split_token(auth_id)[0]} for each in self.reasons(who, path))
+        return any(each.role == NO_ACCESS and f"{each.path}/".startswith(f"{below}/") for each in grants)
+
     def paths(self) -> list[str]:
         """Those that have entries, and all above them."""
         return sorted({level for path in self._config.lists for level in _levels(path)})

@@ -36,10 +36,7 @@ CLUSTER: dict[str, tuple[Permission, str, dict[str, type]]] = {
     "/cluster/mapping/pci": (MAPPING, "PciMapping", {"id": str}),
     "/cluster/mapping/usb": (MAPPING, "UsbMapping", {"id": str}),
     "/cluster/mapping/dir": (MAPPING, "DirMapping", {"id": str}),
-    "/cluster/sdn/zones": (SIGNED_IN, "SdnZone", {"zone": str, "type": str}),
-    "/cluster/sdn/vnets": (SIGNED_IN, "SdnVnet", {"vnet": str}),
     "/cluster/sdn/controllers": (SIGNED_IN, "SdnController", {"controller": str}),
-    "/cluster/sdn/ipams": (SIGNED_IN, "SdnIpam", {"ipam": str}),
     "/cluster/sdn/dns": (SIGNED_IN, "SdnDns", {"dns": str}),
     "/cluster/ceph/flags": (AUDIT, "CephFlag", {"name": str}),
 }
@@ -59,9 +56,6 @@ FILTERS: dict[str, dict[str, Any]] = {
     "/cluster/mapping/usb": {"check-node": NodeName},
     "/cluster/sdn/controllers": SHOWN,
     "/cluster/sdn/dns": {},
-    "/cluster/sdn/ipams": {},
-    "/cluster/sdn/vnets": SHOWN,
-    "/cluster/sdn/zones": SHOWN,
 }
 
 

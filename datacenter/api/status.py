@@ -7,6 +7,7 @@ from typing import Any, Literal
 from msgspec import UNSET, UnsetType
 
 from cluster.control.guest_requests import Guests
+from cluster.control.vnet_requests import ZoneStatuses
 from cluster.model import ClusterState, NodeState
 from datacenter import gateway
 from datacenter.api import pools, storage
@@ -57,7 +58,7 @@ class ResourceRow(Row):
     """A cluster resource. Fields that do not apply to its type are omitted."""
 
     id: str
-    type: Literal["node", "storage", "pool", "qemu", "lxc"]
+    type: Literal["node", "storage", "pool", "qemu", "lxc", "sdn"]
     node: str | UnsetType = UNSET
     status: str | UnsetType = UNSET
     level: str | UnsetType = UNSET
@@ -73,6 +74,7 @@ class ResourceRow(Row):
     content: str | UnsetType = UNSET
     shared: Flag | UnsetType = UNSET
     pool: str | UnsetType = UNSET
+    sdn: str | UnsetType = UNSET
     reason: str | UnsetType = UNSET
     since: float | UnsetType = UNSET
     vmid: int | UnsetType = UNSET
@@ -101,6 +103,8 @@ async def resources(call: Call, asked: ResourcesParameters) -> list[Any]:
         rows += await guest_rows(call)
     if asked.type in (None, "storage"):
         rows += await storage.resource_storages(call)
+    if asked.type in (None, "sdn"):
+        rows += await zone_rows(call)
     if asked.type is None:
         rows += [
             {"id": f"/pool/{pool['poolid']}", "type": "pool", "pool": pool["poolid"]}
@@ -117,6 +121,15 @@ async def guest_rows(call: Call) -> list[dict[str, Any]]:
         row |= {"id": f"{row['type']}/{row['vmid']}", "status": told.get("qmpstatus", row["status"])}
         rows.append(row | ({"maxcpu": told["cpus"]} if "cpus" in told else {}))
     return rows
+
+
+async def zone_rows(call: Call) -> list[dict[str, Any]]:
+    """Each zone that the caller may see, once for each of its nodes."""
+    return [
+        {"id": f"sdn/{each['node']}/{each['zone']}", "type": "sdn", "sdn": each["zone"]}
+        | {"node": each["node"], "status": each["status"]}
+        for each in await gateway.call(ZoneStatuses(call.user))
+    ]
 
 
 async def node_rows(call: Call) -> list[dict[str, Any]]:
@@ -176,7 +189,7 @@ ENDPOINTS = (
     Endpoint(
         "GET",
         "/cluster/resources",
-        "List the cluster resources: nodes, guests, storages and pools.",
+        "List the cluster resources: nodes, guests, storages, SDN zones and pools.",
         resources,
         SIGNED_IN,
         ResourcesParameters,

@@ -12,7 +12,7 @@ from cluster.control.store_requests import StoreCheck, StoreRead
 from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api import internal_call
-from datacenter.permissions import people
+from datacenter.permissions import bridges, people
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
@@ -113,7 +113,7 @@ async def role_choices(request: Any) -> dict[str, Choices]:
     return {
         "subjects": (("", _("Select…")), *subjects),
         "roles": tuple((one["roleid"], one["roleid"]) for one in await roles(request)),
-        "paths": tuple((path, "") for path in PATHS),
+        "paths": tuple((path, "") for path in (*PATHS, *await bridges.acl_paths(request))),
     }
 
 

@@ -9,7 +9,7 @@ from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
 from datacenter.pages import load_picture, show
-from datacenter.permissions import auth_methods, people, pools, realms, rights
+from datacenter.permissions import auth_methods, bridges, people, pools, realms, rights
 from datacenter.session.page import page
 from datacenter.sheets.forms import mark_of
 from datacenter.sheets.tab import Room
@@ -17,8 +17,8 @@ from datacenter.sheets.tab import Room
 SHEETS = {
     sheet.name: sheet
     for sheet in (
-        people.USERS, people.GROUPS_SHEET, pools.POOLS, rights.ROLES, rights.LISTS, auth_methods.TOKENS, realms.REALMS,
-        auth_methods.FACTORS,
+        people.USERS, people.GROUPS_SHEET, pools.POOLS, rights.ROLES, rights.LISTS, bridges.ACCESS,
+        auth_methods.TOKENS, realms.REALMS, auth_methods.FACTORS,
     )
 }  # fmt: skip
 ROOM = Room("permissions", _("Permissions"), "permissions-sheet", SHEETS)

@@ -139,13 +139,36 @@ TEXT = """
 /cluster/replication/{id} DELETE keep force
 /cluster/resources GET type
 /cluster/sdn GET
-/cluster/sdn -PUT
+/cluster/sdn PUT lock-token release-lock
 /cluster/sdn/controllers GET type pending running
 /cluster/sdn/dns GET type
 /cluster/sdn/fabrics -GET
 /cluster/sdn/ipams GET type
+/cluster/sdn/ipams -POST
+/cluster/sdn/ipams/{ipam} GET
+/cluster/sdn/ipams/{ipam}/status GET
+/cluster/sdn/lock POST allow-pending
+/cluster/sdn/lock DELETE lock-token force
+/cluster/sdn/rollback POST lock-token release-lock
 /cluster/sdn/vnets GET pending running
+/cluster/sdn/vnets POST vnet zone type alias tag vlanaware isolate-ports lock-token
+/cluster/sdn/vnets/{vnet} GET pending running
+/cluster/sdn/vnets/{vnet} PUT zone alias tag vlanaware isolate-ports delete digest lock-token
+/cluster/sdn/vnets/{vnet} DELETE lock-token
+/cluster/sdn/vnets/{vnet}/firewall/rules GET
+/cluster/sdn/vnets/{vnet}/ips POST zone ip mac
+/cluster/sdn/vnets/{vnet}/ips PUT zone ip mac vmid
+/cluster/sdn/vnets/{vnet}/ips DELETE zone ip mac
+/cluster/sdn/vnets/{vnet}/subnets GET pending running
+/cluster/sdn/vnets/{vnet}/subnets POST subnet type gateway snat dhcp-range dhcp-dns-server dnszoneprefix lock-token
+/cluster/sdn/vnets/{vnet}/subnets/{subnet} GET pending running
+/cluster/sdn/vnets/{vnet}/subnets/{subnet} PUT gateway snat dhcp-range dhcp-dns-server delete digest lock-token
+/cluster/sdn/vnets/{vnet}/subnets/{subnet} DELETE lock-token
 /cluster/sdn/zones GET type pending running
+/cluster/sdn/zones POST zone type nodes mtu ipam dhcp bridge peers vxlan-port fabric dns dnszone reversedns lock-token
+/cluster/sdn/zones/{zone} GET pending running
+/cluster/sdn/zones/{zone} PUT nodes mtu ipam dhcp bridge peers vxlan-port delete digest lock-token
+/cluster/sdn/zones/{zone} DELETE lock-token
 /cluster/status GET
 /cluster/tasks GET
 

@@ -11,6 +11,7 @@ import pytest
 
 from cluster.control import access_requests as ask
 from cluster.control import realm_requests
+from cluster.control.sdn_requests import SdnCreate
 from datacenter import gateway
 from datacenter.access import rights, tickets
 from datacenter.sheets.tab import SEEN_AT_ONCE
@@ -21,7 +22,7 @@ from tests.node.alone import Alone, alone
 PLACE, ROOT = "/datacenter/permissions", "root@pam"
 PASSWORD = "battery staple"
 CONFIRMED = {"confirmation-password": PASSWORD}
-SHEETS = ("users", "groups", "roles", "acl", "tokens", "realms", "two-factor")
+SHEETS = ("users", "groups", "roles", "acl", "bridges", "tokens", "realms", "two-factor")
 
 
 @pytest.fixture
@@ -236,3 +237,21 @@ async def test_a_role_given_opens_the_page(node: Alone, alice: Reader) -> None:
 async def test_names_and_comments_are_text_and_never_markup(node: Alone, root: Reader) -> None:
     await node.ask(ask.UserChange(ROOT, ALICE, comment="<b>bold</b>"))
     assert "<b>bold</b>" not in (await root.get(PLACE)).content.decode()
+
+
+async def test_restricting_the_bridges_names_and_keeps_those_who_use_them(node: Alone, root: Reader, alice: Reader):
+    await node.ask(ask.AclChange(ROOT, "/vms", ["PVEVMAdmin"], users=[ALICE]))
+    assert "Everyone who may configure" in await root.page(f"{PLACE}/bridges")
+    assert "Everyone who may configure" not in await alice.page(f"{PLACE}/bridges")
+    assert ALICE in await root.page(f"{PLACE}/bridges/restrict")
+    answer = await root.post(f"{PLACE}/bridges/restrict", **{"keep-access": "1"})
+    assert "Remove restriction" in text(answer)
+    assert node.daemon.access.rights.may(ALICE, "/sdn/zones/localnetwork/vmbr0", "SDN.Use")
+    assert "Everyone who may configure" in text(await root.post(f"{PLACE}/bridges/unrestrict"))
+
+
+async def test_a_new_permission_suggests_the_paths_of_vnets(node: Alone, root: Reader):
+    await node.ask(SdnCreate(ROOT, "zones", "lab", {"type": "simple"}))
+    await node.ask(SdnCreate(ROOT, "vnets", "nat", {"zone": "lab"}))
+    dialog = await root.page(f"{PLACE}/acl/add")
+    assert 'value="/sdn/zones/lab/nat"' in dialog and 'value="/sdn/zones/localnetwork"' in dialog

@@ -6,10 +6,12 @@ from collections.abc import Iterable, Mapping
 
 from cluster.membership.references import KINDS, LISTED, PERMISSION, own_paths
 from cluster.membership.tree_change import TreeChange
+from cluster.network.sdn import files as sdn_files
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import digest_of
 
 ROOT = "priv/renamed"  # one file per new name, which contains the former name
+SDN_PATHS = (sdn_files.PATHS["zones"], sdn_files.RUNNING)
 
 
 def note_path(name: str) -> str:
@@ -26,7 +28,7 @@ def new_name(notes: Mapping[str, bytes], listed: str | None, own: str) -> str:
 def change(
     configuration: bytes, before: bytes, files: Mapping[str, bytes], paths: Iterable[str], former: str, name: str
 ) -> TreeChange:
-    """`files` are the existing files of `references.PATHS`."""
+    """`files` are the existing files of `references.PATHS` and `SDN_PATHS`."""
     own = own_paths(paths, former)
     changed = {path: renamed(path, data, former, name) for path, data in files.items()}
     changed = {path: data for path, data in changed.items() if data != files[path]}
@@ -40,6 +42,8 @@ def change(
 
 def renamed(path: str, data: bytes, former: str, name: str) -> bytes:
     """Preserves all other content byte for byte."""
+    if path in SDN_PATHS:
+        return sdn_files.with_renamed_node(path, data, former, name)
     rewrite = {"permission": _permission, "ssh": _key}.get(KINDS[path], _listed)
     old, new = former.encode(), name.encode()
     return b"".join(rewrite(line, old, new) for line in data.splitlines(keepends=True))

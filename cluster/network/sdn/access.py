@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterable
 from functools import lru_cache
 
 from cluster.formats.key_values import lines_of, read_pair
@@ -38,8 +38,13 @@ def _zones(running: bytes, pending: bytes) -> dict[str, list[str]]:
     return found
 
 
-def paths_of(bridge_path: str, tag: int, trunks: tuple[tuple[int, int], ...]) -> Iterator[str]:
-    """The ACL paths that a NIC needs SDN.Use on. Without a tag, it is also in the bridge's untagged network."""
-    yield f"{bridge_path}/{tag}" if tag else bridge_path
-    for first, last in trunks:
-        yield from (f"{bridge_path}/{each}" for each in range(first, last + 1))
+def paths_of(bridge: str, tag: int, trunks: Iterable[tuple[int, int]], with_entries: Collection[str]) -> list[str]:
+    """The ACL paths on which a NIC needs SDN.Use, below the path `bridge`. Without a tag it is in the untagged network.
+
+    VLANs that are not `with_entries` have the same permissions, so the first one stands for all."""
+    vlans, reached = list[str](), 0
+    for first, last in sorted(trunks):
+        vlans += [f"{bridge}/{each}" for each in range(max(first, reached + 1), last + 1)]
+        reached = max(reached, last)
+    inheriting = [each for each in vlans if each not in with_entries]
+    return [f"{bridge}/{tag}" if tag else bridge, *inheriting[:1], *(each for each in vlans if each in with_entries)]

@@ -29,6 +29,8 @@ def applied(read: Read) -> Sdn:
 @lru_cache(maxsize=4)
 def _applied(running_data: bytes, ipam_data: bytes) -> Sdn:
     running = parse_running(running_data)
+    if running.damaged:
+        return Sdn(damaged=True)
     return resolve(running.config, running.version, Ipam(ipam_data).allocations() if running.config.forwards else ())
 
 
@@ -92,7 +94,7 @@ def _subnet(network: Network, settings: Settings, zone: Zone, forwards: tuple[Po
     gateway = settings.get("gateway", "")
     if gateway and address_of(gateway) not in network:
         gateway = ""
-    if zone.type != "simple":
+    if zone.type != "simple" or not gateway:
         return Subnet(str(network), gateway)
     ranges = ranges_of(settings.get("dhcp-range", ""))
     return Subnet(
@@ -116,5 +118,7 @@ def _forwards(
             (zone.name, str(network), int(settings.get("vmid", -1)))
         )
         if port and target and address_of(target) in network:
-            found.append(PortForward(*port, target, int(settings.get("target-port", port[1]))))
+            found.append(
+                PortForward(*port, target, int(settings.get("target-port", port[1])), int(settings.get("vmid", 0)))
+            )
     return tuple(found)

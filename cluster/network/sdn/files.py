@@ -7,7 +7,7 @@ own, so that a client that replaces a subnet does not lose them.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
@@ -111,6 +111,34 @@ def render_running(running: Running) -> bytes:
     kinds = {kind: {"ids": {name: _stored(each) for name, each in running.config.of(kind).items()}} for kind in KINDS}
     document = {"controllers": {"ids": {}}, **running.foreign, **kinds, "version": running.version}
     return json.dumps(document, sort_keys=True, separators=(",", ":")).encode()
+
+
+def with_renamed_node(path: str, data: bytes, former: str, name: str) -> bytes:
+    """`zones.cfg` or `.running-config` after a node was renamed."""
+    running = parse_running(data)
+    zones = running.config.zones if path == RUNNING else parse_objects(data)
+    naming = [settings for settings in zones.values() if former in settings.get("nodes", "").split(",")]
+    for settings in naming:
+        settings["nodes"] = ",".join(sorted(name if each == former else each for each in settings["nodes"].split(",")))
+    if not naming:
+        return data
+    return render_running(running) if path == RUNNING else with_objects(data, zones)
+
+
+def without_forwards_to(read: Read, guest_ids: Collection[int]) -> dict[str, bytes]:
+    """The files that change when the port forwards to these guests are deleted, both pending and applied ones."""
+
+    def kept(forwards: Objects) -> Objects:
+        return {name: each for name, each in forwards.items() if each.get("vmid") not in names}
+
+    names, path, changed = set(map(str, guest_ids)), PATHS["port-forwards"], {}
+    pending, running = parse_objects(read(path) or b""), parse_running(read(RUNNING) or b"")
+    if kept(pending) != pending:
+        changed[path] = with_objects(read(path) or b"", kept(pending))
+    if kept(running.config.forwards) != running.config.forwards:
+        running.config.forwards = kept(running.config.forwards)
+        changed[RUNNING] = render_running(running)
+    return changed
 
 
 def typed(settings: Settings) -> dict[str, Any]:

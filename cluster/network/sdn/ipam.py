@@ -5,16 +5,20 @@ from __future__ import annotations
 import contextlib
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import lru_cache
 from typing import Any
 
-from cluster.network.sdn.files import IPAM, Read, json_object, objects_in
+from cluster.errors import Conflict
+from cluster.message import Message
+from cluster.network.sdn.files import IPAM, MAC_CACHE, Read, json_object, objects_in
 from cluster.network.sdn.model import Allocation
 from cluster.network.sdn.values import InvalidValueError, address_of, mac_of, network_of
 
+ADDRESSES_MAX = 5000  # so that the state fits into one file of the store
 _LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
 _HOSTNAME = re.compile(rf"{_LABEL}(?:\.{_LABEL}){{0,3}}")
-_OWN_KEYS = ("mac", "vmid", "hostname")
+_OWN_KEYS = ("mac", "vmid", "hostname", "reserved")
 
 
 class Ipam:
@@ -24,23 +28,35 @@ class Ipam:
         document = json_object(data)
         self.damaged = document is None
         self._document = document or {}
+        for in_zone in objects_in(self._document, "zones").values():
+            _respell(in_zone, "subnets", _cidr)
+            for in_subnet in objects_in(in_zone, "subnets").values():
+                _respell(in_subnet, "ips", _address)
 
     def allocations(self) -> Iterator[Allocation]:
         """Without the gateways. Every value is valid, so it can be written to a config file."""
-        for zone, in_zone in objects_in(self._document, "zones").items():
-            for cidr, in_subnet in objects_in(in_zone, "subnets").items():
-                for address, entry in objects_in(in_subnet, "ips").items():
-                    with contextlib.suppress(InvalidValueError):
-                        if not entry.get("gateway"):
-                            yield _allocation(zone, cidr, address, entry)
+        for zone, cidr in self.subnets():
+            for address, entry in objects_in(self._document["zones"][zone]["subnets"][cidr], "ips").items():
+                with contextlib.suppress(InvalidValueError):
+                    if not entry.get("gateway"):
+                        yield _allocation(zone, cidr, address, entry)
 
-    def add(self, allocation: Allocation) -> None:
-        ips = self._ips(allocation.zone, allocation.subnet)
-        values = (allocation.mac, str(allocation.guest_id or ""), allocation.hostname)
-        ips[allocation.address] = {key: value for key, value in zip(_OWN_KEYS, values, strict=True) if value}
+    def subnets(self) -> list[tuple[str, str]]:
+        """The zone and CIDR of each."""
+        zones = objects_in(self._document, "zones")
+        return [(zone, cidr) for zone, in_zone in zones.items() for cidr in objects_in(in_zone, "subnets")]
 
-    def remove(self, allocation: Allocation) -> None:
-        self._ips(allocation.zone, allocation.subnet).pop(allocation.address, None)
+    def put(self, allocation: Allocation) -> None:
+        guest_id, is_reserved = allocation.guest_id, allocation.reserved and allocation.guest_id > 0
+        values = (allocation.mac, str(guest_id or ""), allocation.hostname, int(is_reserved))
+        other = {key: value for key, value in self.remove(allocation).items() if key not in (*_OWN_KEYS, "gateway")}
+        own = {key: value for key, value in zip(_OWN_KEYS, values, strict=True) if value}
+        self._ips(allocation.zone, allocation.subnet)[allocation.address] = other | own
+
+    def remove(self, allocation: Allocation) -> dict[str, Any]:
+        """Returns the entry, which is empty if there was none."""
+        entry = self._ips(allocation.zone, allocation.subnet).pop(allocation.address, None)
+        return entry if isinstance(entry, dict) else {}
 
     def set_gateway(self, zone: str, cidr: str, gateway: str) -> None:
         """Also registers a new subnet. `gateway` may be empty."""
@@ -56,15 +72,18 @@ class Ipam:
         if not subnets:
             del self._document["zones"][zone]
 
-    def render(self) -> bytes:
-        return _json(self._document)
-
-    def mac_cache(self) -> bytes:
+    def files(self) -> dict[str, bytes]:
+        """The state, and the MAC cache that is derived from it. Raises Conflict instead of replacing a damaged file."""
+        self.check_readable()
         macs: dict[str, dict[str, str]] = {}
         for each in self.allocations():
             if each.mac:
                 macs.setdefault(each.mac, {})["ip6" if ":" in each.address else "ip4"] = each.address
-        return _json({"macs": macs})
+        return {IPAM: _json(self._document), MAC_CACHE: _json({"macs": macs})}
+
+    def check_readable(self) -> None:
+        if self.damaged:
+            raise Conflict(Message("{path} is not valid JSON. Repair it, or restore an earlier version.", path=IPAM))
 
     def _ips(self, zone: str, cidr: str) -> dict[str, Any]:
         found = self._document
@@ -83,15 +102,27 @@ def hostname_of(text: str) -> str:
 
 
 def _allocation(zone: str, cidr: str, address: str, entry: dict[str, Any]) -> Allocation:
-    mac, guest_id, hostname = (str(entry.get(key) or "") for key in _OWN_KEYS)
+    mac, vmid, hostname, reserved = (str(entry.get(key) or "") for key in _OWN_KEYS)
+    guest_id = int(vmid) if re.fullmatch("[0-9]{1,9}", vmid) else 0
+    is_reserved = reserved == "1" or not guest_id
     return Allocation(
-        zone,
-        str(network_of(cidr)),
-        str(address_of(address)),
-        mac and mac_of(mac),
-        int(guest_id) if re.fullmatch("[0-9]{1,9}", guest_id) else 0,
-        hostname_of(hostname),
+        zone, _cidr(cidr), _address(address), mac and _mac(mac), guest_id, hostname_of(hostname), is_reserved
     )
+
+
+# The state is read again for every change, and nearly all of its values recur.
+_cidr = lru_cache(maxsize=1024)(lambda text: str(network_of(text)))
+_address = lru_cache(maxsize=2 * ADDRESSES_MAX)(lambda text: str(address_of(text)))
+_mac = lru_cache(maxsize=2 * ADDRESSES_MAX)(mac_of)
+
+
+def _respell(parent: object, key: str, canonical: Callable[[str], str]) -> None:
+    """An edited file may spell an IPv6 address in another way."""
+    for name, entry in objects_in(parent, key).items():
+        with contextlib.suppress(InvalidValueError):
+            if isinstance(parent, dict) and canonical(name) != name:
+                del parent[key][name]
+                parent[key].setdefault(canonical(name), entry)
 
 
 def _child(parent: dict[str, Any], key: str) -> dict[str, Any]:

@@ -32,6 +32,7 @@ class PortForward:
     port: int
     address: str
     target_port: int
+    guest_id: int = 0  # if the forward follows a guest's address
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +60,7 @@ class Vnet:
 
 @dataclass(frozen=True, slots=True)
 class Allocation:
-    """An address in IPAM. `guest_id` is 0 for one that was reserved by hand."""
+    """An address in IPAM. One that was `reserved` by hand outlasts its guest, and has `guest_id` 0 without one."""
 
     zone: str
     subnet: str
@@ -67,12 +68,14 @@ class Allocation:
     mac: str = ""
     guest_id: int = 0
     hostname: str = ""
+    reserved: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Sdn:
-    """`version` rises with every apply."""
+    """`version` rises with every apply. If the file is `damaged`, the networks should stay as they are."""
 
     version: int = 0
     zones: dict[str, Zone] = field(default_factory=dict)
     vnets: dict[str, Vnet] = field(default_factory=dict)
+    damaged: bool = False

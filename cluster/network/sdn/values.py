@@ -51,6 +51,13 @@ def network_of(text: str) -> Network:
     return given.network
 
 
+def is_host_in(address: Address, network: Network) -> bool:
+    """In the network, and neither its own address nor its IPv4 broadcast address."""
+    if address not in network or network.num_addresses <= 2:
+        return address in network
+    return address != network.network_address and (address.version == 6 or address != network.broadcast_address)
+
+
 def mac_of(text: str) -> str:
     digits = re.sub(r"[:.-]", "", text.strip()).upper()
     if not re.fullmatch("[0-9A-F]{12}", digits) or int(digits[:2], 16) & 1:

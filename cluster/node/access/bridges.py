@@ -12,7 +12,7 @@ from cluster.access.names import ROOT
 from cluster.errors import Forbidden
 from cluster.guests.keys import series_name
 from cluster.guests.properties import parse_properties
-from cluster.guests.vlans import vlan_of
+from cluster.guests.vlans import Vlan, vlans_of
 from cluster.message import Message
 from cluster.network.sdn.access import bridges_are_restricted, paths_of, zones_of
 from cluster.network.sdn.identifiers import HOST_ZONE, acl_path
@@ -34,19 +34,19 @@ class BridgeAccess:
         """Whether the user may attach a NIC to the bridge or VNet, or to one of its VLANs."""
         return self._has_any(user, bridge, USE)
 
-    def demand_nics(self, user: str, values: Mapping[str, str]) -> None:
-        """For every NIC among a guest's settings. Raises Forbidden, InvalidInput."""
+    def demand_nics(self, user: str, values: Mapping[str, str], had: Mapping[str, str] | None = None) -> None:
+        """For the NICs among a guest's settings, except in the networks that it `had`. Raises Forbidden."""
         if user == ROOT:
             return
-        for key, value in values.items():
-            if series_name(key) == "net" and "bridge" in (nic := parse_properties(value)):
-                vlan = vlan_of(key, nic)
-                self._demand(user, nic["bridge"], vlan.tag if vlan else 0, vlan.trunks if vlan else ())
+        known = set(_networks(had or {}))
+        for network in _networks(values):
+            if network not in known:
+                self._demand(user, network.parent, network.tag, network.trunks)
 
     def _demand(self, user: str, bridge: str, tag: int, trunks: tuple[tuple[int, int], ...]) -> None:
         for zone in zones_of(self._store.tree.read, bridge):
-            is_open = self._is_open(zone)
-            for path in paths_of(acl_path(zone, bridge), tag, trunks):
+            is_open, own = self._is_open(zone), acl_path(zone, bridge)
+            for path in paths_of(own, tag, trunks, set(self._rights.paths_below(own))):
                 if not self._holds(user, path, USE, is_open):
                     raise Forbidden(Message("Permission check failed ({path}, {names})", path=path, names=USE))
 
@@ -62,3 +62,10 @@ class BridgeAccess:
         if self._rights.may(user, path, privilege):
             return True
         return is_open and self._rights.is_active(user) and not self._rights.is_denied(user, path, acl_path(HOST_ZONE))
+
+
+def _networks(values: Mapping[str, str]) -> list[Vlan]:
+    """A stored NIC with an invalid tag counts as untagged. Its guest cannot start."""
+    nics = {key: value for key, value in values.items() if series_name(key) == "net"}
+    tagged, bridges = vlans_of(nics), {key: parse_properties(value).get("bridge") for key, value in nics.items()}
+    return [tagged.get(key) or Vlan(bridge, 0) for key, bridge in bridges.items() if bridge]

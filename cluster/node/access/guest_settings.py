@@ -1,4 +1,4 @@
-"""The permissions that the values of a guest's settings need: on storages, on volumes and on the host."""
+"""The permissions that the values of a guest's settings need: on storages, volumes, bridges and the host."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from cluster.errors import Forbidden
 from cluster.guests import cloud_init
 from cluster.guests.drives import is_address, owner_of, volume_in
 from cluster.guests.privileges import ROOT_KEYS, copied_volume, storage_of_new
+from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.node.guests.ownership import Ownership
@@ -20,6 +21,7 @@ def demand_for_values(
     """`values` must be normalized, or an alias such as `cdrom` would escape the checks. Raises Forbidden."""
     if user == ROOT:
         return
+    BridgeAccess(rights, ownership.store).demand_nics(user, values)
     for key, value in values.items():
         if key in ROOT_KEYS:
             raise Forbidden(f"only root can set '{key}' config")

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from cluster.access.names import ROOT, split_token
 from cluster.access.permissions import Held, Permissions, is_active
-from cluster.access.privileges import CAPABILITIES, CAPABILITY_PATHS, LISTED_PATHS, NO_ACCESS
+from cluster.access.privileges import CAPABILITIES, CAPABILITY_PATHS, LISTED_PATHS
 from cluster.access.user_cfg import UserConfig, kind_of
 from cluster.control.access_requests import AclRow, Flag, PathPrivileges, Privileges, ReasonRow, flag
 from cluster.errors import Forbidden, Unauthenticated
@@ -33,9 +33,7 @@ class Rights:
         return privilege in self.held(auth_id, path)
 
     def is_denied(self, auth_id: str, path: str, below: str) -> bool:
-        """Whether a NoAccess entry on or under `below` applies to the path, for the user or for this token."""
-        grants = (each for who in {auth_id, split_token(auth_id)[0]} for each in self._rules().reasons(who, path))
-        return any(each.role == NO_ACCESS and f"{each.path}/".startswith(f"{below}/") for each in grants)
+        return self._rules().is_denied(auth_id, path, below)
 
     def paths_below(self, path: str) -> list[str]:
         """Those that have ACL entries."""

@@ -24,6 +24,7 @@ from cluster.guests.keys import Kind, is_drive
 from cluster.guests.ownership import own_volumes
 from cluster.guests.properties import parse_properties
 from cluster.message import Message
+from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
 from cluster.node.backup import permissions
 from cluster.node.backup.archives import Archive, Archives
@@ -77,6 +78,8 @@ class Restores:
         before = old.config.main if old else {}
         plan = self._restore_volumes.plan(backup, request.storage, request.values, before, unique=request.unique)
         permissions.filter_config(self._rights, user, plan, request.values, old.config if old else None)
+        BridgeAccess(self._rights, self._store).demand_nics(user, plan.config.main, had=before)
+        self._files.addresses.check_room(old.guest_id if old else 0, plan.config)
         self._keep_uuid_apart(plan, request.vmid)
         if old is not None:
             guest_id = old.guest_id
@@ -203,7 +206,9 @@ class Restores:
         firewall: list[AnyOperation] = [Remove(rules, missing_ok=True)]
         if backup.firewall:
             firewall = [Mkdir(rules.rpartition("/")[0], parents=True), Write(rules, backup.firewall.encode())]
-        await self._store.propose([*written(replace(found, config=made), found.node), *firewall], task.user)
+        operations = [*written(replace(found, config=made), found.node), *firewall]
+        for shortage in await self._files.addresses.commit(operations, task.user, {guest_id: made}):
+            task.warn(shortage)
 
     def resume(self, guest_id: int, user: str) -> None:
         """Resumes an interrupted live restore in a new task. Raises Busy."""

@@ -20,6 +20,7 @@ from cluster.guests.drives import is_base
 from cluster.guests.ownership import own_volumes
 from cluster.message import Message
 from cluster.node.guests import trash
+from cluster.node.guests.address_changes import FULL
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, firewall_path, path_of
 from cluster.node.guests.tasks import Task, Tasks
@@ -52,7 +53,7 @@ class DeletedGuests:
         found, now_s = self._files.here(guest_id), int(self._now_s())
         while self._store.tree.find(path := trash.path_of(found.node, found.kind, guest_id, now_s)):
             now_s += 1  # the rename would replace a guest with this ID that was deleted in the same second
-        await self._store.propose(
+        await self._files.addresses.commit(
             [
                 Mkdir(trash.folder_of(found.node), parents=True),
                 Expect(found.path, found.digest),
@@ -62,6 +63,7 @@ class DeletedGuests:
                 *moves.deleted(self._store.tree, guest_id),
             ],
             user,
+            {guest_id: None},
         )
         return Deleted(guest_id, now_s, path, found.config)
 
@@ -113,7 +115,7 @@ class DeletedGuests:
         found = self.one(guest_id)
         path = path_of(self._files.node, found.config.kind, guest_id)
         try:
-            await self._store.propose(
+            await self._files.addresses.commit(
                 [
                     Mkdir(path.rpartition("/")[0], parents=True),
                     Expect(path, ""),
@@ -121,6 +123,8 @@ class DeletedGuests:
                     *self._moved(f"{found.path}.fw", firewall_path(guest_id)),
                 ],
                 user,
+                {guest_id: found.config},
+                refuse=FULL,
             )
         except StoreRefusal as error:
             if error.errno not in (errno.EEXIST, errno.ESTALE):

@@ -8,6 +8,7 @@ from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import Conflict, InvalidInput
 from cluster.guests import snapshots
+from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
@@ -117,5 +118,8 @@ class SnapshotHandlers:
 
     @handles(requests.RollBack, require.on_guest("VM.Snapshot", "VM.Snapshot.Rollback"))
     async def roll_back(self, request: requests.RollBack) -> TaskStarted:
+        config = self.files.here(request.vmid).config
+        restored = GuestConfig(config.kind, config.snapshots.get(request.name, {}))
+        self.files.addresses.check_room(request.vmid, restored)
         service = self.containers if self.files.is_container(request.vmid) else self.vms
         return {"upid": service.roll_back(request.vmid, request.name, request.user, request.start)}

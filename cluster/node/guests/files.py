@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol, TypeVar
+from typing import TypeVar
 
 from cluster.errors import Changed, Conflict, NotFound, StoreRefusal
 from cluster.guests import adoption, creation
@@ -13,6 +13,8 @@ from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.identifiers import allowed
 from cluster.guests.keys import Kind
 from cluster.message import Message
+from cluster.node.guests.address_changes import ANY, FULL, NOTHING, AddressChanges
+from cluster.node.guests.address_changes import Store as Store
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write, digest_of
 from cluster.replica.tree import Tree
 
@@ -20,14 +22,6 @@ T = TypeVar("T")
 KINDS = {kind.value: kind for kind in Kind}
 OPTIONS = "datacenter.cfg"
 TRIES = 8  # of a change that conflicts with concurrent ones
-
-
-class Store(Protocol):
-    @property
-    def tree(self) -> Tree: ...
-
-    async def propose(self, operations: Sequence[AnyOperation], user: str) -> None:
-        """Raises StoreRefusal, NoQuorum, Busy, Unavailable, OutcomeUnknown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +39,7 @@ class Found:
 class GuestFiles:
     def __init__(self, node: str, store: Store) -> None:
         self._node, self._store = node, store
+        self.addresses = AddressChanges(store)
         self._listed: dict[int, tuple[bytes, Values]] = {}
         self._ids, self._own_ids = self.cached(self._scan_ids), self.cached(self._scan_own_ids)
         self._adopted = self.cached(self._scan_adopted)
@@ -166,7 +161,9 @@ class GuestFiles:
         return found
 
     async def create(self, guest_id: int, config: GuestConfig, user: str, model_id: int = 0) -> None:
-        """Copies the firewall config of `model_id`. Raises Conflict if the ID is in use."""
+        """Copies the firewall config of `model_id`. Raises Conflict if the ID is in use.
+
+        A clone has the static addresses of its model, so only a full DHCP range refuses it."""
         path = path_of(self._node, config.kind, guest_id)
         operations: list[AnyOperation] = [
             Mkdir(path.rpartition("/")[0], parents=True),
@@ -175,7 +172,7 @@ class GuestFiles:
         if model_id and (rules := self._store.tree.read(firewall_path(model_id))):
             operations.append(Write(firewall_path(guest_id), rules))
         try:
-            await self._store.propose(operations, user)
+            await self.addresses.commit(operations, user, {guest_id: config}, refuse=FULL if model_id else ANY)
         except StoreRefusal as error:
             if error.errno != errno.EEXIST:
                 raise
@@ -209,17 +206,21 @@ class GuestFiles:
             found = [self.here(guest_id) for guest_id in guest_ids]
             if digest and digest != found[0].digest:
                 raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
+            # A task that holds the lock must be able to finish.
+            refuse = NOTHING if any("lock" in each.config.main for each in found) else ANY
             result = edit([each.config for each in found])
             changed = [(each, data) for each in found if digest_of(data := render(each.config)) != each.digest]
             if not changed:
                 return result
             try:
-                await self._store.propose(
+                await self.addresses.commit(
                     [
                         *(Expect(each.path, each.digest) for each in found),
                         *(Write(each.path, data) for each, data in changed),
                     ],
                     user,
+                    {each.guest_id: each.config for each, _ in changed},
+                    refuse,
                 )
                 return result
             except StoreRefusal as error:
@@ -231,11 +232,13 @@ class GuestFiles:
         """Edit the config and move it to `node` in one change. Raises StoreRefusal."""
         found = self.here(guest_id)
         edit(found.config)
-        await self._store.propose(written(found, node), user)
+        await self.addresses.commit(written(found, node), user, {guest_id: found.config})
 
     async def remove(self, guest_id: int, user: str) -> None:
         paths = (self.here(guest_id).path, firewall_path(guest_id))
-        await self._store.propose([Remove(each) for each in paths if self._store.tree.find(each)], user)
+        await self.addresses.commit(
+            [Remove(each) for each in paths if self._store.tree.find(each)], user, {guest_id: None}
+        )
 
 
 def path_of(node: str, kind: Kind, guest_id: int) -> str:

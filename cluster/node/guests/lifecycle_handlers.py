@@ -7,12 +7,13 @@ from dataclasses import dataclass
 from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import Conflict, InvalidInput
-from cluster.guests import creation
+from cluster.guests import creation, snapshots
 from cluster.guests.drives import is_address, read_wish
 from cluster.guests.id_maps import id_map
 from cluster.guests.keys import Kind, is_drive
 from cluster.message import Message
 from cluster.node.access import require
+from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.guest_settings import demand_for_values
 from cluster.node.access.rights import Rights
 from cluster.node.backup.jobs.assembly import Jobs
@@ -69,6 +70,9 @@ class ProvisioningHandlers:
     @handles(requests.CloneGuest, permissions.clone)
     async def clone(self, request: requests.CloneGuest) -> requests.GuestCreated:
         self.files.check_native(request.vmid)
+        source = self.files.here(request.vmid).config
+        values = snapshots.settings_of(source, request.snapshot) if request.snapshot else source.main
+        BridgeAccess(self.rights, self.ownership.store).demand_nics(request.user, values)
         if self.files.is_container(request.vmid):
             return await self._clone_container(request)
         upid, guest_id = await self.vms.clone(

@@ -50,7 +50,7 @@ def of_guest(guest_id: int) -> Ignored:
 
 class Ownership:
     def __init__(self, files: GuestFiles, store: Store, storages: Callable[[], Iterable[Storage]]) -> None:
-        self._files, self._store, self._storages = files, store, storages
+        self._files, self.store, self._storages = files, store, storages
 
     def references(self, volume: str, *, everywhere: bool = False) -> list[Reference]:
         """Every use of this node's volume. With `everywhere`, also guests elsewhere that use the same name."""
@@ -59,7 +59,7 @@ class Ownership:
         file = os.path.basename(path).encode(errors="replace")
         found = []
         for node, kind, guest_id, entry in self._configs():
-            data = self._store.tree.read(entry or path_of(node, kind, guest_id)) or b""
+            data = self.store.tree.read(entry or path_of(node, kind, guest_id)) or b""
             if file not in data:  # parsing every config of a large cluster would block the daemon
                 continue
             is_here = node == self._files.node or is_shared or (everywhere and not entry)
@@ -106,8 +106,8 @@ class Ownership:
         """Node, kind, ID and trash path of every guest and trash entry in the cluster."""
         for guest_id, (node, kind) in self._files.ids().items():
             yield node, kind, guest_id, ""
-        for folder in self._store.tree.listing("nodes") or ():
-            for entry in trash.entries(self._store.tree, folder.name):
+        for folder in self.store.tree.listing("nodes") or ():
+            for entry in trash.entries(self.store.tree, folder.name):
                 yield folder.name, entry.kind, entry.guest_id, entry.path
 
 

@@ -1,0 +1,1 @@
+"""The cluster-wide SDN config: its changes, applying it, and IPAM."""
