@@ -125,6 +125,7 @@ def _network(node: Services) -> list[object]:
     access, name = node.access, node.options.name
     return [
         BridgeHandlers(name, node.bridges, access.rights, fallback=hardware.BRIDGES if node.environment.server else ()),
+        *node.sdn.handlers(node.tasks, access),
         VnetStatusHandlers(node.guest_networks.running, node.guest_networks.reports, access.rights),
         FirewallHandlers(name, node.firewall, node.guests.containers.host, access.rights),
     ]

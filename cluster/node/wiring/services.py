@@ -55,6 +55,7 @@ from cluster.node.power import systemd
 from cluster.node.power.required_mounts import RequiredMounts
 from cluster.node.power.shutdown import HostShutdown
 from cluster.node.replication.assembly import Replication
+from cluster.node.sdn.assembly import SdnConfig
 from cluster.node.signals import AsyncSignal
 from cluster.node.simulation.environment import Environment
 from cluster.node.status.announcer import Announcer, contact_of, own_contact
@@ -114,6 +115,7 @@ class Services:
             self.volumes,
             self.storages,
             self.guest_networks,
+            self.sdn,
             self.firewall,
             self.guests,
             self.backups,
@@ -236,6 +238,7 @@ class Services:
             options.state_dir / "bridges.json", self.tasks, time.time, has_host=options.engine == "corosync"
         )
         self.guest_networks = GuestNetworks(options, store, self.board, self.sender.send, self.publisher.current)
+        self.sdn = SdnConfig(options, store, self.guest_networks.reports, self.publisher.current)
         self.guest_networks.reports.changed.connect(lambda: self.publisher.publish("sdn", {}))
         self.firewall = Firewall(
             options, store, self.publisher.current, self.cluster_log.write, self.guest_networks.addresses.current
@@ -318,6 +321,7 @@ class Services:
         # Each may refuse the start.
         self.guest_starting.connect(self.shutdown.check_start)
         self.guest_starting.connect(lambda guest_id: self.replication.take_over(guest_id, self.cluster_log.write))
+        self.guest_starting.connect(self.sdn.addresses.before_start)
         self.guest_starting.connect(self.firewall.loading.guard)
         self.guest_starting.connect(self.availability.driver.admit)
 
