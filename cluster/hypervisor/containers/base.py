@@ -21,6 +21,7 @@ class Seed:
     template: str
     password_hash: str = field(default="", repr=False)
     ssh_keys: str = ""
+    limit_kib_s: int = 0  # for reading the template
 
 
 @dataclass(frozen=True, slots=True)

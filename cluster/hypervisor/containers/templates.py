@@ -14,20 +14,23 @@ from cluster.errors import TaskFailed
 from cluster.guests.config import Values
 from cluster.message import Message
 from cluster.storage.file_systems import run
+from cluster.storage.pacing import paced
 
 # tar does not look into what it reads from its input, and names of files often lie.
 PACKERS = {b"\x1f\x8b": "--gzip", b"\xfd7zXZ": "--xz", b"\x28\xb5\x2f\xfd": "--zstd", b"BZh": "--bzip2"}
+EXTRACT = (
+    *("--preserve-permissions", "--numeric-owner", "--acls", "--xattrs", "--xattrs-include=user.*"),
+    *("--xattrs-include=security.capability", "--anchored", "--exclude=./dev/*", "--exclude=dev/*"),
+)
 LAYOUT, BUNDLE = Path(".oci-layout"), Path(".oci-bundle")
 
 
-def unpack(template: IO[bytes]) -> Values:
+def unpack(template: IO[bytes], limit_kib_s: int = 0) -> Values:
     """→ how an OCI image is started."""
     before, head = set(os.listdir()), os.pread(template.fileno(), 8, 0)
-    run(
-        "tar", "--extract", *(option for magic, option in PACKERS.items() if head.startswith(magic)), "--file=-",
-        "--preserve-permissions", "--numeric-owner", "--acls", "--xattrs", "--xattrs-include=user.*",
-        "--xattrs-include=security.capability", "--anchored", "--exclude=./dev/*", "--exclude=dev/*", stdin=template,
-    )  # fmt: skip
+    packing = (option for magic, option in PACKERS.items() if head.startswith(magic))
+    with paced(template, limit_kib_s) as limited:
+        run("tar", "--extract", *packing, "--file=-", *EXTRACT, stdin=limited)
     if not os.path.isfile("oci-layout"):
         if not os.path.isdir("etc"):
             raise TaskFailed(Message("The template is neither a root file system nor an OCI image."))

@@ -83,12 +83,14 @@ def launch(folder: str, command: list[str]) -> list[str]:
     return []
 
 
-def unpack(config: GuestConfig, paths: dict[str, str], template: str, password_hash: str, ssh_keys: str) -> Values:
+def unpack(
+    config: GuestConfig, paths: dict[str, str], template: str, password_hash: str, ssh_keys: str, limit_kib_s: int
+) -> Values:
     ranges = mount_together(config, paths)
     os.chdir(SCRATCH)
     with open(template, "rb") as file:
         try:
-            found: Values = as_its_root(ranges, partial(templates.unpack, file))
+            found: Values = as_its_root(ranges, partial(templates.unpack, file, limit_kib_s))
         except TaskFailed as error:
             is_full = "no space left" in error.message.lower()
             raise (
