@@ -182,6 +182,7 @@ class CreateGuest(Request[GuestCreated], tag="guest.create"):
     vmid: int | None = None
     start: bool = False
     user: str = "root@pam"
+    limit_kib_s: int | None = None
 
 
 class ChangeGuest(Request[ConfigChanged], tag="guest.change"):
@@ -240,6 +241,7 @@ class CloneGuest(Request[GuestCreated], tag="guest.clone"):
     snapshot: str = ""
     target: str = ""
     user: str = "root@pam"
+    limit_kib_s: int | None = None
 
 
 class MakeTemplate(Request[TaskStarted | None], tag="guest.template"):
@@ -280,6 +282,7 @@ class MoveDisk(Request[TaskStarted], tag="guest.move-disk"):
     other_disk: str = ""
     digest: str = ""
     user: str = "root@pam"
+    limit_kib_s: int | None = None
 
 
 class ImportDisk(Request[TaskStarted], tag="guest.import-disk"):
