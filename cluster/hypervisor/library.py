@@ -24,6 +24,7 @@ RESTORE_PAUSED = 4  # virDomainSaveRestoreFlags
 STATES = {1: "running", 2: "running", 3: "paused", 4: "running", 5: "stopped", 6: "stopped", 7: "suspended"}
 # virDomainBlockCopyFlags, virDomainBlockJobAbortFlags
 COPY_TO_WHAT_IS_THERE, ABORT_PIVOT = 2, 2
+PULL_BANDWIDTH_BYTES = 64  # virDomainBlockPullFlags
 PAUSED_IOERROR = 5  # virDomainPausedReason
 # virDomainEventID, virDomainEventType
 EVENT_LIFECYCLE, EVENT_JOB_COMPLETED = 0, 21

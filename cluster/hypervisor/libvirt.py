@@ -168,15 +168,16 @@ class LibvirtHypervisor:
                 guest_id, lambda lib, domain: lib.main.virDomainAddIOThread(domain, thread_id, c.AFFECT_LIVE)
             )
 
-    async def mirror(self, guest_id: int, device: str, path: str, format: str) -> None:
+    async def mirror(self, guest_id: int, device: str, path: str, format: str, limit_kib_s: int = 0) -> None:
         disk = ET.Element("disk", type="file")
         ET.SubElement(disk, "driver", name="qemu", type=format)
         ET.SubElement(disk, "source", file=path)
         xml, name = (await self._with_owned_disk(ET.tostring(disk, encoding="unicode"))).encode(), device.encode()
+        bandwidth = [(b"bandwidth", c.ULLONG, {"ul": limit_kib_s << 10})]
         await self._libvirt.on(
             guest_id,
             lambda lib, domain: lib.main.virDomainBlockCopy(
-                domain, name, xml, lib.ffi.NULL, 0, c.COPY_TO_WHAT_IS_THERE
+                domain, name, xml, lib.ffi.new("virTypedParameter[]", bandwidth), 1, c.COPY_TO_WHAT_IS_THERE
             ),
         )
         async with time_limit(MIRROR_S):
