@@ -1,12 +1,48 @@
-"""Requests about this node's bridges."""
+"""Requests about this node's network interfaces."""
 
 from __future__ import annotations
 
-from typing import NotRequired, TypedDict
+from typing import Literal, NotRequired, TypedDict
 
 from cluster.control.access_requests import Flag
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
+
+InterfaceRow = dict[str, str | int | list[str | int]]
+
+
+class InterfaceListing(TypedDict):
+    rows: list[InterfaceRow]
+    changes: str
+
+
+class ChangedInterface(TypedDict):
+    iface: str
+    type: str
+    state: Literal["new", "changed", "deleted"]
+
+
+class Preview(TypedDict):
+    """The effect of an apply. `changes` is a diff, and `digest` identifies it. `confirm` is set if existing addresses
+    or routes are affected, so that applying with a `timeout` is advisable."""
+
+    changes: str
+    digest: str
+    interfaces: list[ChangedInterface]
+    confirm: Flag
+    warnings: list[str]
+
+
+class NetworkState(TypedDict):
+    manager: str
+    interfaces: list[InterfaceRow]
+    changes: str
+    digest: str
+    confirm: Flag
+    problem: NotRequired[str]
+    upid: NotRequired[str]
+    until: NotRequired[int]
+    failure: NotRequired[str]
 
 
 class BridgeRow(TypedDict):
@@ -39,11 +75,64 @@ class BridgeConfirm(Request[None], tag="bridge.confirm"):
 
 
 class NetworkRevert(Request[None], tag="network.revert"):
-    """Reverts the change that is pending confirmation, if there is one."""
+    """Discard the pending changes, and roll back a change that needs a confirmation."""
 
     user: str
+    digest: str = ""
 
 
 class BridgeRemove(Request[None], tag="bridge.remove"):
     user: str
     bridge: str
+
+
+class InterfaceList(Request[InterfaceListing], tag="network.list"):
+    """With the pending changes. `type` is one type, `any_local_bridge`, `any_bridge` or `include_sdn`."""
+
+    user: str
+    type: str = ""
+
+
+class InterfaceRead(Request[InterfaceRow], tag="network.read"):
+    user: str
+    iface: str
+
+
+class InterfaceEdit(Request[Preview | None], tag="network.edit"):
+    """Add an edit to the pending changes. With `dry_run`, only check that the result could be applied.
+
+    `settings` has the API's parameters as text. `local_address` is the address of this host that the caller uses.
+    """
+
+    user: str
+    action: Literal["create", "update", "delete"]
+    iface: str
+    settings: dict[str, str] = {}
+    dry_run: bool = False
+    local_address: str = ""
+
+
+class NetworkStatus(Request[NetworkState], tag="network.status"):
+    user: str
+    local_address: str = ""
+
+
+class NetworkCheck(Request[Preview], tag="network.check"):
+    """Check that the pending changes can be applied."""
+
+    user: str
+    digest: str = ""
+    local_address: str = ""
+
+
+class NetworkApply(Request[TaskStarted], tag="network.apply"):
+    """Apply the pending changes. With `confirm_s`, the task rolls them back unless they are confirmed in time."""
+
+    user: str
+    confirm_s: int = 0
+    digest: str = ""
+    local_address: str = ""
+
+
+class NetworkConfirm(Request[None], tag="network.confirm"):
+    user: str

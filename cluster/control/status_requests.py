@@ -64,4 +64,4 @@ class NodeFacts(Request[dict[str, object]], tag="node.facts"):
 
 
 class Interfaces(Request[list[dict[str, str | int]]], tag="network.interfaces"):
-    """The rows of GET /nodes/{node}/network."""
+    """The host's interfaces as the kernel has them, with advice on their use for cluster links."""

@@ -65,3 +65,27 @@ class Change(msgspec.Struct, frozen=True):
     def names(self) -> list[str]:
         """The interfaces that are added, changed or deleted."""
         return sorted(name for name in {*self.before, *self.after} if self.before.get(name) != self.after.get(name))
+
+
+class Link(msgspec.Struct, frozen=True, kw_only=True):
+    """The current state of an interface, as opposed to its settings."""
+
+    active: bool = False
+    carrier: bool = False
+    physical: bool = False
+    kind: str = ""  # `wlan` or `tunnel`, which are not types that can be configured
+    speed_mbit: int = 0
+    mtu: int = 0
+    addresses: tuple[str, ...] = ()
+    gateway: str = ""
+    gateway6: str = ""
+    guest_ports: tuple[str, ...] = ()
+    active_member: str = ""
+    miimon_ms: int = 100  # of a bond; the default is what a new bond gets
+    alternative_names: tuple[str, ...] = ()
+    stp: bool = False
+    nat: bool = False
+    advice: str = ""
+
+
+Links = Mapping[str, Link]

@@ -45,11 +45,11 @@ class _Traffic:
 
 
 def list_interfaces(own_loopback_address: str = "") -> list[dict[str, Any]]:
-    """Rows for GET /nodes/{node}/network, by name. With `own_loopback_address` (loopback engine) that address only."""
+    """By name. With `own_loopback_address` (loopback engine) that address only."""
     if own_loopback_address:
         return [_row("lo", "loopback", True, [own_loopback(own_loopback_address)], "this machine only", "")]
     gateways, asked, loaned = default_gateways(PROC_NET), ifupdown.read(IFUPDOWN), loaned_addresses()
-    traffic = _Traffic(frozenset((*gateways.four, *gateways.six)), dict(_storage_connections()))
+    traffic = _Traffic(frozenset((*gateways.four, *gateways.six)), dict(storage_connections()))
     states = psutil.net_if_stats()
     rows: list[dict[str, Any]] = []
     for name, found in sorted(psutil.net_if_addrs().items()):
@@ -208,7 +208,7 @@ def _advice(name: str, kind: str, active: bool, speed_mbit: int, addresses: list
     return ""
 
 
-def _storage_connections() -> Iterator[tuple[str, str]]:
+def storage_connections() -> Iterator[tuple[str, str]]:
     """(local address, protocol) of established connections to storage servers."""
     for table in ("tcp", "tcp6"):
         for line in _lines(PROC_NET / table)[1:]:
