@@ -19,7 +19,10 @@ from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.dispatch import handles
 from cluster.node.guests.consoles import Consoles
 from cluster.node.migration.assembly import Migration
+from cluster.node.migration.calls import Answer
 from cluster.node.migration.messages import FetchDisc
+from cluster.node.network_test.messages import ProbeCall
+from cluster.node.network_test.responder import Responder
 from cluster.node.replication.assembly import Replication
 from cluster.node.replication.messages import CopyCall
 from cluster.node.storage.peer_images import PeerImages
@@ -32,6 +35,7 @@ class PeerLineHandlers:
     images: PeerImages
     backup_jobs: Jobs
     replication: Replication
+    probes: Responder
     keys: Keys
     rights: Rights
     seen: ReplayCache = field(default_factory=ReplayCache)
@@ -49,6 +53,8 @@ class PeerLineHandlers:
             return await self.images.give(wanted.volume)
         if isinstance(wanted, peer_lines.JobWanted):
             return self.backup_jobs.line_for(wanted)
+        if isinstance(wanted, ProbeCall):
+            return Answer(self.probes.answer(wanted))
         if isinstance(wanted, CopyCall):
             return self.replication.line_for(wanted)
         if not isinstance(wanted, peer_lines.ConsoleWanted):

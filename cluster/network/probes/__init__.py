@@ -1,0 +1,1 @@
+"""The network test: which networks are probed, and what the results mean. Pure."""
