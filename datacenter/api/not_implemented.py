@@ -13,7 +13,6 @@ PACKAGES = "Quire does not manage packages: use the host's package manager"
 HOST = "Quire does not manage this host setting: change it directly on the host"
 CONSOLE = "Quire does not provide a host console"
 CEPH = "Quire does not manage Ceph"
-NETWORK = "Quire only manages bridges (/nodes/NODE/bridges): change other network settings directly on the host"
 SDN = "Quire supports simple, VLAN and VXLAN zones, but no controllers, fabrics, VNet firewalls, external IPAM or DNS"
 ACME = "Quire does not support ordering certificates through ACME"
 NOTIFICATIONS = "Quire does not support this notification API: use /cluster/alerts"
@@ -40,7 +39,6 @@ REASONS: dict[str, str] = {
     "/nodes/*/ceph": CEPH,
     "/nodes/*/sdn": SDN,
     "/nodes/*/certificates": ACME,
-    "/nodes/*/network": NETWORK,
     "/nodes/*/dns": HOST,
     "/nodes/*/time": HOST,
     "/nodes/*/hosts": HOST,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from cluster.node.access.acl_handlers import AclHandlers
+from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.factor_handlers import FactorHandlers
 from cluster.node.access.realm_handlers import RealmHandlers
 from cluster.node.access.root_session_handlers import RootSessionHandlers
@@ -38,7 +39,7 @@ from cluster.node.guests.lifecycle_handlers import AdoptionHandlers, Provisionin
 from cluster.node.guests.power_handlers import PowerHandlers
 from cluster.node.guests.status_handlers import GuestStatusHandlers
 from cluster.node.host.handlers import HostHandlers
-from cluster.node.host_network.handlers import BridgeHandlers
+from cluster.node.host_network.handlers import HostNetworkHandlers
 from cluster.node.links.handlers import LinkHandlers
 from cluster.node.membership.handlers import MembershipHandlers
 from cluster.node.membership.join_handlers import JoinHandlers
@@ -46,10 +47,10 @@ from cluster.node.membership.status_handlers import MembershipStatusHandlers
 from cluster.node.membership.vote_handlers import VoteHandlers
 from cluster.node.metrics.handlers import MetricsHandlers
 from cluster.node.migration.handlers import MigrationHandlers
+from cluster.node.network_test.handlers import NetworkTestHandlers
 from cluster.node.peer_handlers import PeerHandlers
 from cluster.node.peer_line_handlers import PeerLineHandlers
 from cluster.node.replication.handlers import ReplicationHandlers
-from cluster.node.simulation import hardware
 from cluster.node.status.handlers import StatusHandlers
 from cluster.node.status.replies import Replies
 from cluster.node.storage.download_handlers import DownloadHandlers
@@ -124,7 +125,8 @@ def _access(node: Services) -> list[object]:
 def _network(node: Services) -> list[object]:
     access, name = node.access, node.options.name
     return [
-        BridgeHandlers(name, node.bridges, access.rights, fallback=hardware.BRIDGES if node.environment.server else ()),
+        HostNetworkHandlers(name, node.host_network, access.rights, BridgeAccess(access.rights, node.local_store)),
+        NetworkTestHandlers(name, node.network_test, access.rights),
         *node.sdn.handlers(node.tasks, access),
         VnetStatusHandlers(node.guest_networks.running, node.guest_networks.reports, access.rights),
         FirewallHandlers(name, node.firewall, node.guests.containers.host, access.rights),
@@ -218,5 +220,14 @@ def _guests(node: Services) -> list[object]:
         MigrationHandlers(
             files, migration.planning, migration.departure, migration.maintenance, migration.balance, node.forwarding
         ),
-        PeerLineHandlers(guests.consoles, migration, node.peer_images, node.jobs, node.replication, node.keys, rights),
+        PeerLineHandlers(
+            guests.consoles,
+            migration,
+            node.peer_images,
+            node.jobs,
+            node.replication,
+            node.network_test.responder,
+            node.keys,
+            rights,
+        ),
     ]

@@ -9,6 +9,7 @@ import asyncio
 import time
 
 from cluster.availability.files import Files
+from cluster.netconfig import kernel
 from cluster.node import state_folder
 from cluster.node.access.assembly import Access
 from cluster.node.access.keys import Keys, corosync_key
@@ -30,7 +31,7 @@ from cluster.node.guest_networks.assembly import GuestNetworks
 from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.id_reservations import IdReservations
 from cluster.node.host.notes import HostNotes, lost_link_addresses
-from cluster.node.host_network.trials import Bridges
+from cluster.node.host_network.assembly import HostNetwork, simulated_host
 from cluster.node.interpreter import Interpreter
 from cluster.node.lifecycle import NodeService, Supervisor
 from cluster.node.links.changes import LinkChanges
@@ -48,6 +49,7 @@ from cluster.node.metrics.archive import Archive
 from cluster.node.metrics.sampling import Sampling
 from cluster.node.metrics.trends import TrendBoard
 from cluster.node.migration.addresses import Endpoint
+from cluster.node.network_test.service import NetworkTest
 from cluster.node.options import Options
 from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.peer_lines import PeerLines
@@ -94,6 +96,7 @@ class Services:
         self._build_status(given.name)
         self._build_tasks()
         self._build_guests()
+        self._build_host_network()
         self._build_protection()
         self._build_membership()
         self._build_monitoring()
@@ -101,7 +104,7 @@ class Services:
     def in_start_order(self) -> list[NodeService]:
         return [
             Interpreter(),
-            self.bridges,
+            self.network_host,
             self.environment,
             self.local_store,
             self.workflows,  # rolls back an interrupted join before the store is opened
@@ -118,6 +121,7 @@ class Services:
             self.sdn,
             self.firewall,
             self.guests,
+            self.network_test,
             self.backups,
             self.jobs,
             self.replication,
@@ -234,9 +238,7 @@ class Services:
         self.downloads = Downloads(WebFiles(), self.uploads, self.volumes, self.storages.room)
         self.peer_lines = PeerLines(self.forwarding, store.node_id, self.keys.corosync)
         self.peer_images = PeerImages(self.volumes, self.uploads, self.peer_lines.open, self.forwarding.others)
-        self.bridges = Bridges(
-            options.state_dir / "bridges.json", self.tasks, time.time, has_host=options.engine == "corosync"
-        )
+        self.network_host = simulated_host(options)
         self.guest_networks = GuestNetworks(options, store, self.board, self.sender.send, self.publisher.current)
         self.sdn = SdnConfig(options, store, self.guest_networks.reports, self.publisher.current)
         self.guest_networks.reports.changed.connect(lambda: self.publisher.publish("sdn", {}))
@@ -272,6 +274,12 @@ class Services:
         store.committed.connect(lambda _changes, _whole: self.guests.migration.arrival.committed())
         self.board.member_joined.connect(self.guests.watcher.tell)
         self.guest_ids = IdReservations(self.guests.ids, self.guests.files, self.board, store.node_id, self.sender.say)
+
+    def _build_host_network(self) -> None:
+        options, store, guest_files = self.options, self.local_store, self.guests.files
+        self.host_network = HostNetwork(options, self.network_host, store, self.tasks, guest_files)
+        layout = kernel.read if options.engine == "corosync" else self.network_host.layout
+        self.network_test = NetworkTest(options, store, guest_files, layout, self.forwarding, self.peer_lines.open)
 
     def _build_protection(self) -> None:
         """Backups, replication, high availability and the host's shutdown."""
