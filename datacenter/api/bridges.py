@@ -12,7 +12,6 @@ from cluster.control.network_requests import (
     BridgeMake,
     BridgeRemove,
     BridgeRow,
-    NetworkRevert,
 )
 from datacenter import gateway
 from datacenter.api.call import Call
@@ -46,7 +45,14 @@ async def make(call: Call, asked: NewBridge) -> str:
 
 ENDPOINTS = (
     Endpoint(
-        "GET", PATH, "List the bridges on a node.", asks(BridgeList), NODE_AUDIT, OfNode, list[BridgeRow], on_node=True
+        "GET",
+        PATH,
+        "List the bridges on a node.",
+        asks(BridgeList, TASK_TIMEOUT_S),
+        NODE_AUDIT,
+        OfNode,
+        list[BridgeRow],
+        on_node=True,
     ),
     Endpoint(
         "POST",
@@ -62,18 +68,9 @@ ENDPOINTS = (
         "POST",
         f"{PATH}/{{bridge}}/confirm",
         "Confirm a newly created bridge.",
-        asks(BridgeConfirm),
+        asks(BridgeConfirm, TASK_TIMEOUT_S),
         MODIFY,
         OfBridge,
-        on_node=True,
-    ),
-    Endpoint(
-        "DELETE",
-        "/nodes/{node}/network",
-        "Revert the network change that is pending confirmation.",
-        asks(NetworkRevert, TASK_TIMEOUT_S),
-        MODIFY,
-        OfNode,
         on_node=True,
     ),
     Endpoint(

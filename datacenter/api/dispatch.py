@@ -19,7 +19,7 @@ from datacenter.access import reverse_proxy, tickets
 from datacenter.access.middleware import CSRF_HEADER, is_from_our_page
 from datacenter.api import attachments, envelope, forward, not_implemented, parameters, uploads
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, Listed, Pieces
+from datacenter.api.endpoint import Endpoint, Listed, Pieces, WithChanges
 from datacenter.api.permission import PUBLIC, require
 from datacenter.api.table import ENDPOINTS
 from datacenter.web.uploads import UPLOAD
@@ -103,6 +103,8 @@ async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str
         where = "".join(traceback.format_tb(error.__traceback__))
         logger.error("%s %s failed: %s\n%s", endpoint.method, endpoint.path, type(error).__name__, where)
         return envelope.refusal(form, 500, "an internal error; the node's log has the details")
+    if isinstance(result, WithChanges):
+        return envelope.success(form, result.rows, None, endpoint.secret, messages=messages, changes=result.changes)
     if isinstance(result, Listed):
         return envelope.success(form, result.rows, result.total, endpoint.secret, messages=messages)
     return envelope.success(form, result, None, endpoint.secret, messages=messages)

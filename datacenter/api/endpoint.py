@@ -44,6 +44,14 @@ class Listed:
 
 
 @dataclass(frozen=True, slots=True)
+class WithChanges:
+    """A list, and the diff of its pending changes for the envelope."""
+
+    rows: list[Any]
+    changes: str
+
+
+@dataclass(frozen=True, slots=True)
 class Pieces:
     """A file, which the endpoint at `path` gives piece by piece (`attachments.py`)."""
 

@@ -63,11 +63,13 @@ def status_of(error: QuireError) -> int:
 
 
 def success(
-    form: str, data: Any, total: int | None = None, secret: bool = False, *, messages: bool = False
+    form: str, data: Any, total: int | None = None, secret: bool = False, *, messages: bool = False, changes: str = ""
 ) -> HttpResponse:
     body: dict[str, Any] = {"data": data} if form == "json" else {"success": 1, "data": data}
     if total is not None:
         body["total"] = total
+    if changes:
+        body["changes"] = changes
     return _answer(codec.pack(body) if messages else body, 200, "OK", secret)
 
 

@@ -9,7 +9,6 @@ from msgspec import UNSET, UnsetType
 
 from cluster.control import host_requests as requests
 from cluster.control.host_requests import Certificate, Clock, InstalledPackage, Names, PackageRow, Service
-from cluster.control.status_requests import Interfaces
 from cluster.control.store_requests import StoreRead
 from cluster.control.task_requests import LogLine
 from cluster.errors import InvalidInput, NotFound
@@ -18,11 +17,11 @@ from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, OpenRow, Parameters, Row
-from datacenter.api.nodes import Interface, NodeParameters, interface_row
+from datacenter.api.nodes import NodeParameters
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import NODE_AUDIT, SIGNED_IN, perm
-from datacenter.api.types import Count, Cursor, Filter, InterfaceName, Moment, NodeName, Pem, ServiceName, Time
+from datacenter.api.types import Count, Cursor, Filter, Moment, NodeName, Pem, ServiceName, Time
 
 PACKAGES_TIMEOUT_S = 60.0  # on a busy host
 SYSLOG = perm("/nodes/{node}", "Sys.Syslog")
@@ -31,11 +30,6 @@ SYSLOG = perm("/nodes/{node}", "Sys.Syslog")
 class ServiceParameters(Parameters, kw_only=True):
     node: NodeName
     service: ServiceName
-
-
-class InterfaceParameters(Parameters, kw_only=True):
-    node: NodeName
-    iface: InterfaceName
 
 
 class SyslogParameters(Parameters, kw_only=True):
@@ -97,14 +91,6 @@ async def service_state(_call: Call, asked: ServiceParameters) -> Service:
     found = next((row for row in rows if asked.service in (row["name"], row["service"])), None)
     if found is None:
         raise InvalidInput(HEADLINE, fields={"service": "is not a service of this list"})
-    return found
-
-
-async def interface(_call: Call, asked: InterfaceParameters) -> Any:
-    rows = [interface_row(row) for row in await gateway.call(Interfaces())]
-    found = next((row for row in rows if row["iface"] == asked.iface), None)
-    if found is None:
-        raise NotFound(f"there is no interface '{asked.iface}' with an address on node '{asked.node}'")
     return found
 
 
@@ -196,7 +182,6 @@ ENDPOINTS = (
         "apt/versions", "List the versions of the packages that the cluster depends on.",
         asks(requests.HostVersions, PACKAGES_TIMEOUT_S), NODE_AUDIT, list[InstalledPackage],
     ),
-    _on_node("network/{iface}", "Get a network interface.", interface, NODE_AUDIT, Interface, InterfaceParameters),
     _on_node("syslog", "Read the system journal with pagination.", syslog, SYSLOG, list[LogLine], SyslogParameters),
     _on_node("journal", "Read the system journal.", journal, SYSLOG, list[str], JournalParameters),
     _on_node("certificates/info", "List the certificates of a node.", asks(requests.NodeCertificates), SIGNED_IN,

@@ -20,7 +20,7 @@ from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api import envelope, forward, parameters
 from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, Listed
+from datacenter.api.endpoint import Endpoint, Listed, WithChanges
 from datacenter.api.permission import require
 from datacenter.api.table import ENDPOINTS
 
@@ -43,7 +43,7 @@ async def ask(request: Any, method: str, path: str, given: Mapping[str, Any] | N
     if elsewhere and found.on_node:
         return await _from_node(request, found, in_path, given)
     answer = await found.handler(call, parameters.read(found.parameters, {**given, **in_path}))
-    return answer.rows if isinstance(answer, Listed) else answer
+    return answer.rows if isinstance(answer, Listed | WithChanges) else answer
 
 
 async def ask_nodes(request: Any, path: str, given: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:

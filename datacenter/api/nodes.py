@@ -1,15 +1,15 @@
-"""/nodes: the nodes of the cluster, and a node's figures, version and interfaces.
+"""/nodes: the nodes of the cluster, and a node's figures and version.
 
 Figures travel between nodes, so any node tells any node's history; the rest is asked on the node itself.
 """
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any
 
 from msgspec import UNSET, UnsetType, field
 
-from cluster.control.status_requests import Interfaces, NodeFacts, Version
+from cluster.control.status_requests import NodeFacts, Version
 from cluster.control.store_requests import StoreHealth
 from datacenter import gateway
 from datacenter.api.call import Call
@@ -18,16 +18,12 @@ from datacenter.api.figures import status_figures
 from datacenter.api.permission import NODE_AUDIT, SIGNED_IN
 from datacenter.api.snapshot import cluster_state, node_state
 from datacenter.api.status import NodeRow, node_rows
-from datacenter.api.types import Filter, Flag, NodeName
+from datacenter.api.types import Flag, NodeName
 from datacenter.api.version import VersionRow, version
 
 
 class NodeParameters(Parameters, kw_only=True):
     node: NodeName
-
-
-class NetworkParameters(NodeParameters, kw_only=True):
-    type: Filter | None = None
 
 
 class ListedNode(NodeRow, kw_only=True):
@@ -77,40 +73,6 @@ class NodeStatus(Row):
     cpu: float | UnsetType = UNSET
     wait: float | UnsetType = UNSET
     loadavg: list[str] | UnsetType = UNSET
-
-
-class Interface(Row):
-    """A network interface. `advice` contains a warning if a cluster link on this interface would share a network with
-    other heavy traffic. `exists` marks a physical NIC. `autostart` is present if the host's configuration files specify
-    it. `nat` marks a bridge that is private to the node."""
-
-    iface: str
-    type: str
-    active: Flag
-    exists: Flag | UnsetType = UNSET
-    autostart: Flag | UnsetType = UNSET
-    families: list[Literal["inet", "inet6"]] | UnsetType = UNSET
-    method: str | UnsetType = UNSET
-    method6: str | UnsetType = UNSET
-    gateway: str | UnsetType = UNSET
-    gateway6: str | UnsetType = UNSET
-    mtu: str | UnsetType = UNSET
-    bridge_ports: str | UnsetType = UNSET
-    bridge_stp: str | UnsetType = UNSET
-    bridge_vlan_aware: Flag | UnsetType = UNSET
-    nat: Flag | UnsetType = UNSET
-    slaves: str | UnsetType = UNSET
-    bond_mode: str | UnsetType = UNSET
-    vlan_id: str | UnsetType = field(default=UNSET, name="vlan-id")
-    vlan_raw_device: str | UnsetType = field(default=UNSET, name="vlan-raw-device")
-    address: str | UnsetType = UNSET
-    netmask: str | UnsetType = UNSET
-    cidr: str | UnsetType = UNSET
-    address6: str | UnsetType = UNSET
-    netmask6: str | UnsetType = UNSET
-    cidr6: str | UnsetType = UNSET
-    comments: str | UnsetType = UNSET
-    advice: str | UnsetType = UNSET
 
 
 class Scrubbed(Row):
@@ -175,20 +137,6 @@ async def status(_call: Call, asked: NodeParameters) -> dict[str, Any]:
     return row | await gateway.call(NodeFacts())
 
 
-async def network(_call: Call, asked: NetworkParameters) -> list[dict[str, Any]]:
-    rows = [interface_row(row) for row in await gateway.call(Interfaces())]
-    wanted = {"any_bridge": "bridge", "any_local_bridge": "bridge"}.get(asked.type or "", asked.type)
-    return [row for row in rows if wanted in (None, "include_sdn", row["type"])]
-
-
-def interface_row(row: dict[str, Any]) -> dict[str, Any]:
-    """Without empty fields. As in Proxmox VE, booleans are numbers, and the MTU and VLAN ID are strings."""
-    row = row | {name: str(row[name]) for name in ("mtu", "vlan-id") if row.get(name) is not None}
-    return {
-        name: int(value) if isinstance(value, bool) else value for name, value in row.items() if value not in (None, "")
-    }
-
-
 ENDPOINTS = (
     Endpoint("GET", "/nodes", "List the nodes.", nodes, SIGNED_IN, returns=list[ListedNode]),
     Endpoint(
@@ -198,10 +146,6 @@ ENDPOINTS = (
     Endpoint(
         "GET", "/nodes/{node}/status", "Get the status and resource usage of a node.", status, NODE_AUDIT,
         NodeParameters, NodeStatus, on_node=True,
-    ),
-    Endpoint(
-        "GET", "/nodes/{node}/network", "List the network interfaces of a node.", network, SIGNED_IN, NetworkParameters,
-        list[Interface], on_node=True,
     ),
     Endpoint(
         "GET", "/nodes/{node}/store",

@@ -30,10 +30,19 @@ from cluster.control import what_if_requests as ahead
 from cluster.control import witness_requests as witnessing
 from cluster.control.request import Request, as_plain
 from cluster.control.server import ControlServer
+from cluster.control.vnet_requests import ZoneStatuses
 from cluster.errors import InvalidInput, NotFound, NotInCluster, PeerError, QuireError, Unauthenticated
 from cluster.model import ClusterState, Link, NodeState, Quorum, RingId, Sample, TaskState
 from cluster.storage.simulated import SimulatedVolumes
-from tests.api import fake_availability, fake_backup, fake_guests, fake_jobs, fake_replication, fake_storages
+from tests.api import (
+    fake_availability,
+    fake_backup,
+    fake_guests,
+    fake_jobs,
+    fake_network,
+    fake_replication,
+    fake_storages,
+)
 from tests.cast import ALICE
 from tests.supposed import supposed
 
@@ -229,6 +238,8 @@ class FakeNode:
             **fake_storages.answers(self),
             **fake_guests.answers(self, UPID),
             **fake_jobs.answers(self, UPID),
+            **fake_network.answers(UPID),
+            ZoneStatuses: lambda request: [],
             **fake_replication.answers(self, UPID),
             **fake_availability.answers(self, UPID),
             **fake_backup.answers(self, UPID),

@@ -7,7 +7,6 @@ import pytest
 from cluster.firewall import file as firewall_file
 from tests.api import fake_guests
 from tests.api.conftest import data
-from tests.api.fake_node import FakeNode
 
 RULES = b"[RULES]\nIN DROP\nIN ACCEPT\n[GROUP web]\nIN DROP\nIN ACCEPT\n"
 
@@ -27,18 +26,6 @@ async def test_the_position_is_a_string_in_one_rule_and_a_number_in_the_list(api
     assert [row["pos"] for row in data(await api.get(path))] == [0, 1]
     rule = data(await api.get(f"{path}/1"))
     assert (rule["pos"], rule["action"]) == ("1", "ACCEPT")
-
-
-@pytest.fixture
-def with_vlan(monkeypatch):
-    vlan = {"iface": "eth0.50", "type": "vlan", "active": True, "mtu": 9000, "vlan-id": 50}
-    monkeypatch.setattr(FakeNode, "_interfaces", lambda _node, _request: [vlan])
-
-
-async def test_mtu_and_vlan_id_are_strings(with_vlan, api):
-    (listed,) = data(await api.get("/nodes/alpha/network"))
-    for row in (listed, data(await api.get("/nodes/alpha/network/eth0.50"))):
-        assert (row["mtu"], row["vlan-id"], row["active"]) == ("9000", "50", 1)
 
 
 @pytest.mark.parametrize(

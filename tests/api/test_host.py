@@ -30,25 +30,10 @@ KEY = "-----BEGIN PRIVATE KEY-----\nAA+/=\n-----END PRIVATE KEY-----\n"
         ("apt/update", [PACKAGE]),
         ("apt/versions", [{**PACKAGE, "CurrentState": "Installed"}]),
         ("subscription", {"status": "notfound", "message": "Quire needs no subscription."}),
-        ("network/br0", {"iface": "br0", "type": "bridge", "active": 0}),
     ],
 )
 async def test_a_host_tells_what_clients_ask(path: str, answer: Any, api: Api) -> None:
     assert data(await api.get(f"/nodes/alpha/{path}")) == answer
-
-
-async def test_a_node_s_address_is_that_of_the_interface_with_the_gateway(api: Api) -> None:
-    """Ansible's inventory looks for it so."""
-    rows = data(await api.get("/nodes/alpha/network"))
-    assert [row["address"] for row in rows if row["active"] and "address" in row and "gateway" in row] == ["10.0.0.1"]
-
-
-@pytest.mark.parametrize(
-    ("kind", "names"),
-    [("bridge", ["br0"]), ("any_bridge", ["br0"]), ("any_local_bridge", ["br0"]), ("include_sdn", ["eth0", "br0"])],
-)
-async def test_interfaces_are_chosen_by_the_kinds_clients_know(kind: str, names: list[str], api: Api) -> None:
-    assert [row["iface"] for row in data(await api.get("/nodes/alpha/network", type=kind))] == names
 
 
 async def test_a_node_gets_a_certificate_of_its_own_and_loses_it_again(api: Api, node: FakeNode) -> None:

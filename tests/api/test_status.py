@@ -72,20 +72,6 @@ async def test_a_node_nobody_knows_is_404(api: Api) -> None:
         assert (await api.get(path)).status_code == 404
 
 
-async def test_interfaces_are_told_without_what_is_empty(api: Api) -> None:
-    rows = data(await api.get("/nodes/alpha/network"))
-    assert rows[0] == {
-        "iface": "eth0",
-        "type": "eth",
-        "active": 1,
-        "address": "10.0.0.1",
-        "cidr": "10.0.0.1/24",
-        "gateway": "10.0.0.254",
-    }
-    assert rows[1]["active"] == 0
-    assert [row["iface"] for row in data(await api.get("/nodes/alpha/network", type="bridge"))] == ["br0"]
-
-
 @pytest.mark.parametrize(
     ("path", "field", "some"),
     [

@@ -187,6 +187,7 @@ class FakeDaemon:
             store_requests.StoreWrite: self._write_options,
             node_ask.NodeHistory: self._history,
             status_requests.Interfaces: lambda request: INTERFACES,
+            network_requests.InterfaceList: self._interface_list,
             membership_requests.JoinInfo: self._join_info,
             membership_requests.CreateCluster: self._create,
             membership_requests.DecodeInvitation: self._decode,
@@ -279,6 +280,9 @@ class FakeDaemon:
             return 5 if type(request).__name__ in self.nonsense else answer(request)
 
         return handler
+
+    def _interface_list(self, request: network_requests.InterfaceList) -> Any:
+        return {"rows": [row for row in INTERFACES if request.type in ("", row["type"])], "changes": ""}
 
     def _storage_states(self, request: storage_ask.StorageStates) -> list[dict[str, Any]]:
         return [

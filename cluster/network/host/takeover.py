@@ -120,14 +120,16 @@ def _moved(source: Interface, target: Interface) -> tuple[Interface, Interface]:
 
 def _sources(before: Layout, after: Layout) -> dict[str, str]:
     """For each interface that receives the addresses of another one, the name of that one."""
-    owners, found = holders(before), {}
+    owners, found = holders(before), dict[str, str]()
+    clients = [name for name, each in before.items() if {each.ipv4.method, each.ipv6.method} & {*DYNAMIC}]
+    clients = [name for name in clients if before[name] != after.get(name)]
     for name, interface in after.items():
         for cidr in (*interface.ipv4.addresses, *interface.ipv6.addresses):
             address = str(ip_interface(cidr).ip)
             source = owners.get(address, name)
             if source != name and (source not in after or address not in holders({source: after[source]})):
                 found.setdefault(name, source)
-        for source in before:
+        for source in clients:
             if _hands_over_client(before, source, after, name):
                 found.setdefault(name, source)
     return found

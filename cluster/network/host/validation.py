@@ -182,7 +182,7 @@ def _overlaps(change: Change) -> Iterator[Problem]:
     found = [(name, each) for name, interface in change.after.items() for each in held(interface)]
     found.sort(key=lambda each: (each[1] not in existing, existing.get(each[1]) != each[0]))
     for (name, one), (other_name, other) in combinations(found, 2):
-        if one.version != other.version or one.is_link_local:
+        if one.version != other.version or not one.network.overlaps(other.network) or one.is_link_local:
             continue
         identity = (frozenset((one, other)), name == other_name)
         # A client may add an address in its new place before it removes it from the old one.
@@ -190,7 +190,7 @@ def _overlaps(change: Change) -> Iterator[Problem]:
         if one.ip == other.ip and (name != other_name or one != other):
             reason = Message("{address} is already an address of {name}.", address=one.ip, name=name)
             yield Problem(_cidr_field(one), reason, identity, transient=is_moving)
-        elif name != other_name and one.network.overlaps(other.network):
+        elif name != other_name:
             reason = Message(
                 "{address} overlaps the subnet {subnet} of {name}.", address=other, subnet=one.network, name=name
             )

@@ -35,10 +35,12 @@ class Run:
     ended: asyncio.Event = field(default_factory=asyncio.Event)
 
     async def wait(self, event: asyncio.Event) -> None:
-        """Raises TaskFailed if the run has failed. Returns after `WAIT_S` at the latest."""
+        """Raises TaskFailed if the run has failed, and Busy if the event takes too long."""
         await wait_for_event(event, WAIT_S)
         if self.failure:
             raise TaskFailed(self.failure)
+        if not event.is_set():
+            raise Busy(Message("The network change is still running. Check the result of its task."))
 
 
 class Applies:
@@ -90,8 +92,6 @@ class Applies:
         if (run := self.unconfirmed()) is None:
             raise NotFound(Message("No network change is pending confirmation. It may have timed out."))
         await run.wait(run.tested)
-        if not run.tested.is_set():
-            raise Busy(Message("The network change is still being tested. Try again in a moment."))
         if run.until_s and not run.is_reverted:
             run.confirm_s, run.until_s = 0, 0.0
             self._host.confirm()

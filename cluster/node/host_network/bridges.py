@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from collections.abc import Awaitable, Callable
 
 from cluster.control.access_requests import flag
 from cluster.control.network_requests import BridgeRow
-from cluster.errors import Conflict, InvalidInput, NotFound
+from cluster.errors import Busy, Conflict, InvalidInput, NotFound
 from cluster.message import Message
 from cluster.network.host import edits, pending
 from cluster.network.host.model import Change
@@ -48,7 +49,8 @@ class Bridges:
         except InvalidInput as error:
             fields = {"bridge" if key == "iface" else "port": reason for key, reason in error.fields.items()}
             raise InvalidInput(error.message, fields=fields) from None
-        await run.wait(run.tested)
+        with contextlib.suppress(Busy):  # the caller can follow the task
+            await run.wait(run.tested)
         return run.upid
 
     async def confirm(self, name: str) -> None:

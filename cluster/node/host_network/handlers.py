@@ -2,18 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 
 from cluster.control import network_requests as requests
-from cluster.control.network_requests import (
-    BridgeConfirm,
-    BridgeList,
-    BridgeMake,
-    BridgeRemove,
-    BridgeRow,
-    NetworkRevert,
-)
 from cluster.control.responses import TaskStarted
 from cluster.network.host import diff, edits, rows
 from cluster.node.access import require
@@ -21,7 +12,6 @@ from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.host_network.assembly import HostNetwork
-from cluster.node.host_network.trials import Bridges
 
 _WITH_VNETS = ("any_bridge", "include_sdn", "vnet")
 _TYPES = {"any_bridge": ("bridge", "vnet"), "any_local_bridge": ("bridge",)}
@@ -112,36 +102,3 @@ class HostNetworkHandlers:
 
     def _demand(self, user: str, privilege: str) -> None:
         self.rights.demand(user, f"/nodes/{self.node}", privilege)
-
-
-@dataclass(frozen=True)
-class BridgeHandlers:
-    node: str
-    bridges: Bridges
-    rights: Rights
-    fallback: Sequence[BridgeRow]  # listed if the host has no bridge
-
-    @handles(BridgeList, require.active_user)
-    async def list_bridges(self, request: BridgeList) -> list[BridgeRow]:
-        self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.Audit")
-        return await self.bridges.rows() or list(self.fallback)
-
-    @handles(BridgeMake, require.active_user)
-    async def create(self, request: BridgeMake) -> TaskStarted:
-        self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.Modify")
-        return {"upid": await self.bridges.begin(request.bridge, request.port, request.confirm_s, request.user)}
-
-    @handles(BridgeConfirm, require.active_user)
-    async def confirm(self, request: BridgeConfirm) -> None:
-        self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.Modify")
-        await self.bridges.confirm(request.bridge)
-
-    @handles(NetworkRevert, require.active_user)
-    async def revert(self, request: NetworkRevert) -> None:
-        self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.Modify")
-        await self.bridges.revert()
-
-    @handles(BridgeRemove, require.active_user)
-    async def remove(self, request: BridgeRemove) -> None:
-        self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.Modify")
-        await self.bridges.remove(request.bridge)

@@ -8,7 +8,6 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
-from cluster.control.network_requests import BridgeRow
 from cluster.model import MachineState, Sample
 from cluster.node.simulation.figures import GIB, Host
 from cluster.node.simulation.storages import usage
@@ -17,7 +16,6 @@ from cluster.storage.measuring import Measured, Usage
 
 CORES, MEMORY = 16, 64 * GIB
 IDLE_CORES, IDLE_MEMORY = 0.3, 3 * GIB
-BRIDGES = (BridgeRow(bridge="vmbr0", ports=["eno1"], own=0, nat=0),)
 
 
 class SimulatedServer(Host):
