@@ -1,0 +1,1 @@
+"""The adapter for systemd-networkd, also where netplan generates its files."""
