@@ -1,0 +1,1 @@
+"""Applies a change to the host network of several nodes, one at a time."""
