@@ -114,6 +114,7 @@ COMMANDS.add(
     flag("full", "Ignored: a container clone is always a full clone"),
     option("snapname", "Clone from this snapshot"),
     option("target", "Target node"),
+    qm.BANDWIDTH,
 )
 def clone(values: Values, daemon: BlockingClient) -> int | None:
     return qm.clone(values | {"name": values.get("hostname", "")}, daemon)
@@ -131,10 +132,11 @@ def template(values: Values, daemon: BlockingClient) -> None:
     argument("volume", "Volume to move, such as rootfs or mp0"),
     argument("storage", "Target storage"),
     flag("delete", "Delete the source volume after copying it"),
+    qm.BANDWIDTH,
 )
 def move_volume(values: Values, daemon: BlockingClient) -> int:
     fields = {"disk": values["volume"], "storage": values["storage"], **flags(values, "delete")}
-    return guest_task(values, daemon, "guest.move-disk", **fields)
+    return guest_task(values, daemon, "guest.move-disk", limit_kib_s=values.get("bwlimit"), **fields)
 
 
 @COMMANDS.add(
@@ -146,6 +148,7 @@ def move_volume(values: Values, daemon: BlockingClient) -> int:
     qm.TIMEOUT._replace(text="Seconds to wait for the shutdown (default: 180)"),
     option("target-storage", "Target storage for local volumes"),
     qm.BANDWIDTH,
+    *qm.TRANSPORT,
 )
 def migrate(values: Values, daemon: BlockingClient) -> int:
     fields = {
@@ -153,6 +156,7 @@ def migrate(values: Values, daemon: BlockingClient) -> int:
         "storages": values.get("target-storage", ""),
         "limit_kib_s": values.get("bwlimit"),
         "shutdown_s": values.get("timeout", 180),
+        **qm.transport(values),
     }
     return guest_task(values, daemon, "guest.migrate", target=values["target"], **fields)
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from cluster.cli import main as pvecm
 from cluster.cli.arguments import (
     FORMAT,
+    INVALID,
     Command,
     Commands,
     Parameter,
@@ -48,6 +49,10 @@ TIMEOUT = number("timeout", "Seconds to wait for the shutdown", minimum=1)
 SKIP_LOCK = flag("skiplock", "Ignore the VM's lock")
 PURGE = flag("purge", "Also remove the guest from backup jobs")
 BANDWIDTH = number("bwlimit", "Bandwidth limit in KiB/s")
+TRANSPORT = (
+    option("migration_network", "Network for this migration, such as 10.1.2.0/24"),
+    option("migration_type", "secure or insecure; the data is encrypted in both cases"),
+)
 DISK_FORMAT = option("format", "Format of the copy: raw, qcow2 or vmdk")
 
 
@@ -260,15 +265,23 @@ def terminal(values: Values, daemon: BlockingClient) -> None:
     DISK_FORMAT,
     option("snapname", "Clone from this snapshot"),
     option("target", "Target node; another node requires shared storage"),
+    BANDWIDTH,
 )
 def clone(values: Values, daemon: BlockingClient) -> int:
     fields = pick(values, "newid", "name", "description", "storage", "format", "full", "target")
+    fields["limit_kib_s"] = values.get("bwlimit")
     return guest_task(values, daemon, "guest.clone", snapshot=values.get("snapname", ""), **fields)
 
 
 @COMMANDS.add("template", "Convert a VM to a template.", VMID)
 def template(values: Values, daemon: BlockingClient) -> int:
     return guest_task(values, daemon, "guest.template")
+
+
+def transport(values: Values) -> dict[str, str]:
+    if (type_ := values.get("migration_type", "").lower()) not in ("", "secure", "insecure"):
+        raise InvalidInput(INVALID, fields={"migration_type": "must be secure or insecure"})
+    return {"network": values.get("migration_network", ""), "type": type_}
 
 
 @COMMANDS.add(
@@ -279,10 +292,11 @@ def template(values: Values, daemon: BlockingClient) -> int:
     flag("online", "Live-migrate a running VM"),
     option("targetstorage", "Target storage for local disks, or SOURCE:TARGET pairs such as local:fast"),
     BANDWIDTH,
+    *TRANSPORT,
     flag("with-local-disks", "Ignored: local disks are always migrated"),
 )
 def migrate(values: Values, daemon: BlockingClient) -> int:
-    fields = {"storages": values.get("targetstorage", ""), "limit_kib_s": values.get("bwlimit")}
+    fields = {"storages": values.get("targetstorage", ""), "limit_kib_s": values.get("bwlimit"), **transport(values)}
     return guest_task(values, daemon, "guest.migrate", target=values["target"], **flags(values, "online"), **fields)
 
 

@@ -34,7 +34,7 @@ def restore(type_: str, values: Values, daemon: BlockingClient) -> int:
         "values": dict(values.get("given", ())),
         "volume": archive if re.match(r"[\w.-]+:", archive) else os.path.abspath(archive),
         "storage": values.get("storage", ""),
-        "limit_kib_s": values.get("bwlimit", 0),
+        "limit_kib_s": values.get("bwlimit"),
         "live": bool(values.get("live-restore")),
         "ignore_errors": bool(values.get("ignore-unpack-errors")),
     }

@@ -119,7 +119,7 @@ class RestoreBackup(Request[RestoreStarted], tag="backup.restore"):
     unique: bool = False
     start: bool = False
     live: bool = False
-    limit_kib_s: int = 0
+    limit_kib_s: int | None = None
     ignore_errors: bool = False
     user: str = "root@pam"
 

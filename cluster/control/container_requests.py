@@ -42,6 +42,7 @@ class CreateContainer(Request[GuestCreated], tag="container.create"):
     ssh_keys: str = ""
     start: bool = False
     user: str = "root@pam"
+    limit_kib_s: int | None = None
 
     def settings(self) -> dict[str, str]:
         root = self.values.get("rootfs", "4")

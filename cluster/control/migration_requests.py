@@ -78,7 +78,8 @@ class PlanMigration(Request[MigrationPlan], tag="guest.migration-plan"):
 class MigrateGuest(Request[TaskStarted], tag="guest.migrate"):
     """A running guest requires `online`; a container is then restarted. Raises Conflict with all blockers.
 
-    `storages` is one storage for all local disks, or pairs like `local:fast`."""
+    `storages` is one storage for all local disks, or pairs like `local:fast`. `network` and `type` override the
+    datacenter's `migration` option, and require root@pam."""
 
     vmid: int
     target: str
@@ -87,6 +88,8 @@ class MigrateGuest(Request[TaskStarted], tag="guest.migrate"):
     limit_kib_s: int | None = None
     user: str = "root@pam"
     shutdown_s: int = 180
+    network: str = ""
+    type: Literal["", "secure", "insecure"] = ""
 
 
 class MigrateGuests(Request[TaskStarted], tag="guest.migrate-all"):

@@ -47,7 +47,7 @@ class MachineBackups(Protocol):
     async def thaw(self, guest_id: int) -> None:
         """Where they are frozen, and its agent answers."""
 
-    async def pull(self, guest_id: int, paths: Sequence[str]) -> float:
+    async def pull(self, guest_id: int, paths: Sequence[str], limit_kib_s: int = 0) -> float:
         """These disks take in what they read from other files. → how much is done; 1 when they stand by themselves."""
 
     async def screen(self, guest_id: int) -> bytes:

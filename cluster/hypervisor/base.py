@@ -133,7 +133,7 @@ class Hypervisor(Protocol):
     async def add_iothread(self, guest_id: int, thread_id: int) -> None:
         """Does nothing if the VM already has this IO thread."""
 
-    async def mirror(self, guest_id: int, device: str, path: str, format: str) -> None:
+    async def mirror(self, guest_id: int, device: str, path: str, format: str, limit_kib_s: int = 0) -> None:
         """Mirror a disk to an existing image of the same size. Returns once both are in sync."""
 
     async def end_mirror(self, guest_id: int, device: str, *, switch: bool) -> None:

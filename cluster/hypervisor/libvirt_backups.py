@@ -109,13 +109,14 @@ class LibvirtBackups:
         except QuireError as error:
             log.info("VM %d is not thawed: %s", guest_id, error.message)
 
-    async def pull(self, guest_id: int, paths: Sequence[str]) -> float:
+    async def pull(self, guest_id: int, paths: Sequence[str], limit_kib_s: int = 0) -> float:
         disks, shares = await self._disks(guest_id), []
+        rate = (limit_kib_s << 10) // max(len(paths), 1)  # the disks are copied concurrently
         for path in paths:
-            shares.append(await self._pull(guest_id, path, disks[path]) if path in disks else 1.0)
+            shares.append(await self._pull(guest_id, path, disks[path], rate) if path in disks else 1.0)
         return sum(shares) / len(shares) if shares else 1.0
 
-    async def _pull(self, guest_id: int, path: str, disk: ET.Element) -> float:
+    async def _pull(self, guest_id: int, path: str, disk: ET.Element, rate: int) -> float:
         device = _device(disk).encode()
         if (share := await self._libvirt.on(guest_id, lambda lib, domain: _pulled(lib, domain, device))) is not None:
             return float(share)
@@ -128,7 +129,9 @@ class LibvirtBackups:
             return 1.0
         if was_begun:
             raise TaskFailed("QEMU could not copy the whole disk. Is the storage full, or the backup gone?")
-        await self._libvirt.on(guest_id, lambda lib, domain: lib.main.virDomainBlockPull(domain, device, 0, 0))
+        await self._libvirt.on(
+            guest_id, lambda lib, domain: lib.main.virDomainBlockPull(domain, device, rate, c.PULL_BANDWIDTH_BYTES)
+        )
         self._pulled.add((guest_id, path))
         return 0.0
 

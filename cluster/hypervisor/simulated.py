@@ -114,8 +114,8 @@ class SimulatedHypervisor:
     async def add_iothread(self, guest_id: int, thread_id: int) -> None:
         self._note(guest_id, "add iothread", thread_id)
 
-    async def mirror(self, guest_id: int, device: str, path: str, format: str) -> None:
-        self._note(guest_id, "mirror", (device, path, format))
+    async def mirror(self, guest_id: int, device: str, path: str, format: str, limit_kib_s: int = 0) -> None:
+        self._note(guest_id, "mirror", (device, path, format, limit_kib_s))
 
     async def end_mirror(self, guest_id: int, device: str, *, switch: bool) -> None:
         self._note(guest_id, "end mirror", (device, switch))

@@ -116,19 +116,26 @@ class DirectoryVolumes:
         size: int = 0,
         name: str = "",
         snapshot: str = "",
+        limit_kib_s: int = 0,
     ) -> str:
         def copy(path: Path) -> None:
             if source_format:
-                images.copy(source, source_format, path, format, snapshot)
+                images.copy(source, source_format, path, format, snapshot, limit_kib_s)
             else:
-                untrusted.copy(Path(source), path, format)
+                untrusted.copy(Path(source), path, format, limit_kib_s)
             if size and size > images.size_of(path, format):
                 images.resize(path, format, size)
 
         return self._made(guest, format, name, copy)
 
-    def duplicate(self, guest: int, source: str, name: str) -> str:
-        return self._made(guest, "raw", name, lambda path: run("cp", "--reflink=auto", "--", source, str(path)))
+    def duplicate(self, guest: int, source: str, name: str, limit_kib_s: int = 0) -> str:
+        def copy(path: Path) -> None:
+            if not limit_kib_s:
+                run("cp", "--reflink=auto", "--", source, str(path))
+            elif not _reflinked(source, path):  # which moves no data
+                images.copy_locked(source, path, limit_kib_s)
+
+        return self._made(guest, "raw", name, copy)
 
     def shares_blocks(self, source: str) -> bool:
         folder = os.path.dirname(source)
@@ -406,3 +413,10 @@ def _notes(path: Path) -> str:
 
 def _first_note(path: Path) -> str:
     return _notes(path).partition("\n")[0]
+
+
+def _reflinked(source: str, target: Path) -> bool:
+    with open(source, "rb") as old, target.open("wb") as new, contextlib.suppress(OSError):
+        fcntl.ioctl(new, FICLONE, old.fileno())
+        return True
+    return False

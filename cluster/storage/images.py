@@ -25,10 +25,22 @@ def create_over(path: Path, parent: str, parent_format: str) -> None:
     qemu_img("create", "-q", "-f", "qcow2", "-F", parent_format, "-b", parent, "--", str(path))
 
 
-def copy(source: str, source_format: str, path: Path, format: str, snapshot: str = "") -> None:
+def copy(source: str, source_format: str, path: Path, format: str, snapshot: str = "", limit_kib_s: int = 0) -> None:
     """Copy a guest's own volume. The caller syncs the result. Any other source goes through `untrusted.py`."""
     then = ["--force-share", "-l", f"snapshot.name={snapshot}"] if snapshot else []  # a machine never writes to those
-    qemu_img("convert", "-q", *then, "-f", source_format, "-O", format, "--", source, str(path), timeout_s=COPY_S)
+    formats = ("-f", source_format, "-O", format)
+    qemu_img("convert", "-q", *then, *limited(limit_kib_s), *formats, "--", source, str(path), timeout_s=COPY_S)
+
+
+def copy_locked(source: str, path: Path, limit_kib_s: int) -> None:
+    """Copy a raw image that a frozen container may have locked."""
+    words = ("--force-share", *limited(limit_kib_s), "-f", "raw", "-O", "raw")
+    qemu_img("convert", "-q", *words, "--", source, str(path), timeout_s=COPY_S)
+
+
+def limited(limit_kib_s: int) -> list[str]:
+    """The options of `qemu-img convert` for a bandwidth limit; 0 for none."""
+    return ["-r", f"{limit_kib_s}K"] if limit_kib_s else []
 
 
 def resize(path: Path, format: str, size: int) -> None:

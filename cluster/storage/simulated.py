@@ -55,11 +55,12 @@ class SimulatedVolumes:
         size: int = 0,
         name: str = "",
         snapshot: str = "",
+        limit_kib_s: int = 0,
     ) -> str:
         known = next((one.size for one in self.kept.values() if self.look(one.name)[1] == source), 0)
         return self.allocate(guest, max(size, known), format, name)
 
-    def duplicate(self, guest: int, source: str, name: str) -> str:
+    def duplicate(self, guest: int, source: str, name: str, limit_kib_s: int = 0) -> str:
         return self.copy(guest, source, "raw", "raw", name=name)
 
     def shares_blocks(self, source: str) -> bool:

@@ -22,7 +22,7 @@ from cluster.storage import compression, detection, names
 from cluster.storage.confinement import confined
 from cluster.storage.detection import DESCRIPTOR, START_BYTES, Extent
 from cluster.storage.headers import SECTOR
-from cluster.storage.images import COPY_S
+from cluster.storage.images import COPY_S, limited
 
 _CORRUPT = 2  # exit status of qemu-img check; 3 means leaked clusters, which are harmless
 
@@ -58,19 +58,19 @@ def check_standalone(path: Path, format: str) -> None:
         detection.check_standalone(path.name, format, _start(file))
 
 
-def copy(source: Path, target: Path, format: str) -> None:
+def copy(source: Path, target: Path, format: str, limit_kib_s: int = 0) -> None:
     """Convert an image into the existing file `target`. Raises InvalidInput, NotFound, Unavailable."""
     with _opened(source, target.parent) as image:
         if image.format == "qcow2" and _qemu_img(image, "check").returncode == _CORRUPT:
             raise InvalidInput(
                 f"{image.name} is truncated or corrupt. Copy it again, or repair it with qemu-img check -r all."
             )
-        convert(image, target, format)
+        convert(image, target, format, limit_kib_s)
     check_standalone(target, format)  # it was written by a process that had parsed the source
 
 
-def convert(image: Image, target: Path, format: str) -> None:
-    result = _qemu_img(image, "convert", "-O", format, target=target)
+def convert(image: Image, target: Path, format: str, limit_kib_s: int = 0) -> None:
+    result = _qemu_img(image, "convert", *limited(limit_kib_s), "-O", format, target=target)
     if result.returncode:
         reason = result.stderr.strip()[-500:].replace(_path(image.files[0]), image.name).removeprefix("qemu-img: ")
         raise Unavailable(f"Cannot import {image.name}: {reason or 'qemu-img failed.'}")

@@ -59,12 +59,13 @@ class Volumes(Protocol):
         size: int = 0,
         name: str = "",
         snapshot: str = "",
+        limit_kib_s: int = 0,
     ) -> str:
         """A new image with the content of the file at `source`, or of its `snapshot`, grown to `size` where that is
         more; → its name. `source_format` is given only for a guest's own disk. Without it the source is untrusted:
         its format is detected, and it is unpacked and converted in the sandbox (`untrusted.py`)."""
 
-    def duplicate(self, guest: int, source: str, name: str) -> str:
+    def duplicate(self, guest: int, source: str, name: str, limit_kib_s: int = 0) -> str:
         """A raw image with the bytes of the one at `source`, sharing its blocks where the storage can; → its name."""
 
     def shares_blocks(self, source: str) -> bool:

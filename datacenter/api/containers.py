@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any
+from typing import Any, Literal
 
 import msgspec
 
@@ -89,6 +89,8 @@ class ContainerMigration(OfGuest, kw_only=True):
     timeout: Count = 180
     target_storage: str | None = msgspec.field(default=None, name="target-storage")
     bwlimit: Count | None = None
+    migration_type: Literal["secure", "insecure"] | None = None
+    migration_network: str | None = None
 
 
 class ContainerInterface(OpenRow, kw_only=True):
@@ -113,7 +115,7 @@ async def create(call: Call, params: Any) -> str:
         )
     request = CreateContainer(
         params.ostemplate, given(params), params.vmid, params.storage or "local", Secret(params.password or ""),
-        params.ssh_public_keys or "", params.start, call.user,
+        params.ssh_public_keys or "", params.start, call.user, params.bwlimit,
     )  # fmt: skip
     return await made_in_pool(call, request, params.pool)
 
@@ -145,7 +147,15 @@ async def migrate(call: Call, params: ContainerMigration) -> str:
     storages = params.target_storage or ""
     return await begun(
         MigrateGuest(
-            params.vmid, params.target, params.restart, storages, params.bwlimit, call.user, params.timeout or 180
+            params.vmid,
+            params.target,
+            params.restart,
+            storages,
+            params.bwlimit,
+            call.user,
+            params.timeout or 180,
+            params.migration_network or "",
+            params.migration_type or "",
         )
     )
 

@@ -139,14 +139,14 @@ class PendingRow(Row, kw_only=True):
 async def create(call: Call, params: Any) -> str:
     if params.archive:
         return await restore(call, params, params.archive, "qemu", live=params.live_restore)
-    request = requests.CreateGuest(given(params), params.vmid, params.start, user=call.user)
+    request = requests.CreateGuest(given(params), params.vmid, params.start, call.user, params.bwlimit)
     return await made_in_pool(call, request, params.pool)
 
 
 async def restore(call: Call, params: Any, archive: str, type_: str, **more: Any) -> str:
     request = RestoreBackup(
         archive, type_, params.vmid, given(params), params.storage or "", params.force, params.unique, params.start,
-        limit_kib_s=params.bwlimit or 0, user=call.user, **more,
+        limit_kib_s=params.bwlimit, user=call.user, **more,
     )  # fmt: skip
     return await made_in_pool(call, request, params.pool)
 
@@ -216,7 +216,7 @@ def _change_request(call: Call, params: Any, background: bool) -> requests.Chang
 async def clone(call: Call, params: CloneParameters) -> str:
     request = requests.CloneGuest(
         params.vmid, params.newid, params.name or "", params.description or "", params.full, params.storage or "",
-        params.format or "", params.snapname or "", params.target or "", user=call.user,
+        params.format or "", params.snapname or "", params.target or "", call.user, params.bwlimit,
     )  # fmt: skip
     return await made_in_pool(call, request, params.pool)
 

@@ -31,8 +31,8 @@ class PlanParameters(OfGuest, kw_only=True):
 
 
 class MigrateParameters(OfGuest, kw_only=True):
-    """`bwlimit` is in KiB/s. Local disks always go along, and all is encrypted and takes the nodes' own addresses:
-    the parameters after `bwlimit` are known from Proxmox VE, and ask for nothing."""
+    """`bwlimit` is in KiB/s. Only root@pam may set `migration_network` and `migration_type`; the data is always
+    encrypted. Local disks are always migrated. `with-conntrack-state` and `force` have no effect."""
 
     target: NodeName
     online: bool = False
@@ -120,9 +120,17 @@ async def planned(call: Call, params: PlanParameters) -> dict[str, Any]:
 
 async def migrate(call: Call, params: MigrateParameters) -> str:
     storages = params.targetstorage or ""
-    return await begun(
-        requests.MigrateGuest(params.vmid, params.target, params.online, storages, params.bwlimit, call.user)
+    request = requests.MigrateGuest(
+        params.vmid,
+        params.target,
+        params.online,
+        storages,
+        params.bwlimit,
+        call.user,
+        network=params.migration_network or "",
+        type=params.migration_type or "",
     )
+    return await begun(request)
 
 
 async def migrate_all(call: Call, params: MigrateAllParameters) -> str:

@@ -45,7 +45,7 @@ class OneOf:
 
 def _network(text: str) -> bool:
     try:
-        return "/" in text and bool(ipaddress.ip_network(text, strict=False))
+        return "/" in text and "%" not in text and bool(ipaddress.ip_network(text, strict=False))
     except ValueError:
         return False
 
@@ -88,7 +88,7 @@ class Option:
             given = read_property_string(text, self.default_key)
         except ValueError:
             return False
-        return all(key in self.parts and self.parts[key](value) for key, value in given.items())
+        return _text(text) and all(key in self.parts and self.parts[key](value) for key, value in given.items())
 
     def value_of(self, text: str) -> Any:
         """As clients read it. What does not fit is a text."""
@@ -138,8 +138,8 @@ OPTIONS = {
     "max_workers": Option(_("a whole number of at least 1"), _fits(r"[1-9][0-9]{0,5}")),
     "fencing": Option(_("watchdog, hardware or both"), OneOf("watchdog hardware both")),
     "mac_prefix": Option(_("a unicast MAC address prefix"), _fits(r"(?i)[0-9a-f][02468ace](:[0-9a-f]{2}){0,4}:?")),
-    "migration": Option(_("secure or insecure, and a network"), parts=TRANSPORT, default_key="type"),
-    "replication": Option(_("secure or insecure, and a network"), parts=TRANSPORT, default_key="type"),
+    "migration": Option(_("like secure,network=10.1.2.0/24"), parts=TRANSPORT, default_key="type"),
+    "replication": Option(_("like secure,network=10.1.2.0/24"), parts=TRANSPORT, default_key="type"),
     "ha": Option(_("a shutdown policy"), parts={"shutdown_policy": OneOf("freeze failover conditional migrate")}),
     "crs": Option(
         _("resource scheduling settings"),

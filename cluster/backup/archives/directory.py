@@ -103,10 +103,15 @@ class DirectoryArchives:
     def restore_disk(self, name: str, key: str, target: str, format: str, limit_kib_s: int) -> None:
         layers.restore(layers.layers_of(self._there(name), key), target, format, limit_kib_s, self._progress)
 
-    def unpack(self, name: str, config: str, paths: dict[str, str], ignore_errors: bool) -> None:
+    def unpack(self, name: str, config: str, paths: dict[str, str], ignore_errors: bool, limit_kib_s: int = 0) -> None:
         if paths:
             tars.on_tree(
-                "unpack", config=config, paths=paths, archive=str(self._there(name)), ignore_errors=ignore_errors
+                "unpack",
+                config=config,
+                paths=paths,
+                archive=str(self._there(name)),
+                ignore_errors=ignore_errors,
+                limit_kib_s=limit_kib_s,
             )
 
     def put_away(self, name: str) -> None:

@@ -22,6 +22,7 @@ from cluster.message import Message
 from cluster.storage import untrusted
 from cluster.storage.durable import flush
 from cluster.storage.headers import HEAD_BYTES, Head, read_head
+from cluster.storage.images import limited
 
 LAYERS_MAX = 32
 READ_BYTES, BATCH_BYTES, BATCH_READS = 8 << 20, 256 << 20, 2000
@@ -113,7 +114,7 @@ def take_in(target: str) -> None:
 
 
 def _converting(limit_kib_s: int) -> list[str]:
-    return ["qemu-img", "convert", "-p", *(["-r", f"{limit_kib_s}K"] if limit_kib_s else [])]
+    return ["qemu-img", "convert", "-p", *limited(limit_kib_s)]
 
 
 def _convert(command: list[str], progress: Progress) -> None:

@@ -25,6 +25,7 @@ from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
 from cluster.hypervisor.containers.worker import SCRATCH, mount_together
 from cluster.storage import file_systems
 from cluster.storage.file_systems import run
+from cluster.storage.pacing import paced
 
 EXACTLY = ("--numeric-owner", "--acls", "--xattrs", "--xattrs-include=user.*", "--xattrs-include=security.capability")
 VANISHED = 24  # rsync's, of files that went while it looked
@@ -56,15 +57,20 @@ def pack(config: GuestConfig, paths: dict[str, str], buffer: str, left_out: list
     as_its_root(id_map(config), lambda: _run(command))
 
 
-def unpack(config: GuestConfig, paths: dict[str, str], archive: str, ignore_errors: bool) -> None:
+def unpack(config: GuestConfig, paths: dict[str, str], archive: str, ignore_errors: bool, limit_kib_s: int = 0) -> None:
     """Extracts into new file systems."""
     ranges = mount_together(config, paths)
     os.chdir(SCRATCH)
     left_out = (f"--exclude={each}" for each in ("./dev/*", *SETTINGS.values()))
     command = ["tar", "--extract", "--file=-", "--preserve-permissions", *EXACTLY, "--anchored", *left_out]
+
+    def extract(stream: IO[bytes]) -> None:
+        with paced(stream, limit_kib_s) as limited:
+            _run(command, limited)
+
     try:
         with running(unpacker_of(Path(archive)), stdout=subprocess.PIPE) as source:
-            as_its_root(ranges, lambda: _run(command, source.stdout))
+            as_its_root(ranges, lambda: extract(source.stdout))
             source.stdout.read()  # its checksum stands at the end
     except TaskFailed as error:
         if "no space left" in error.message.lower():

@@ -83,11 +83,12 @@ class RestoreVolumes:
         backup: Backup,
         plan: Restored,
         volumes: Mapping[str, str],
-        limit_kib_s: int = 0,
+        limit_kib_s: int | None = None,
         ignore_errors: bool = False,
     ) -> None:
         wishes = [each for each in plan.wishes if each.wish is Wish.NEW]
         paths = await self._guests.disks.paths({each.key: volumes[each.key] for each in wishes})
+        limit = self._guests.disks.limit(task, "restore", (backup.storage, *volumes.values()), limit_kib_s)
         filled = {
             os.path.dirname(paths[each.key]): Message("{storage} is full.", storage=each.storage) for each in wishes
         }
@@ -96,7 +97,14 @@ class RestoreVolumes:
             real = paths if self._guests.hypervisor.opens_disks else {}
             config = render(plan.config).decode()
             await archive.do(
-                "unpack", None, filled, name=backup.name, config=config, paths=real, ignore_errors=ignore_errors
+                "unpack",
+                None,
+                filled,
+                name=backup.name,
+                config=config,
+                paths=real,
+                ignore_errors=ignore_errors,
+                limit_kib_s=limit,
             )
         for number, wish in enumerate(wishes if plan.config.kind is Kind.MACHINE else ()):
 
@@ -111,7 +119,7 @@ class RestoreVolumes:
                 key=wish.key,
                 target=paths[wish.key],
                 format=wish.format,
-                limit_kib_s=limit_kib_s,
+                limit_kib_s=limit,
             )
             task.log(f"{wish.key}: {volumes[wish.key]}")
         await archive.do("put_away", name=backup.name)

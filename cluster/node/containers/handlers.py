@@ -49,7 +49,9 @@ class ContainerHandlers:
         values = request.settings()
         self.checks.values(request.user, request.vmid, values, privileged=not is_true(values.get("unprivileged"), True))
         seed = Seed(request.template, hashed(request.password.reveal()) if request.password else "", request.ssh_keys)
-        upid, guest_id = await self.provisioning.create(values, seed, request.user, request.vmid, request.start)
+        upid, guest_id = await self.provisioning.create(
+            values, seed, request.user, request.vmid, request.start, request.limit_kib_s
+        )
         return {"upid": upid, "vmid": guest_id}
 
     @handles(requests.ContainerInterfaces, require.on_guest("VM.Audit"))

@@ -44,7 +44,13 @@ class ContainerProvisioning:
     bring: Callable[[Task, str], Awaitable[None]]
 
     async def create(
-        self, given: Mapping[str, str], seed: Seed, user: str, wanted_id: int | None = None, start: bool = False
+        self,
+        given: Mapping[str, str],
+        seed: Seed,
+        user: str,
+        wanted_id: int | None = None,
+        start: bool = False,
+        limit_kib_s: int | None = None,
     ) -> tuple[str, int]:
         """Returns the UPID and the guest ID. The seed's template is a volume."""
         values = container.checked(DEFAULTS | dict(given), os.urandom, {}, self.files.mac_prefix())
@@ -74,7 +80,9 @@ class ContainerProvisioning:
                     config.main[wish.key] = await self.volumes.make(guest_id, config, wish, new.get(wish.key, ""))
                 task.step("unpacking", 0.2)
                 paths = await self.disks.paths(new)
-                _take(config, await self.power.host.unpack(config, paths, replace(seed, template=template)))
+                limit = self.disks.limit(task, "restore", (seed.template, *new.values()), limit_kib_s)
+                located = replace(seed, template=template, limit_kib_s=limit)
+                _take(config, await self.power.host.unpack(config, paths, located))
                 config.main.setdefault("hostname", f"CT{guest_id}")
             if start:
                 await self.power.power_on(task, guest_id)
@@ -90,6 +98,7 @@ class ContainerProvisioning:
         storage: str = "",
         snapshot: str = "",
         target: OtherNode | None = None,
+        limit_kib_s: int | None = None,
     ) -> tuple[str, int]:
         """Always a full clone. `given` overrides settings of the source."""
 
@@ -119,12 +128,13 @@ class ContainerProvisioning:
                 digest, values = self.files.here(source_id).digest, described().main  # it may have waited
                 copies = await self.volumes.planned(guest_id, images_of(values).values(), storage)
                 await self._note(task, guest_id, copies.values())
+                limit = self.disks.limit(task, "clone", (*copies, *copies.values()), limit_kib_s)
                 with self.tasks.expect(source_id):
                     async with self.volumes.locked(task, source_id, digest, "disk"):
                         if snapshot:
-                            await self.volumes.copy(task, copies)
+                            await self.volumes.copy(task, copies, limit)
                         else:
-                            await self.volumes.copy_moment(task, source_id, copies)
+                            await self.volumes.copy_moment(task, source_id, copies, limit)
                 config.main = with_volumes(values, copies)
                 root = await self.disks.paths({"rootfs": images_of(config.main)["rootfs"]})
                 await self.power.host.renew_identity(config, root)

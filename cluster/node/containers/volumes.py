@@ -45,7 +45,16 @@ class ContainerVolumes:
 
         return self._tasks.start("resize", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
-    def move(self, guest_id: int, disk: str, storage: str, user: str, delete: bool = False, digest: str = "") -> str:
+    def move(
+        self,
+        guest_id: int,
+        disk: str,
+        storage: str,
+        user: str,
+        delete: bool = False,
+        digest: str = "",
+        limit_kib_s: int | None = None,
+    ) -> str:
         if storage_of(_volume(self._files.here(guest_id), disk)) == storage:
             raise Conflict(Message("you can't move to the same storage with same format"))
 
@@ -58,7 +67,8 @@ class ContainerVolumes:
             async with self.locked(task, guest_id, digest or found.digest, "disk", [volume, copies[volume]]):
                 if await self._power.is_up(guest_id):
                     raise Conflict(Message("cannot move volumes of a running container"))
-                await self.copy_moment(task, guest_id, copies)
+                limit = self._disks.limit(task, "move", (volume, storage), limit_kib_s)
+                await self.copy_moment(task, guest_id, copies, limit)
                 await self.commit(task, guest_id, with_volumes({disk: found.config.main[disk]}, copies) | kept)
 
         return self._tasks.start("move_volume", str(guest_id), user, self._disks.in_turn(guest_id, work))
@@ -105,12 +115,12 @@ class ContainerVolumes:
             raise Conflict(Message("{folder} is not a raw image and cannot be copied.", folder=folder))
         return await self._disks.planned(guest_id, wishes)
 
-    async def copy(self, task: Task, copies: Mapping[str, str]) -> None:
+    async def copy(self, task: Task, copies: Mapping[str, str], limit_kib_s: int = 0) -> None:
         for number, (volume, copy) in enumerate(copies.items()):
             task.step(f"copying to {copy}", number / len(copies))
-            await self._disks.duplicate(volume, copy)
+            await self._disks.duplicate(volume, copy, limit_kib_s)
 
-    async def copy_moment(self, task: Task, guest_id: int, copies: Mapping[str, str]) -> None:
+    async def copy_moment(self, task: Task, guest_id: int, copies: Mapping[str, str], limit_kib_s: int = 0) -> None:
         """Copy a locked container's volumes consistently, by freezing it."""
 
         def note(config: GuestConfig) -> None:
@@ -124,7 +134,7 @@ class ContainerVolumes:
                 afterwards.push_async_callback(self._thaw, guest_id)
                 await self._host.pause(guest_id)
             await self._host.flush(guest_id, paths)
-            await self.copy(task, copies)
+            await self.copy(task, copies, limit_kib_s)
 
     async def _thaw(self, guest_id: int) -> None:
         if guest_id in await self._host.running():

@@ -43,7 +43,15 @@ class DiskMoves:
         self._files, self._tasks, self._hypervisor, self._disks = files, tasks, hypervisor, disks
 
     def to_storage(
-        self, guest_id: int, disk: str, storage: str, format: str, user: str, delete: bool = False, digest: str = ""
+        self,
+        guest_id: int,
+        disk: str,
+        storage: str,
+        format: str,
+        user: str,
+        delete: bool = False,
+        digest: str = "",
+        limit_kib_s: int | None = None,
     ) -> str:
         found, volume = self._found(guest_id, disk, digest)
         format = format or self._disks.format_of(storage)
@@ -65,9 +73,10 @@ class DiskMoves:
 
             await self._files.change(guest_id, begin, user)
             task.step(f"copying {disk} to {copy}", 0.1)
+            limit = self._disks.limit(task, "move", (volume, copy), limit_kib_s)
             try:
                 if device := (await self._live_copies.in_use(guest_id)).get(disk):
-                    await self._mirror(guest_id, disk, device, volume, copy, user)
+                    await self._mirror(guest_id, disk, device, volume, copy, user, limit)
                 elif disk in STATE_DISKS and guest_id in await self._hypervisor.running():
                     raise Conflict(
                         Message(
@@ -78,7 +87,7 @@ class DiskMoves:
                     )
                 else:
                     await self._firmware.save(guest_id)
-                    await self._disks.copy(guest_id, volume, copy)
+                    await self._disks.copy(guest_id, volume, copy, limit_kib_s=limit)
                     await self._files.change(guest_id, lambda config: _exchange(config, disk, volume, copy), user)
             except BaseException:
                 await self.settle(task, guest_id)
@@ -90,11 +99,13 @@ class DiskMoves:
 
         return self._tasks.start("qmmove", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
-    async def _mirror(self, guest_id: int, disk: str, device: str, volume: str, copy: str, user: str) -> None:
+    async def _mirror(
+        self, guest_id: int, disk: str, device: str, volume: str, copy: str, user: str, limit_kib_s: int
+    ) -> None:
         """Move a running VM's disk. After a failure, both QEMU and the config use the old volume."""
         await self._disks.empty(guest_id, copy, await self._disks.size(volume))
         target = await self._disks.source(copy)
-        await self._hypervisor.mirror(guest_id, device, target.path, target.format)
+        await self._hypervisor.mirror(guest_id, device, target.path, target.format, limit_kib_s)
         await self._files.change(guest_id, lambda config: _exchange(config, disk, volume, copy), user)
         try:
             await self._hypervisor.end_mirror(guest_id, device, switch=True)

@@ -15,7 +15,7 @@ from cluster.message import Message
 from cluster.node.guests.ownership import Ignored, Ownership, nothing
 from cluster.node.guests.tasks import Task
 from cluster.storage import names
-from cluster.storage.bandwidth import NO_LIMITS, BandwidthLimits
+from cluster.storage.bandwidth import NO_LIMITS, BandwidthLimits, Operation
 from cluster.storage.definition import Storage
 
 Work = Callable[[Task], Awaitable[None]]
@@ -45,6 +45,12 @@ class Disks:
 
     def format_of(self, storage: str) -> str:
         return self._storage(storage).format
+
+    def limit(self, task: Task, operation: Operation, volumes: Iterable[str], requested: int | None = None) -> int:
+        """The bandwidth limit in KiB/s for copying between these volumes or storages, which is logged; 0 for none."""
+        if limit_kib_s := self.limits.kib_s(operation, _storages_of(volumes), requested, task.user):
+            task.log(f"Bandwidth limit: {limit_kib_s} KiB/s.")
+        return limit_kib_s
 
     def _check_holds_disks(self, storage: str, field: str) -> None:
         """Any other storage does not list its images, so a name that is taken would look free."""
@@ -81,7 +87,9 @@ class Disks:
             found[wish.key] = f"{base}{guest_id}/{file}"
         return found
 
-    async def make(self, guest_id: int, wish: DriveWish, undo: list[Undo], volume: str = "") -> str:
+    async def make(
+        self, guest_id: int, wish: DriveWish, undo: list[Undo], volume: str = "", limit_kib_s: int | None = None
+    ) -> str:
         """Returns the config value. Appends the rollback to `undo`. `volume` is the name from `planned`."""
         if wish.wish is Wish.THERE:
             if wish.source in ("none", "cdrom") or wish.source.startswith("/"):
@@ -91,7 +99,7 @@ class Disks:
         self._check_holds_disks(wish.storage, wish.key)
         format_, file = self._format(wish), volume.rpartition("/")[2] or self._file(guest_id, wish)
         if wish.wish is Wish.COPY:
-            name = await self._copy(guest_id, replace(wish, format=format_), file)
+            name = await self._copy(guest_id, replace(wish, format=format_), file, limit_kib_s)
         elif wish.wish is Wish.LINK:
             base = wish.source.partition(":")[2]
             name = await self._volumes.work(wish.storage, "link", guest=guest_id, name=file, base=base)
@@ -126,10 +134,11 @@ class Disks:
     async def paths(self, volumes: Mapping[str, str]) -> dict[str, str]:
         return {key: (await self.source(volume)).path for key, volume in volumes.items()}
 
-    async def duplicate(self, volume: str, copy: str) -> None:
+    async def duplicate(self, volume: str, copy: str, limit_kib_s: int = 0) -> None:
         """Copy a raw image to the new volume `copy`."""
         source = (await self.source(volume)).path
-        await self.act(copy, "duplicate", guest=owner_of(copy), source=source, name=copy.rpartition("/")[2])
+        name = copy.rpartition("/")[2]
+        await self.act(copy, "duplicate", guest=owner_of(copy), source=source, name=name, limit_kib_s=limit_kib_s)
 
     async def free(
         self, guest_id: int, volumes: Iterable[str], report: Callable[[str], None], ignoring: Ignored = nothing
@@ -164,15 +173,19 @@ class Disks:
         there = await self._volumes.look(storage, "list", content="images", guest=guest_id)
         return {each["name"].rpartition("/")[2] for each in there}
 
-    async def copy(self, guest_id: int, volume: str, copy: str, source_format: str = "") -> None:
+    async def copy(
+        self, guest_id: int, volume: str, copy: str, source_format: str = "", limit_kib_s: int | None = None
+    ) -> None:
         """Copy to the new volume `copy`. `source_format` is as in `DriveWish`."""
         storage, _, name = copy.partition(":")
         format_ = names.place_of(name).format
         wish = DriveWish("", Wish.COPY, storage, source=volume, format=format_, source_format=source_format)
-        await self._copy(guest_id, wish, name.rpartition("/")[2])
+        await self._copy(guest_id, wish, name.rpartition("/")[2], limit_kib_s)
 
-    async def _copy(self, guest_id: int, wish: DriveWish, file: str) -> str:
+    async def _copy(self, guest_id: int, wish: DriveWish, file: str, limit_kib_s: int | None) -> str:
         """Returns the new volume's name on its storage. With an empty `file`, the storage chooses it."""
+        if limit_kib_s is None:  # an import
+            limit_kib_s = self.limits.kib_s("clone", _storages_of((wish.source, wish.storage)))
         source = await self.source(wish.source)
         # A guest controls the content of its disks, so they are never probed. Any other file is untrusted.
         source_format = source.format if owner_of(wish.source) is not None else wish.source_format
@@ -186,6 +199,7 @@ class Disks:
             size=wish.size,
             name=file,
             snapshot=wish.snapshot,
+            limit_kib_s=limit_kib_s,
         )
         return made
 
@@ -205,3 +219,7 @@ class Disks:
     async def size(self, volume: str) -> int:
         storage, _, name = volume.partition(":")
         return int((await self._volumes.look(storage, "look", name=name))["size"])
+
+
+def _storages_of(volumes: Iterable[str]) -> list[str]:
+    return [each.partition(":")[0] for each in volumes if not each.startswith("/")]

@@ -48,13 +48,15 @@ class LiveCopies:
         await snapshot_disks(self._hypervisor, source_id, keys, SNAPSHOT.format(clone_id))
         return SNAPSHOT.format(clone_id)
 
-    async def mirror(self, task: Task, clone_id: int, source_id: int, copies: Mapping[str, str]) -> None:
-        """`copies` has an empty volume for each libvirt device. The source may be paused until `release_source`."""
+    async def mirror(self, task: Task, clone_id: int, source_id: int, copies: Mapping[str, tuple[str, int]]) -> None:
+        """`copies` has an empty volume and a limit in KiB/s for each libvirt device.
+
+        The source may be paused until `release_source`."""
         await self._note(task, clone_id, unfinished.SOURCE, source_id)
-        for number, (device, volume) in enumerate(copies.items()):
+        for number, (device, (volume, limit_kib_s)) in enumerate(copies.items()):
             task.step(f"copying to {volume}", number / len(copies))
             target = await self._disks.source(volume)
-            await self._hypervisor.mirror(source_id, device, target.path, target.format)
+            await self._hypervisor.mirror(source_id, device, target.path, target.format, limit_kib_s)
         if len(copies) > 1 and (await self._hypervisor.running()).get(source_id) is Run.RUNNING:
             await self._note(task, clone_id, unfinished.PAUSE, source_id)
             await self._hypervisor.pause(source_id)

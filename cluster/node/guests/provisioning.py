@@ -77,7 +77,12 @@ class Provisioning:
         self._room, self._images, self._live_copies = room, images, live_copies
 
     async def create(
-        self, given: Mapping[str, str], user: str, guest_id: int | None = None, start: bool = False
+        self,
+        given: Mapping[str, str],
+        user: str,
+        guest_id: int | None = None,
+        start: bool = False,
+        limit_kib_s: int | None = None,
     ) -> tuple[str, int]:
         """Returns the UPID and the guest ID. Raises InvalidInput, and Conflict if the ID is in use."""
         values = kept(creation.checked(Kind.MACHINE, given, cpu_models=self._files.cpu_models()))
@@ -96,7 +101,7 @@ class Provisioning:
         async def work(task: Task) -> None:
             for warning in schema.warnings(Kind.MACHINE, values):
                 task.warn(warning)
-            await self._fill(task, guest_id, "create", wishes)
+            await self._fill(task, guest_id, "create", wishes, limit_kib_s)
             if start:
                 await self._machines.power_on(task, guest_id)
 
@@ -126,6 +131,7 @@ class Provisioning:
         guest_id: int,
         lock: str,
         wishes: list[DriveWish],
+        limit_kib_s: int | None,
         source_id: int = 0,
         node: str = "",
         snapshot: str = "",
@@ -143,6 +149,7 @@ class Provisioning:
             if in_use and (moment := await self._live_copies.hold_moment(task, guest_id, source_id)):
                 in_use, wishes = {}, [replace(wish, snapshot=moment) for wish in wishes]
             made: Values = {}
+            limits: dict[str, int] = {}
             for number, wish in enumerate(wishes):
                 task.step(f"disk {wish.key}", number / len(wishes))
                 is_state = bool(source_id) and wish.key in STATE_DISKS
@@ -150,11 +157,14 @@ class Provisioning:
                     wish = replace(wish, wish=Wish.NEW, size=await self._disks.size(wish.source))
                 elif self._images is not None:
                     wish = await self._images.bring(task, wish)
-                made[wish.key] = await self._disks.make(guest_id, wish, [], planned.get(wish.key, ""))
+                if wish.wish is Wish.COPY or wish.key in in_use:
+                    limits[wish.key] = self._disks.limit(task, "clone", (wish.source, wish.storage), limit_kib_s)
+                volume = planned.get(wish.key, "")
+                made[wish.key] = await self._disks.make(guest_id, wish, [], volume, limits.get(wish.key))
                 if is_state:
                     await self._machines.firmware.copy(source_id, wish.key, snapshot, planned[wish.key])
                 task.log(f"{wish.key}: {made[wish.key]}")
-            if copies := {device: planned[key] for key, device in in_use.items() if key in planned}:
+            if copies := {device: (planned[key], limits[key]) for key, device in in_use.items() if key in planned}:
                 await self._live_copies.mirror(task, guest_id, source_id, copies)
             await self._live_copies.release_source(guest_id)
         except BaseException:
@@ -189,6 +199,7 @@ class Provisioning:
         format: str = "",
         snapshot: str = "",
         target: OtherNode | None = None,
+        limit_kib_s: int | None = None,
     ) -> tuple[str, int]:
         """A template gets a linked clone unless `full` is set. Returns and raises like `create`."""
         source = self._files.here(source_id)
@@ -216,7 +227,8 @@ class Provisioning:
         guest_id = await self.claim(config, guest_id, user, source_id)
 
         async def work(task: Task) -> None:
-            await self._fill(task, guest_id, "clone", wishes, source_id, target.name if target else "", snapshot)
+            node = target.name if target else ""
+            await self._fill(task, guest_id, "clone", wishes, limit_kib_s, source_id, node, snapshot)
 
         queued = work if is_template else self._disks.in_turn(source_id, work)
         return self._tasks.start("qmclone", str(source_id), user, queued, guest_id=guest_id), guest_id

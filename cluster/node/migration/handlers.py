@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from cluster.control import migration_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import InvalidInput
+from cluster.formats.transport import canonical_network
 from cluster.guests.migration import Migrant, Plan, devices_of, is_iso, plan, storage_map
 from cluster.guests.placement import share
 from cluster.guests.processors import common_model
@@ -26,6 +27,8 @@ from cluster.node.migration.planning import Planning, Wish
 
 def _may_migrate(rights: Rights, request: requests.MigrateGuest) -> None:
     rights.demand(request.user, f"/vms/{request.vmid}", "VM.Migrate")
+    if request.network or request.type:
+        rights.demand_root(request.user)
     for storage in storage_map(request.storages).values():
         rights.demand(request.user, f"/storage/{storage}", "Datastore.AllocateSpace")
 
@@ -78,7 +81,17 @@ class MigrationHandlers:
     @handles(requests.MigrateGuest, _may_migrate)
     async def migrate(self, request: requests.MigrateGuest) -> TaskStarted:
         storages, target = storage_map(request.storages), self._other_node(request.target)
-        wish = Wish(request.vmid, target, request.online, storages, request.limit_kib_s, request.shutdown_s)
+        wish = Wish(
+            request.vmid,
+            target,
+            request.online,
+            storages,
+            request.limit_kib_s,
+            request.shutdown_s,
+            _network(request.network),
+            request.type,
+            request.user,
+        )
         return {"upid": await self.departure.begin(wish, request.user)}
 
     @handles(requests.MigrateGuests, require.on_guests("VM.Migrate"))
@@ -148,6 +161,14 @@ class MigrationHandlers:
         if (found := await self.planning.forecast(migrant, planned)) is None:
             return None
         return {"size": found.size, "duration_s": found.duration_s, "pause_s": found.pause_s, "slowed": found.slowed}
+
+
+def _network(text: str) -> str:
+    try:
+        return text and canonical_network(text)
+    except ValueError:
+        fields = {"migration_network": Message("must be like {example}", example="10.1.2.0/24")}
+        raise InvalidInput("Parameter verification failed.", fields=fields) from None
 
 
 def _blockers(hindrances: Iterable[Hindrance]) -> list[requests.Blocker]:

@@ -69,11 +69,10 @@ class Outbound:
             yield pickup
             return
 
-        def deliver(connection: Line) -> None:
-            if (line := transfers.offers.pop(ticket, None)) is None:
-                connection.close()
-            else:
+        def deliver(connection: Line) -> bool:
+            if (line := transfers.offers.pop(ticket, None)) is not None:
                 self.tunnel.start(join(line, connection))
+            return line is not None
 
         context = (await transfers.certificates.credentials(pickup.authority)).server_context()
         expected = Expected(self.target, route.target, ticket, context, deliver)

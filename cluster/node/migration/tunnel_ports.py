@@ -27,13 +27,13 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, eq=False)
 class Expected:
-    """A node that may connect from `address`. `deliver` takes over its connection."""
+    """A node that may connect from `address`. `deliver` takes over its connection, unless the ticket is used up."""
 
     node: str
     address: str
     ticket: str
     context: ssl.SSLContext
-    deliver: Callable[[Line], None]
+    deliver: Callable[[Line], bool]
 
 
 class TunnelPorts:
@@ -124,11 +124,11 @@ class _Listener:
                     names, ticket = peer_names(transport.get_extra_info("ssl_object")), await reader.read(64)
                 for each in self.expected:
                     if names == [each.node] and hmac.compare_digest(ticket, each.ticket.encode()):
-                        on_failure.pop_all()
-                        transport.write(ACCEPTED)
                         writer = asyncio.StreamWriter(transport, protocol, reader, self._loop)
-                        each.deliver(StreamLine(reader, writer, BULK_BYTES))
-                        return
+                        if each.deliver(StreamLine(reader, writer, BULK_BYTES)):
+                            on_failure.pop_all()
+                            writer.write(ACCEPTED)
+                            return
                 raise PermissionError("wrong certificate or ticket")
         except OSError as error:
             log.info("Refused a tunnel connection from %s: %s", address, reason_of(error))

@@ -35,7 +35,7 @@ async def test_a_running_machine_writes_to_both_until_it_is_switched(running: Of
     running.disk_moves.to_storage(100, "scsi0", "fast", "raw", "root@pam")
     assert await running.tasks.outcome() == "OK"
     assert running.hypervisor.told(100) == [
-        ("mirror", ("sda", "/fast/images/100/vm-100-disk-0.raw", "raw")),
+        ("mirror", ("sda", "/fast/images/100/vm-100-disk-0.raw", "raw", 0)),
         ("end mirror", ("sda", True)),
     ]
 
