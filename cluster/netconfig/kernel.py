@@ -15,7 +15,7 @@ from cluster.message import Message
 from cluster.netconfig import iproute
 from cluster.network.host.model import Addressing, Interface, Layout, Route
 
-GUEST_GROUP = "8006"  # the device group of the interfaces that Quire creates for guest networks
+GUEST_GROUPS = ("8006", "8007")  # the device groups of the interfaces that Quire creates for guest networks
 DEFAULT_MTU = 1500
 SYSFS_NET = Path("/sys/class/net")
 FAMILIES = {"inet": "-4", "inet6": "-6"}
@@ -116,7 +116,7 @@ def route_of(route: Mapping[str, Any], family: str) -> Route:
 
 def is_guest_interface(link: Link) -> bool:
     is_port = kind(link) in ("tun", "veth") and bool(_GUEST_PORT.fullmatch(link["ifname"]))
-    return is_port or link.get("group") == GUEST_GROUP or kind(link) == "macvtap"
+    return is_port or link.get("group") in GUEST_GROUPS or kind(link) == "macvtap"
 
 
 def _interface(state: State, name: str, host_interfaces: list[str]) -> Interface:

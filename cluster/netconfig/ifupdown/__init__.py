@@ -1,0 +1,1 @@
+"""ifupdown and ifupdown2, which are configured in /etc/network/interfaces."""
