@@ -23,16 +23,19 @@ _RANGE = re.compile(r"([0-9]{1,9})(?:-([0-9]{1,9}))?")
 
 @dataclass(frozen=True, slots=True)
 class Vlan:
-    """`tag` is 0 for a NIC that has only `trunks`, which are ranges of IDs with both ends included."""
+    """`tag` is 0 for a NIC that has only `trunks`, which are ranges of IDs with both ends included.
+
+    `vnet` is set for the VNet of a VLAN zone, which gives the VLAN bridge its name."""
 
     parent: str
     tag: int
     trunks: tuple[tuple[int, int], ...] = ()
+    vnet: str = ""
 
     @property
     def bridge(self) -> str:
         """The bridge that the NIC is attached to."""
-        readable = f"{self.parent}v{self.tag}"
+        readable = self.vnet or f"{self.parent}v{self.tag}"
         return readable if len(readable) <= NAME_MAX and not self.trunks else f"qvb{self._digest}"
 
     @property
@@ -48,7 +51,7 @@ class Vlan:
     @property
     def _digest(self) -> str:
         ranges = ";".join(f"{first}-{last}" for first, last in self.trunks)
-        return hashlib.sha256(f"{self.parent}/{self.tag}/{ranges}".encode()).hexdigest()[:12]
+        return hashlib.sha256(f"{self.parent}/{self.tag}/{ranges}{self.vnet}".encode()).hexdigest()[:12]
 
 
 def vlan_of(key: str, nic: Properties) -> Vlan | None:

@@ -30,15 +30,15 @@ class Nftables:
         self._bridges_track = False
 
     async def load(self, ruleset: str) -> None:
-        await _nft("--file", "-", given=ruleset)
+        await nft("--file", "-", given=ruleset)
 
     async def has_tables(self) -> bool:
-        return (await _nft("list", "tables")).split().count(TABLE) == 2
+        return (await nft("list", "tables")).split().count(TABLE) == 2
 
     async def track_bridges(self) -> bool:
         try:
             if not self._bridges_track:
-                await _nft("--check", _TRACKING)
+                await nft("--check", _TRACKING)
         except TaskFailed:
             _enable_br_netfilter()
             return False
@@ -62,7 +62,8 @@ class SimulatedKernel:
         return True
 
 
-async def _nft(*words: str, given: str = "") -> str:
+async def nft(*words: str, given: str = "") -> str:
+    """Returns the output. Raises TaskFailed with nft's reason, and Unavailable."""
     result = await Subprocesses().run("nft", *words, given=given.encode(), timeout_s=LOAD_S)
     if result.status:
         raise TaskFailed(f"nft failed: {' '.join(' '.join(result.trouble.splitlines()[:2]).split())[:300]}")

@@ -1,24 +1,41 @@
-"""Constructs the services that connect this node's guests."""
+"""Constructs the services that connect this node's guests, and runs a pass whenever one of their inputs changes."""
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
+import logging
 from collections.abc import Callable
 
+from cluster.deadline import time_limit
+from cluster.errors import QuireError
 from cluster.model import ClusterState
-from cluster.network.sdn.applied import applied
-from cluster.network.sdn.model import Sdn
-from cluster.network.vnets.report import simulated_report
+from cluster.netconfig import netlink
+from cluster.network.sdn.files import IPAM, RUNNING
+from cluster.node.guest_networks import guest_ports
 from cluster.node.guest_networks.messages import VnetsReported
 from cluster.node.guest_networks.node_addresses import NodeAddresses
 from cluster.node.guest_networks.reports import VnetReports
 from cluster.node.guest_networks.vlans import VlanBridges
+from cluster.node.guest_networks.vnet_host import VnetHost
+from cluster.node.guest_networks.vnets import Vnets
+from cluster.node.guests.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.board import Board
+from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.local_store import LocalStore
+
+SETTLE_S = 0.05  # short, because a new port is isolated only by the next pass
+POLL_S = 1.0  # for the nodes' addresses and the DHCP servers
+CHECK_S, IDLE_CHECK_S = 15.0, 300.0  # for what causes no event, such as a flushed nftables table
+
+log = logging.getLogger(__name__)
 
 
 class GuestNetworks(NodeService):
+    """Only a node that has its host to itself changes it. Everything keeps running when the daemon stops."""
+
     def __init__(
         self,
         options: Options,
@@ -27,17 +44,61 @@ class GuestNetworks(NodeService):
         send: Callable[[VnetsReported], None],
         state: Callable[[], ClusterState | None],
     ) -> None:
-        self._node, self._store = options.name, local_store
-        self.addresses = NodeAddresses(options.name, options.address, state, options.state_dir / "vxlan-peers.json")
-        self.reports = VnetReports(options.name, board, send, state)
-        self.vlans = VlanBridges(is_real=options.machines_by == "libvirt")
-        local_store.committed.connect(lambda _changes, _whole: self._report())
+        node, folder = options.name, options.machines_dir.parent / "vnets"
+        self._store, self._files, self._due = local_store, GuestFiles(node, ApiDoor(local_store)), asyncio.Event()
+        self._host = VnetHost(node, folder) if options.engine == "corosync" else None
+        self._inputs: object = None
+        self.addresses = NodeAddresses(node, options.address, state, options.state_dir / "vxlan-peers.json")
+        self.reports = VnetReports(node, board, send, state)
+        self._vnets = Vnets(node, local_store, self.addresses, self.reports, self._host, folder / "version")
+        self.running = self._vnets.running
+        self.vlans = VlanBridges(is_real=options.machines_by == "libvirt", vnets=self._vnets)
+        local_store.committed.connect(lambda _changes, _whole: self._compare_inputs())
+        local_store.phase_changed.connect(self._compare_inputs)
 
-    def running(self) -> Sdn:
-        return applied(self._store.tree.read)
+    async def watch(self) -> None:
+        async with asyncio.TaskGroup() as group:
+            if self._host:
+                group.create_task(self._watch_kernel())
+                group.create_task(self._poll(self._host))
+            while True:
+                self._due.clear()
+                await self._vnets.reconcile()
+                if self._host and self._store.is_open:
+                    await self._repair_ports()
+                with contextlib.suppress(TimeoutError):
+                    async with time_limit(CHECK_S if self._has_vnets() else IDLE_CHECK_S):
+                        await self._due.wait()
 
-    async def startup(self) -> None:
-        self._report()
+    async def _watch_kernel(self) -> None:
+        with netlink.subscription() as events:
+            while True:
+                await netlink.next_change(events, IDLE_CHECK_S, SETTLE_S)
+                self._due.set()
 
-    def _report(self) -> None:
-        self.reports.publish(simulated_report(self._node, self.running()))
+    async def _poll(self, host: VnetHost) -> None:
+        addresses = self.addresses.current()
+        while True:
+            await asyncio.sleep(POLL_S)
+            if addresses != (addresses := self.addresses.current()) and self._has_vnets() or host.dnsmasq.has_died():
+                self._due.set()
+
+    async def _repair_ports(self) -> None:
+        try:
+            if ports := guest_ports.existing_ports(self._files):
+                await self.vlans.repair({each.vlan for each in ports.values() if each.vlan})
+                await guest_ports.reattach(self._files)
+        except (QuireError, OSError) as error:
+            log.warning("The guests' ports cannot be attached to their bridges: %s", error)
+
+    def _has_vnets(self) -> bool:
+        return self._store.is_open and bool(self.running().vnets)
+
+    def _compare_inputs(self) -> None:
+        store = self._store
+        if store.is_open:
+            running = store.tree.read(RUNNING)
+            inputs = (running, store.tree.read(IPAM), store.replica.blank, running and store.replica.writable)
+            if inputs != self._inputs:
+                self._inputs = inputs
+                self._due.set()

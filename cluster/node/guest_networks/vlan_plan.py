@@ -9,7 +9,7 @@ port into the VLAN at once. With `trunks` the VLAN bridge passes all frames, and
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from cluster.errors import TaskFailed
@@ -27,10 +27,8 @@ Links = Mapping[str, Link]
 
 def check(key: str, vlan: Vlan, links: Links) -> None:
     """Raises TaskFailed if the VLAN cannot be provided on this node."""
-    if problem := _parent_problem(vlan, links):
-        raise TaskFailed(Message("{key}: {problem}", key=key, problem=problem))
-    if interface := _host_vlans(vlan.parent, links).get(vlan.tag):
-        raise TaskFailed(_taken(key, vlan.tag, interface, vlan.parent, links))
+    if problem := parent_problem(key, vlan, links):
+        raise TaskFailed(problem)
     for name in (vlan.bridge, vlan.uplink, vlan.parent_port):
         if name in links and not is_ours(links[name]):
             problem = Message(
@@ -39,7 +37,15 @@ def check(key: str, vlan: Vlan, links: Links) -> None:
             raise TaskFailed(Message("{key}: {problem}", key=key, problem=problem))
 
 
-def _parent_problem(vlan: Vlan, links: Links) -> str:
+def parent_problem(key: str, vlan: Vlan, links: Links) -> str:
+    """Why the parent cannot carry the VLAN, or empty."""
+    if problem := _bridge_problem(vlan, links):
+        return Message("{key}: {problem}", key=key, problem=problem)
+    interface = _host_vlans(vlan.parent, links).get(vlan.tag)
+    return _taken(key, vlan.tag, interface, vlan.parent, links) if interface else ""
+
+
+def _bridge_problem(vlan: Vlan, links: Links) -> str:
     name = vlan.parent
     if name not in links:
         return Message("This node has no bridge {bridge}. Create it under Datacenter → Networks.", bridge=name)
@@ -58,9 +64,7 @@ def warnings(key: str, vlan: Vlan, links: Links, port_vlans: Iterable[Link]) -> 
         if any(first <= number <= last for first, last in vlan.trunks):
             yield _taken(key, number, interface, vlan.parent, links)
     ports = [name for name in ports_of(links, vlan.parent) if not _INTERNAL_PORT.fullmatch(name)]
-    carried = (each for port in port_vlans if port["ifname"] in ports for each in port["vlans"])
-    is_carried = any(each["vlan"] <= vlan.tag <= each.get("vlanEnd", each["vlan"]) for each in carried)
-    if vlan.tag and ports and filters(links[vlan.parent]) and not is_carried:
+    if vlan.tag and ports and filters(links[vlan.parent]) and not _carries(ports, vlan.tag, port_vlans):
         yield Message(
             "{key}: No port of {parent} carries VLAN {tag}, so the guest cannot reach other hosts. Add it with: "
             "bridge vlan add dev {port} vid {tag}",
@@ -71,28 +75,38 @@ def warnings(key: str, vlan: Vlan, links: Links, port_vlans: Iterable[Link]) -> 
         )
 
 
-def is_connected(vlan: Vlan, links: Links) -> bool:
-    """`connecting` is the last step, so this also shows that the VLANs of both ports are set."""
+def _carries(ports: Collection[str], number: int, port_vlans: Iterable[Link]) -> bool:
+    carried = (each for port in port_vlans if port["ifname"] in ports for each in port["vlans"])
+    return any(each["vlan"] <= number <= each.get("vlanEnd", each["vlan"]) for each in carried)
+
+
+def is_connected(vlan: Vlan, links: Links, port_vlans: Iterable[Link]) -> bool:
+    """A port loses its VLANs when it leaves its bridge, even if another program puts it back."""
     masters = {vlan.bridge: None, vlan.uplink: vlan.bridge, vlan.parent_port: vlan.parent}
-    return all(
+    return _carries([vlan.parent_port], vlan.trunks[-1][1] if vlan.trunks else vlan.tag, port_vlans) and all(
         name in links and "UP" in links[name]["flags"] and links[name].get("master") == master
         for name, master in masters.items()
     )
 
 
 def creating(vlan: Vlan, links: Links) -> Iterator[str]:
-    """For ip(8). The veth pair is always new, and stays down. An existing VLAN bridge keeps its guests."""
+    """For ip(8). An existing VLAN bridge keeps its guests."""
     parent = links[vlan.parent]
     if vlan.bridge not in links:
-        protocol = parent["linkinfo"]["info_data"]["vlan_protocol"] if filters(parent) else "802.1Q"
+        protocol = protocol_of(parent)
         filtering = "" if vlan.trunks else f" vlan_filtering 1 vlan_default_pvid {vlan.tag} vlan_protocol {protocol}"
         # Once its MTU has been changed, a bridge no longer follows the smallest one of its ports.
         yield f"link add name {vlan.bridge} group {GROUP} mtu {parent['mtu'] - 1} arp off type bridge{filtering}"
+    yield f"link set dev {vlan.bridge} mtu {parent['mtu']}"
+    yield from linking(vlan, links, GROUP)
+
+
+def linking(vlan: Vlan, links: Links, group: str) -> Iterator[str]:
+    """For ip(8). The veth pair is always new, and stays down."""
     if vlan.parent_port in links:
         yield f"link delete dev {vlan.parent_port}"
-    end = f"group {GROUP} address {_HIGHEST_MAC} mtu {parent['mtu']}"
+    end = f"group {group} address {_HIGHEST_MAC} mtu {links[vlan.parent]['mtu']}"
     yield f"link add name {vlan.parent_port} {end} type veth peer name {vlan.uplink} {end}"
-    yield f"link set dev {vlan.bridge} mtu {parent['mtu']}"
     yield f"link set dev {vlan.uplink} master {vlan.bridge}"
     yield f"link set dev {vlan.parent_port} master {vlan.parent}"
 
@@ -158,6 +172,10 @@ def kind_of(link: Link) -> str:
 
 def filters(bridge: Link) -> bool:
     return bool(bridge["linkinfo"]["info_data"].get("vlan_filtering"))
+
+
+def protocol_of(bridge: Link) -> str:
+    return str(bridge["linkinfo"]["info_data"]["vlan_protocol"]) if filters(bridge) else "802.1Q"
 
 
 def _host_vlans(bridge: str, links: Links) -> dict[int, str]:

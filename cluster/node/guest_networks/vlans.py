@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
-from collections.abc import Callable, Iterable
-from pathlib import Path
+from collections.abc import Callable, Collection, Iterable
+from typing import Any
 
 from cluster.errors import QuireError, TaskFailed, Unavailable
 from cluster.guests import adoption
@@ -14,7 +13,9 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.vlans import Vlan, vlans_of
 from cluster.message import Message
 from cluster.netconfig import iproute
-from cluster.node.guest_networks import vlan_plan
+from cluster.node.guest_networks import sysctl, vlan_plan
+from cluster.node.guest_networks.vnets import Vnets
+from cluster.node.guests import nic_mtu
 from cluster.node.guests.files import GuestFiles
 
 CLEAN_UP_EVERY_S = 60.0
@@ -23,25 +24,43 @@ log = logging.getLogger(__name__)
 
 
 class VlanBridges:
-    """With `is_real` false the guests are simulated, and the host's network is left alone."""
+    """With `is_real` false the guests are simulated, and the host's network is left alone. A guest's VNets are
+    checked along with its VLANs."""
 
-    def __init__(self, *, is_real: bool) -> None:
-        self._is_real, self._changing = is_real, asyncio.Lock()
+    def __init__(self, *, is_real: bool, vnets: Vnets | None = None) -> None:
+        self._is_real, self._vnets, self._changing = is_real, vnets, asyncio.Lock()
 
     async def check(self, config: GuestConfig) -> None:
-        """Raises TaskFailed if this node cannot provide the guest's VLANs. Changes nothing."""
+        """Raises TaskFailed if this node cannot provide the guest's VNets or VLANs. Creates no VLAN bridge."""
+        if self._vnets:
+            await self._vnets.check(config)
         await _check(self._wanted(config))
 
     async def prepare(self, config: GuestConfig, warn: Callable[[str], None], only_key: str = "") -> None:
-        """Call before a guest's NICs are attached. Raises TaskFailed if one of their VLANs cannot be provided."""
-        wanted = {key: vlan for key, vlan in self._wanted(config).items() if only_key in ("", key)}
-        if not wanted:
-            return
+        """Call before a guest's NICs are attached. Raises TaskFailed if a VNet or a VLAN cannot be provided."""
+        if self._vnets:
+            await self._vnets.prepare(config, warn, only_key)
+        if wanted := {key: vlan for key, vlan in self._wanted(config).items() if only_key in ("", key)}:
+            await self._provide_all(wanted, warn)
+        if self._is_real and not adoption.is_adopted(config):
+            await nic_mtu.prepare(config, warn, only_key)
+
+    async def repair(self, vlans: Collection[Vlan]) -> None:
+        """Reconnect existing VLAN bridges to a parent that was recreated, and follow its MTU."""
+        async with self._changing:
+            links = await iproute.links() if vlans else {}
+            existing = [each for each in vlans if vlan_plan.is_ours(links.get(each.bridge, {}))]
+            port_vlans = await iproute.port_vlans() if existing else []
+            for vlan in (each for each in existing if not vlan_plan.parent_problem("", each, links)):
+                await _provide(vlan, links, port_vlans)
+
+    async def _provide_all(self, wanted: dict[str, Vlan], warn: Callable[[str], None]) -> None:
         async with self._changing:
             await _check(wanted)
             for key, vlan in wanted.items():
                 try:
-                    await _provide(key, vlan, warn)
+                    links, port_vlans = await iproute.links(), await iproute.port_vlans()
+                    await _provide(vlan, links, port_vlans)
                 except (Unavailable, OSError) as error:
                     raise TaskFailed(
                         Message(
@@ -52,6 +71,8 @@ class VlanBridges:
                             error=error,
                         )
                     ) from None
+                for warning in vlan_plan.warnings(key, vlan, links, port_vlans):
+                    warn(warning)
 
     async def clean_up(self, files: GuestFiles) -> None:
         """A bridge stays while a guest of this node, or a migrating one, names it: it may be about to be attached."""
@@ -84,24 +105,14 @@ async def _check(wanted: dict[str, Vlan]) -> None:
         vlan_plan.check(key, vlan, links)
 
 
-async def _provide(key: str, vlan: Vlan, warn: Callable[[str], None]) -> None:
-    links = await iproute.links()
-    if vlan_plan.is_connected(vlan, links):
+async def _provide(vlan: Vlan, links: vlan_plan.Links, port_vlans: list[dict[str, Any]]) -> None:
+    if vlan_plan.is_connected(vlan, links, port_vlans):
         await iproute.batch("ip", vlan_plan.resizing(vlan, links))
     else:
         await iproute.batch("ip", vlan_plan.creating(vlan, links))
         await iproute.batch("bridge", vlan_plan.tagging(vlan, links))
-        for name in (vlan.bridge, vlan.uplink, vlan.parent_port):
-            _disable_ipv6(name)
+        sysctl.disable_ipv6(vlan.bridge, vlan.uplink, vlan.parent_port)
         await iproute.batch("ip", vlan_plan.connecting(vlan))
-    for warning in vlan_plan.warnings(key, vlan, links, await iproute.port_vlans()):
-        warn(warning)
-
-
-def _disable_ipv6(interface: str) -> None:
-    """Otherwise the host would take addresses and routes from router advertisements in the guests' network."""
-    with contextlib.suppress(FileNotFoundError):  # the host has no IPv6
-        Path("/proc/sys/net/ipv6/conf", interface, "disable_ipv6").write_text("1")
 
 
 def _named_bridges(files: GuestFiles) -> Iterable[str]:

@@ -20,7 +20,10 @@ from cluster.engine.simulated_network import SimulatedNetwork
 from cluster.errors import QuireError, Unavailable
 from cluster.hypervisor.simulated import address_of
 from cluster.model import LinkState, Node
+from cluster.network.sdn.applied import applied
+from cluster.network.vnets.report import simulated_report
 from cluster.node.engine.connection import Connection, NoService
+from cluster.node.guest_networks.messages import VnetsReported
 from cluster.node.simulation.availability import PeerAgent
 from cluster.node.simulation.figures import Host
 from cluster.node.simulation.guests import PeerGuests
@@ -128,6 +131,7 @@ class SimulatedPeer:
             defined = storages(self.driver.replica.machine.tree.read(STORAGES) or b"")
             told = states(defined, self.node.name, self._world.seed, sample.time_s, self._since_s)
             self._say(encode(Stored(told)))
+            self._say(encode(VnetsReported(simulated_report(self.node.name, applied(self._tree().read)))))
             guests = self._guests.states(sample.time_s)
             addresses = tuple((each.guest_id, (address_of(each.guest_id, 0),)) for each in guests)
             self._say(encode(Machines(guests, simulated=True, addresses=addresses)))

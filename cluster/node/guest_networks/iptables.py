@@ -1,0 +1,52 @@
+"""Finds the VNets whose traffic iptables drops, as it does once Docker has started."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from cluster.errors import Unavailable
+from cluster.health.hosts.iptables import ForwardChain
+from cluster.message import Message
+from cluster.network.sdn.model import Vnet
+from cluster.network.vnets.ruleset import gateways_of
+from cluster.node.checks.host_facts import HostFiles
+from cluster.node.power.systemd import ENVIRONMENT
+from cluster.storage.subprocesses import Subprocesses
+
+TIMEOUT_S = 10.0
+
+
+async def dropped(vnets: Sequence[Vnet]) -> dict[str, str]:
+    """A warning for each such VNet. Routed traffic always passes FORWARD, bridged traffic only with br_netfilter."""
+    files, found = HostFiles(), dict[str, str]()
+    for family in ("iptables", "ip6tables"):
+        bridged = files.filtered_bridges(family)
+        routed = [
+            each.name
+            for each in vnets
+            if any((":" in one.cidr) == (family == "ip6tables") for one in gateways_of(each))
+        ]
+        names = [each.name for each in vnets if each.name in bridged or each.name in routed]
+        for program in files.filter_programs(family) if names else ():
+            chain = ForwardChain(await _saved(program))
+            for name in (each for each in names if chain.verdict(each) == "dropped"):
+                found.setdefault(name, _warning(program, name))
+    return found
+
+
+async def _saved(program: str) -> str:
+    try:
+        ran = await Subprocesses().run(f"{program}-save", "-t", "filter", timeout_s=TIMEOUT_S, environment=ENVIRONMENT)
+    except Unavailable:  # the host check reports rules that cannot be read
+        return ""
+    return ran.output.decode(errors="replace")
+
+
+def _warning(program: str, name: str) -> str:
+    return Message(
+        "The FORWARD chain of {program} drops the traffic of {vnet}. Docker sets this policy when it starts. "
+        "Accept the traffic, now and at every boot, with: {command}",
+        program=program,
+        vnet=name,
+        command=" && ".join(f"{program} -I FORWARD {side} {name} -j ACCEPT" for side in ("-i", "-o")),
+    )
