@@ -19,15 +19,14 @@ from cluster.message import Message
 
 TIMED_S = 60  # `enable` may be a time, and holds that long after it
 ADMIN_PORTS, TRANSFER_PORTS, WITNESS_PORTS = "22,3128,5900:5999", "60000:60050", "5402:5403"
+QEMU_PORTS = "49152:49215"  # libvirt's range for migrations
 CLUSTER_PORTS = Message("Cluster ports are always allowed.")
 ALWAYS = Message("Essential network control traffic is allowed.")
 _NEIGHBOURS, _NO_SENDERS = service("icmpv6", "130:136,143"), written("224.0.0.0/4,255.255.255.255,ff00::/8")
 _NOISE = (Match(dest=_NO_SENDERS), service("udp", "135,137:139,445,1900"), service("tcp", "135,139,445"))
 _ERRORS = (service("icmp", "3/4"), service("icmp", "11"), service("icmpv6", "2:3"))
-_NAT_SERVICES = {
-    "in": (service("udp", "53,67,547"), service("tcp", "53")),
-    "out": (service("udp", "68", "67"), service("udp", "546", "547")),
-}
+_DHCP_REPLIES = (service("udp", "68", "67"), service("udp", "546", "547"))
+_PINGS = (service("icmp", "echo-request"), service("icmpv6", "echo-request"))
 
 
 class Step(NamedTuple):
@@ -41,9 +40,20 @@ class Step(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
+class VnetTraffic:
+    """What a node's VNets need: the bridges on which it serves DHCP and DNS with the port that DNS is redirected to,
+    each VXLAN port with its peers, and the protocol, address and port behind each port forward."""
+
+    bridges: tuple[tuple[str, int], ...] = ()
+    tunnels: tuple[tuple[int, tuple[str, ...]], ...] = ()
+    forwards: tuple[tuple[str, str, int], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class Network:
     """`local` is the network of a node's address, `nodes` the addresses of all nodes, `corosync` its UDP ports and
-    `links` the nodes' addresses on corosync's links. On its `nat_bridges` it serves DHCP and DNS to guests."""
+    `links` the nodes' addresses on corosync's links. On its `nat_bridges` it serves DHCP and DNS to guests.
+    `transfer` are the networks for migration and replication."""
 
     local: str
     nodes: tuple[str, ...]
@@ -52,6 +62,8 @@ class Network:
     has_witness: bool = False
     links: tuple[str, ...] = ()
     nat_bridges: tuple[str, ...] = ()
+    transfer: tuple[str, ...] = ()
+    vnets: VnetTraffic = VnetTraffic()
 
 
 def is_on(cluster: FirewallFile, now_s: float) -> bool:
@@ -88,6 +100,7 @@ class Filters:
             *self._rules(self._own.rules, way, "node", self._context),
             *self._rules(self._cluster.rules, way, "datacenter", self._context),
             *self._administration(way),
+            *self._between_nodes(way),
             *self._nat_services(way),
             *_policy(self.options, way),
         ]
@@ -154,10 +167,30 @@ class Filters:
             match = _of_others(service("tcp", ports), self._names.own_set("management"), way)
             yield Step(match, "ACCEPT", Message("This port is open to the local network and the IP set management."))
 
+    def _between_nodes(self, way: str) -> Iterator[Step]:
+        """Migration, replication, network tests and VXLAN. Unlike the cluster ports, a rule can block them."""
+        if way == "forward":
+            return
+        network = self._network
+        others = written(",".join((*network.nodes, *network.transfer)))
+        for match in (service("tcp", f"{network.port},{QEMU_PORTS},{TRANSFER_PORTS}"), *_PINGS):
+            why = Message("Migration, replication and ping are allowed between the nodes.")
+            yield Step(_of_others(match, others, way), "ACCEPT", why)
+        for port, peers in network.vnets.tunnels:
+            match = _of_others(service("udp", str(port)), written(",".join(peers)), way)
+            yield Step(match, "ACCEPT", Message("VXLAN is allowed between the zone's peers."))
+
     def _nat_services(self, way: str) -> Iterator[Step]:
         """DHCP replies need a rule of their own: they are not tracked as answers to a broadcast."""
-        for bridge in self._network.nat_bridges:
-            for match in _NAT_SERVICES.get(way, ()):
+        network = self._network
+        if way == "forward":
+            for protocol, address, port in network.vnets.forwards:
+                match = service(protocol, str(port))._replace(dest=written(address))
+                yield Step(match, "ACCEPT", Message("Port forwards are allowed."))
+            return
+        for bridge, dns_port in (*((each, 53) for each in network.nat_bridges), *network.vnets.bridges):
+            requests = (service("udp", f"{dns_port},67,547"), service("tcp", str(dns_port)))
+            for match in requests if way == "in" else _DHCP_REPLIES:
                 yield Step(
                     match._replace(iface=bridge), "ACCEPT", Message("The node serves DHCP and DNS on its NAT bridges.")
                 )

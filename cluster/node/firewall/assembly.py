@@ -32,12 +32,12 @@ class Firewall(NodeService):
         local_store: LocalStore,
         state: Callable[[], ClusterState | None],
         cluster_log: Callable[[str], object],
-        node_addresses: Callable[[], Mapping[str, str]] = dict,
+        node_addresses: Callable[[], Mapping[str, str]],
     ) -> None:
         store, self._local_store, self.is_real = ApiDoor(local_store), local_store, options.engine == "corosync"
 
         def network(name: str) -> Network:
-            return network_of(name, state(), options.address, options.port, store.tree.read("corosync.conf") or b"")
+            return network_of(name, state(), options.address, options.port, store.tree.read, node_addresses())
 
         self.trials, self.packets = Trials(store, time.monotonic), PacketLog()
         self.files = FirewallFiles(store, GuestFiles(options.name, store), self.trials, network)

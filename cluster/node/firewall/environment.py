@@ -6,21 +6,31 @@ import contextlib
 import ipaddress
 import re
 import socket
+from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 
 import psutil
 
-from cluster.firewall.filters import Network
+from cluster.firewall.filters import Network, VnetTraffic
+from cluster.formats.transport import read_transports
 from cluster.health.survey import UDP_PORT, UDP_PORTS
 from cluster.model import ClusterState
+from cluster.network.sdn.applied import applied
+from cluster.network.sdn.files import Read
+from cluster.network.sdn.model import Sdn
+from cluster.network.vnets.dhcp import DNS_PORT, served_subnets
+from cluster.network.vnets.peers import peers_of
+from cluster.network.vnets.ruleset import gateways_of
 from cluster.node.guest_networks.nat import nat_bridges
 
 
-def network_of(name: str, state: ClusterState | None, own_address: str, port: int, corosync_conf: bytes) -> Network:
+def network_of(
+    name: str, state: ClusterState | None, own_address: str, port: int, read: Read, node_addresses: Mapping[str, str]
+) -> Network:
     """Another node's local network is known only if this node is in it too. Its NAT bridges are assumed to be the
     same."""
-    nodes = state.nodes if state else ()
+    nodes, corosync_conf = state.nodes if state else (), read("corosync.conf") or b""
     address = next((each.address for each in nodes if each.name == name and each.address), own_address)
     links = sorted({link.address for each in nodes for link in each.links if is_address(link.address)})
     every = sorted({*links, *(each.address for each in nodes if is_address(each.address))})
@@ -29,7 +39,29 @@ def network_of(name: str, state: ClusterState | None, own_address: str, port: in
         each.decode() for each in re.findall(rb"mcastport\s*:\s*([0-9]{1,5})", corosync_conf) if int(each) < 65536
     ]
     has_witness = bool(re.search(rb"(?m)^\s*device\s*{", corosync_conf))
-    return Network(attached(address)[1], tuple(every), port, ",".join(ports), has_witness, tuple(links), nat_bridges())
+    transports = read_transports(read("datacenter.cfg") or b"")
+    return Network(
+        attached(address)[1],
+        tuple(every),
+        port,
+        ",".join(ports),
+        has_witness,
+        tuple(links),
+        nat_bridges(),
+        tuple(sorted({transports.migration.network, transports.replication.network} - {""})),
+        _vnet_traffic(name, applied(read), node_addresses),
+    )
+
+
+def _vnet_traffic(node: str, sdn: Sdn, node_addresses: Mapping[str, str]) -> VnetTraffic:
+    vnets = [each for each in sdn.vnets.values() if each.zone.is_on(node)]
+    zones = dict.fromkeys(each.zone for each in vnets if each.zone.type == "vxlan")
+    forwards = (each for vnet in vnets for subnet in gateways_of(vnet) for each in subnet.port_forwards)
+    return VnetTraffic(
+        tuple((each.name, DNS_PORT) for each in vnets if served_subnets(each)),
+        tuple((each.vxlan_port, peers_of(each, node_addresses)) for each in zones),
+        tuple((each.protocol, each.address, each.target_port) for each in forwards),
+    )
 
 
 def is_address(text: str) -> bool:

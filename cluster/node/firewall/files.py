@@ -11,6 +11,8 @@ from cluster.firewall.filters import Filters, Network
 from cluster.firewall.nics import Nic, nics_of
 from cluster.firewall.options import Level
 from cluster.guests.keys import Kind
+from cluster.network.sdn.applied import applied
+from cluster.network.sdn.ipam import allocations
 from cluster.node.firewall.environment import services
 from cluster.node.firewall.trials import Trials
 from cluster.node.guests.files import GuestFiles, Store, firewall_path
@@ -40,6 +42,7 @@ class FirewallFiles:
 
     def __init__(self, store: Store, guests: GuestFiles, trials: Trials, network: Callable[[str], Network]) -> None:
         self.store, self.guests, self.trials, self.network = store, guests, trials, network
+        self._ipam = guests.cached(self._addresses_by_mac)
 
     def text(self, place: str) -> bytes:
         return self.trials.text(path_of(place))
@@ -59,7 +62,24 @@ class FirewallFiles:
         return [each for each in every if re.fullmatch(_PLACE, each) and self.store.tree.find(path_of(each))]
 
     def nics(self, guest_id: int) -> tuple[Nic, ...]:
-        return nics_of(guest_id, self.guests.kind(guest_id) or Kind.MACHINE, self.guests.settings(guest_id))
+        """With their addresses from IPAM. The VNet of a VLAN zone is a VLAN bridge."""
+        vnets, found = applied(self.store.tree.read).vnets, []
+        for nic in nics_of(guest_id, self.guests.kind(guest_id) or Kind.MACHINE, self.guests.settings(guest_id)):
+            vnet = vnets.get(nic.bridge)
+            allocated = self._ipam().get((vnet.zone.name, nic.mac), []) if vnet else []
+            vlan_bridge = nic.bridge if vnet and vnet.zone.type == "vlan" else nic.vlan_bridge
+            found.append(
+                nic._replace(addresses=tuple(dict.fromkeys((*nic.addresses, *allocated))), vlan_bridge=vlan_bridge)
+            )
+        return tuple(found)
+
+    def _addresses_by_mac(self) -> dict[tuple[str, str], list[str]]:
+        """By zone and MAC address."""
+        found: dict[tuple[str, str], list[str]] = {}
+        for each in allocations(self.store.tree.read):
+            if each.mac:
+                found.setdefault((each.zone, each.mac.lower()), []).append(each.address)
+        return found
 
     def filters(self, node: str = "", instead: Mapping[str, FirewallFile] | None = None) -> Filters:
         """Of this node unless another is named; `instead` are files as they would be."""

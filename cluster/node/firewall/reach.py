@@ -5,20 +5,20 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 
 from cluster.control.firewall_requests import FilterResult, Reachability
 from cluster.errors import wrong_field
 from cluster.firewall.file import rule_text
-from cluster.firewall.filters import is_on
-from cluster.firewall.matches import service
-from cluster.firewall.nics import Nic
+from cluster.firewall.filters import Step, is_on
+from cluster.firewall.matches import Match, service
 from cluster.firewall.protocols import MESSAGES, WITH_PORTS
 from cluster.firewall.verdicts import UNFILTERED, Packet, decide
 from cluster.message import Message
 from cluster.model import NodeState
+from cluster.network.sdn.applied import applied
 from cluster.node.firewall.environment import attached, is_address, services
 from cluster.node.firewall.files import CLUSTER, FirewallFiles
+from cluster.node.firewall.paths import End, Hop, Paths
 from cluster.storage.subprocesses import Subprocesses
 
 CONNECT_S = 3
@@ -31,20 +31,6 @@ except OSError as error:
 """
 
 
-@dataclass(frozen=True, slots=True)
-class End:
-    """An end outside the cluster has only an address."""
-
-    address: str
-    node: str = ""
-    guest_id: int = 0
-    nic: Nic | None = None
-
-    @property
-    def place(self) -> str:
-        return f"/vms/{self.guest_id}" if self.guest_id else f"/nodes/{self.node}" if self.node else ""
-
-
 class Reach:
     def __init__(self, files: FirewallFiles, nodes: Callable[[], Sequence[NodeState]]) -> None:
         self._files, self._nodes = files, nodes
@@ -52,10 +38,9 @@ class Reach:
     def end(self, field: str, text: str) -> End:
         """`alpha`, `100` or `192.0.2.7`; the first two may be followed by their address. Raises InvalidInput."""
         name, _, address = " ".join(text.lower().split()).partition(" ")
-        ends = list(self._known())
         if is_address(name):
-            return next((each for each in ends if each.address == name), End(name))
-        named = [each for each in ends if name == str(each.guest_id or each.node).lower()]
+            return self._at(name)
+        named = [each for each in self._known() if name == str(each.guest_id or each.node).lower()]
         if not named:
             raise wrong_field(field, Message("must be a node, a guest with a NIC, or an IP address"))
         found = next((each for each in named if each.address and address in ("", each.address)), named[0])
@@ -64,10 +49,9 @@ class Reach:
         return End(address or found.address, found.node, found.guest_id, found.nic)
 
     def explain(self, source: End, dest: End, proto: str, port: str) -> Reachability:
-        packet, steps = _packet(source, dest, proto, port), []
-        for end, other, way in ((source, dest, "out"), (dest, source, "in")):
-            if end.place:
-                steps.append(self._filter(end, other, way, packet))
+        packet, addresses = _packet(source, dest, proto, port), {each.name: each.address for each in self._nodes()}
+        hops = Paths(applied(self._files.store.tree.read), self._at, addresses).hops(source, dest, packet)
+        steps = [self._filter(each) for each in hops if each.end.place]
         verdict = next((each["verdict"] for each in steps if each["verdict"] != "ACCEPT"), "ACCEPT")
         return {
             "verdict": verdict,
@@ -79,13 +63,19 @@ class Reach:
             "vmid": source.guest_id,
         }
 
-    def _filter(self, end: End, other: End, way: str, packet: Packet) -> FilterResult:
-        files, step = self._files, UNFILTERED
-        if is_on(files.read(CLUSTER), time.time()):
+    def _at(self, address: str) -> End:
+        return next((each for each in self._known() if each.address == address), End(address))
+
+    def _filter(self, hop: Hop) -> FilterResult:
+        (end, other, way, packet, *_), files, step = hop, self._files, UNFILTERED
+        if hop.refusal:
+            step = Step(Match(), "DROP", hop.refusal)
+        elif is_on(files.read(CLUSTER), time.time()):
             filters = files.filters(end.node)
             if end.nic is None:
                 iface = "lo" if other.place == end.place else attached(other.address)[0] or attached(end.address)[0]
-                step = decide(filters.of_node(way), packet, "" if iface == "lo" and other.place != end.place else iface)
+                iface = hop.iface or ("" if iface == "lo" and other.place != end.place else iface)
+                step = decide(filters.of_node(way), packet, iface)
             elif end.nic.filtered:
                 step = decide(filters.of_guest(files.read(end.place), (end.nic,), way), packet, end.nic.key)
         rule = rule_text(step.rule) if step.rule else ""
