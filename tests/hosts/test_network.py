@@ -9,9 +9,11 @@ import subprocess
 import pytest
 
 from demo.visitor import Refused
+from lab import containers
 from lab.debian_hosts.host import frames
 from tests.hosts.lab import both_releases, in_parallel
-from tests.hosts.node import wait_for
+from tests.hosts.node import WAIT_S, Node, wait_for
+from tests.vnets import TEMPLATE, Shell
 
 MAC0, MAC1 = "BC:24:11:00:00:01", "BC:24:11:00:00:02"
 NIC0, NIC1 = f"rtl8139={MAC0},bridge=vmbr0", f"rtl8139={MAC1},bridge=vmbr0"
@@ -150,6 +152,73 @@ def test_a_vm_is_tagged_on_the_target_of_a_migration_even_if_the_previous_releas
         beta.task("/qemu/100/migrate", target="alpha", **migration)
         expect(wire, MAC0, 20)
         assert history(wire, MAC0, None) == [(20,)]
+
+
+def test_guests_on_two_nodes_share_a_vlan_zone_and_keep_a_connection_through_a_migration(lab, tmp_path):
+    alpha, beta = nodes = lab.cluster(2)
+    in_parallel(add_bridge, nodes)
+    beta.shell("bridge vlan add dev eth0 vid 2-99; ip link set vmbr0 type bridge vlan_filtering 1")
+    api = alpha.api
+    api.post("/cluster/sdn/zones", zone="vlans", type="vlan", bridge="vmbr0")
+    api.post("/cluster/sdn/zones", zone="overlay", type="vxlan")
+    api.post("/cluster/sdn/zones", zone="private", type="simple", dhcp="dnsmasq")
+    for name, tag in (("red", 20), ("blue", 30)):
+        api.post("/cluster/sdn/vnets", vnet=name, zone="vlans", tag=tag)
+    api.post("/cluster/sdn/vnets", vnet="trunk", zone="overlay", tag=100, vlanaware=1)
+    api.post("/cluster/sdn/vnets", vnet="nat", zone="private")
+    subnet = {"subnet": "10.1.0.0/24", "gateway": "10.1.0.1", "snat": 1, "dhcp-range": "10.1.0.50-10.1.0.99"}
+    api.post("/cluster/sdn/vnets/nat/subnets", type="subnet", **subnet)
+    alpha.finish(api.put("/cluster/sdn"))
+
+    def start_container(node):
+        number = nodes.index(node) + 1
+        node.write("/var/lib/vz/template/cache/busybox.tar.zst", template.read_bytes())
+        nics = {
+            "net0": "name=eth0,bridge=nat,ip=manual",
+            "net1": f"name=eth1,bridge=red,ip=10.5.0.{number}/24,hwaddr=BC:24:11:00:01:0{number}",
+            "net2": f"name=eth2,bridge=trunk,tag=7,ip=10.7.0.{number}/24",
+            # The same subnet in two VLANs, and a tag on the host's bridge in the VLAN of a VNet.
+            "net3": f"name=eth3,{('bridge=blue', 'bridge=red')[number - 1]},ip=10.6.0.{number}/24",
+            "net4": f"name=eth4,{('bridge=blue', 'bridge=vmbr0,tag=30')[number - 1]},ip=10.8.0.{number}/24",
+        }
+        node.task("/lxc", vmid=200 + number, ostemplate=TEMPLATE, rootfs="local:0.0625", memory=64, start=1, **nics)
+        shell = Shell(node.run, 200 + number, WAIT_S)
+        shell("echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore")  # each NIC answers only for its own address
+        return shell
+
+    containers.build_template(template := tmp_path / "busybox.tar.zst")
+    first, second = in_parallel(start_container, nodes)
+    with alpha.capture() as wire:
+        for address in ("10.5.0.2", "10.7.0.2", "10.8.0.2"):
+            first.await_ping(address)
+        assert not first.pings("10.6.0.2")
+        assert history(wire, "BC:24:11:00:01:01", None) == [(20,)]
+
+    alpha.create_vm(100, "mirror.s", net0=f"rtl8139={MAC0},bridge=red")
+    alpha.task("/qemu/100/status/start")
+    first.connect_to_mirror()
+    in_parallel(Node.set_clock, nodes)
+    alpha.task("/qemu/100/migrate", target="beta", online=1, **{"with-local-disks": 1})
+    first.await_echo()
+
+    api.put("/cluster/sdn/vnets/red", tag=21)
+    alpha.finish(api.put("/cluster/sdn"))
+    with beta.capture() as wire:
+        first.await_echo()
+        assert history(wire, MAC0, None) == [(21,)]
+
+    beta.shell("""
+        for port in $(ls /sys/class/net/vmbr0/brif | grep qvp); do ip link set $port nomaster; done
+        ip link set tap100i0 nomaster
+    """)
+    first.await_echo()
+    first.await_ping("10.8.0.2")
+
+    beta.run("systemctl", "stop", "quire-node")
+    second.request_lease()
+    assert "inet 10.1.0.5" in second("ip address show eth0")
+    second.await_ping("192.0.2.1")
+    assert alpha.apparmor_denials() == beta.apparmor_denials() == []
 
 
 @both_releases

@@ -125,7 +125,7 @@ class Vnets:
     def _is_trustworthy(self) -> bool:
         """Running networks are not torn down for a damaged file, or for a store that has not caught up yet."""
         store = self._store
-        if not store.is_open or store.replica.blank or files.json_object(store.tree.read(files.RUNNING) or b"") is None:
+        if not store.is_open or store.replica.blank or self.running().damaged:
             return False
         return store.replica.writable or self.running().version >= self._version
 
