@@ -35,7 +35,7 @@ class Shell:
         """Opens one TCP connection, and keeps sending numbers through it."""
 
         def answers_arp():
-            return "lladdr" in self(f"ping -c 1 -W 1 {MIRROR}; ip neighbour show {MIRROR}")
+            return "lladdr" in self(f"ping -c 1 -W 1 {MIRROR}; ip neigh show to {MIRROR}")
 
         eventually("the VM has booted", answers_arp, self._timeout_s, 0.5)
         self.start(CONVERSE)

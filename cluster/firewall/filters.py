@@ -41,10 +41,11 @@ class Step(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class VnetTraffic:
-    """What a node's VNets need: the bridges on which it serves DHCP and DNS with the port that DNS is redirected to,
-    each VXLAN port with its peers, and the protocol, address and port behind each port forward."""
+    """What a node's VNets need. `served` are those with DHCP and DNS, each with the port that DNS is redirected to.
+    `tunnels` are the VXLAN ports with their peers, and `forwards` the protocol, address and port of each target."""
 
-    bridges: tuple[tuple[str, int], ...] = ()
+    names: tuple[str, ...] = ()
+    served: tuple[tuple[str, int], ...] = ()
     tunnels: tuple[tuple[int, tuple[str, ...]], ...] = ()
     forwards: tuple[tuple[str, str, int], ...] = ()
 
@@ -76,6 +77,7 @@ class Filters:
 
     def __init__(self, cluster: FirewallFile, own: FirewallFile, network: Network, services: Mapping[str, int]) -> None:
         self._cluster, self._own, self._network = cluster, own, network
+        self.vnets = network.vnets.names
         self._names = Names(cluster, network.local)
         self._context = Context("cluster", self._names, cluster.groups, services)
         self.options = options_of(cluster, "cluster") | options_of(own, "node")
@@ -188,7 +190,7 @@ class Filters:
                 match = service(protocol, str(port))._replace(dest=written(address))
                 yield Step(match, "ACCEPT", Message("Port forwards are allowed."))
             return
-        for bridge, dns_port in (*((each, 53) for each in network.nat_bridges), *network.vnets.bridges):
+        for bridge, dns_port in (*((each, 53) for each in network.nat_bridges), *network.vnets.served):
             requests = (service("udp", f"{dns_port},67,547"), service("tcp", str(dns_port)))
             for match in requests if way == "in" else _DHCP_REPLIES:
                 yield Step(

@@ -44,7 +44,8 @@ def ruleset(filters: Filters, guests: Guests, *, bridges_track: bool, on_trial: 
     for way, hook in _HOOKS.items():
         steps = filters.of_node(way, on_trial=on_trial)
         if any(each.verdict != "ACCEPT" or each.log != "nolog" for each in steps if not each.match.state):
-            node.chain(f"node_{way}", node.rules(steps, 0, way, {}), f"{hook} priority 0")
+            bridged = _within_vnets(filters) if way == "forward" else ()
+            node.chain(f"node_{way}", (*bridged, *node.rules(steps, 0, way, {})), f"{hook} priority 0")
     if _add_guests(bridge, filters, guests) and not bridges_track:
         lines = [f"meta mark set meta mark & {0xFFFFFFFF ^ sum(_MARKS.values()):#x}"]
         lines += [f"{_STATES[state]} meta mark set meta mark | {bit:#x}" for state, bit in _MARKS.items()]
@@ -52,6 +53,12 @@ def ruleset(filters: Filters, guests: Guests, *, bridges_track: bool, on_trial: 
             node.chain(f"state_{hook}", lines, f"{hook} priority -149")
     _add_vlan_zone(node, bridge if bridges_track else None, guests)
     return NOTHING + node.text() + bridge.text()
+
+
+def _within_vnets(filters: Filters) -> Iterator[str]:
+    """The forward rules are for routed traffic, but br_netfilter also passes bridged frames through them."""
+    if pairs := ", ".join(f'"{name}" . "{name}"' for name in filters.vnets):
+        yield f"iifname . oifname {{ {pairs} }} accept"
 
 
 def _add_vlan_zone(node: _Table, bridge: _Table | None, guests: Guests) -> None:

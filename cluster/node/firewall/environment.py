@@ -58,6 +58,7 @@ def _vnet_traffic(node: str, sdn: Sdn, node_addresses: Mapping[str, str]) -> Vne
     zones = dict.fromkeys(each.zone for each in vnets if each.zone.type == "vxlan")
     forwards = (each for vnet in vnets for subnet in gateways_of(vnet) for each in subnet.port_forwards)
     return VnetTraffic(
+        tuple(each.name for each in vnets),
         tuple((each.name, DNS_PORT) for each in vnets if served_subnets(each)),
         tuple((each.vxlan_port, peers_of(each, node_addresses)) for each in zones),
         tuple((each.protocol, each.address, each.target_port) for each in forwards),
