@@ -1,4 +1,4 @@
-"""VLAN tags as seen on the wire, Quire's bridge under ifupdown, and the firewall on NAT bridges."""
+"""VLAN tags and VLAN zones as seen on the wire, Quire's bridge under ifupdown, and the firewall on NAT bridges."""
 
 import contextlib
 import itertools
@@ -154,10 +154,25 @@ def test_a_vm_is_tagged_on_the_target_of_a_migration_even_if_the_previous_releas
         assert history(wire, MAC0, None) == [(20,)]
 
 
+def create_bridge_by_hand(node, filtering):
+    """As a network manager does: an existing vmbr0 is deleted first."""
+    node.shell(f"""
+        ip link delete vmbr0 || true
+        ip -batch - <<END
+            link add vmbr0 address $(cat /sys/class/net/eth0/address) up type bridge vlan_filtering {filtering}
+            address flush dev eth0
+            link set eth0 master vmbr0
+            address add {node.address}/24 dev vmbr0
+            route add default via 192.0.2.1
+END
+        bridge vlan add dev eth0 vid 2-99
+    """)
+
+
 def test_guests_on_two_nodes_share_a_vlan_zone_and_keep_a_connection_through_a_migration(lab, tmp_path):
     alpha, beta = nodes = lab.cluster(2)
-    in_parallel(add_bridge, nodes)
-    beta.shell("bridge vlan add dev eth0 vid 2-99; ip link set vmbr0 type bridge vlan_filtering 1")
+    create_bridge_by_hand(alpha, filtering=0)
+    create_bridge_by_hand(beta, filtering=1)
     api = alpha.api
     api.post("/cluster/sdn/zones", zone="vlans", type="vlan", bridge="vmbr0")
     api.post("/cluster/sdn/zones", zone="overlay", type="vxlan")
@@ -207,10 +222,7 @@ def test_guests_on_two_nodes_share_a_vlan_zone_and_keep_a_connection_through_a_m
         first.await_echo()
         assert history(wire, MAC0, None) == [(21,)]
 
-    beta.shell("""
-        for port in $(ls /sys/class/net/vmbr0/brif | grep qvp); do ip link set $port nomaster; done
-        ip link set tap100i0 nomaster
-    """)
+    create_bridge_by_hand(beta, filtering=1)
     first.await_echo()
     first.await_ping("10.8.0.2")
 

@@ -16,6 +16,7 @@ from cluster.node.guest_networks import guest_ports
 from cluster.node.guest_networks.messages import VnetsReported
 from cluster.node.guest_networks.node_addresses import NodeAddresses
 from cluster.node.guest_networks.reports import VnetReports
+from cluster.node.guest_networks.unmanaged import Unmanaged
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guest_networks.vnet_host import VnetHost
 from cluster.node.guest_networks.vnets import Vnets
@@ -46,13 +47,14 @@ class GuestNetworks(NodeService):
     ) -> None:
         node, folder = options.name, options.machines_dir.parent / "vnets"
         self._store, self._files, self._due = local_store, GuestFiles(node, ApiDoor(local_store)), asyncio.Event()
-        self._host = VnetHost(node, folder) if options.engine == "corosync" else None
+        unmanaged = Unmanaged()
+        self._host = VnetHost(node, folder, unmanaged) if options.engine == "corosync" else None
         self._inputs: object = None
         self.addresses = NodeAddresses(node, options.address, state, options.state_dir / "vxlan-peers.json")
         self.reports = VnetReports(node, board, send, state)
         self._vnets = Vnets(node, local_store, self.addresses, self.reports, self._host, folder / "version")
         self.running = self._vnets.running
-        self.vlans = VlanBridges(is_real=options.machines_by == "libvirt", vnets=self._vnets)
+        self.vlans = VlanBridges(is_real=options.machines_by == "libvirt", vnets=self._vnets, unmanaged=unmanaged)
         local_store.committed.connect(lambda _changes, _whole: self._compare_inputs())
         local_store.phase_changed.connect(self._compare_inputs)
 

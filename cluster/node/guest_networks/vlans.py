@@ -14,6 +14,7 @@ from cluster.guests.vlans import Vlan, vlans_of
 from cluster.message import Message
 from cluster.netconfig import iproute
 from cluster.node.guest_networks import sysctl, vlan_plan
+from cluster.node.guest_networks.unmanaged import Unmanaged
 from cluster.node.guest_networks.vnets import Vnets
 from cluster.node.guests import nic_mtu
 from cluster.node.guests.files import GuestFiles
@@ -27,7 +28,8 @@ class VlanBridges:
     """With `is_real` false the guests are simulated, and the host's network is left alone. A guest's VNets are
     checked along with its VLANs."""
 
-    def __init__(self, *, is_real: bool, vnets: Vnets | None = None) -> None:
+    def __init__(self, *, is_real: bool, vnets: Vnets | None = None, unmanaged: Unmanaged | None = None) -> None:
+        self._unmanaged = unmanaged
         self._is_real, self._vnets, self._changing = is_real, vnets, asyncio.Lock()
 
     async def check(self, config: GuestConfig) -> None:
@@ -60,6 +62,8 @@ class VlanBridges:
             for key, vlan in wanted.items():
                 try:
                     links, port_vlans = await iproute.links(), await iproute.port_vlans()
+                    if self._unmanaged:
+                        await self._unmanaged.declare((vlan.bridge, vlan.uplink, vlan.parent_port), links)
                     await _provide(vlan, links, port_vlans)
                 except (Unavailable, OSError) as error:
                     raise TaskFailed(

@@ -23,6 +23,7 @@ from cluster.node.guest_networks import iptables, sysctl, vlan_plan, vnet_plan
 from cluster.node.guest_networks import vnet_commands as commands
 from cluster.node.guest_networks.dnsmasq import Dnsmasq
 from cluster.node.guest_networks.routing import Routing
+from cluster.node.guest_networks.unmanaged import Unmanaged
 from cluster.node.guest_networks.vlan_plan import Link, Links
 from cluster.node.guest_networks.vnet_plan import Plan, Tunnel
 
@@ -40,7 +41,8 @@ class _Failure:
 class VnetHost:
     """`folder` is for files that must survive the daemon, but not a reboot."""
 
-    def __init__(self, node: str, folder: Path) -> None:
+    def __init__(self, node: str, folder: Path, unmanaged: Unmanaged | None = None) -> None:
+        self._unmanaged = unmanaged
         self._node, self._routing, self.dnsmasq = node, Routing(folder / "forwarding.json"), Dnsmasq(folder)
         self._failures: dict[str, _Failure] = {}
         self._flooded: dict[str, Tunnel] = {}
@@ -54,6 +56,9 @@ class VnetHost:
         vnets = [each for each in sdn.vnets.values() if each.zone.is_on(self._node)]
         peers = {name: peers_of(zone, node_addresses) for name, zone in sdn.zones.items() if zone.type == "vxlan"}
         plans = [vnet_plan.plan_of(each, peers.get(each.zone.name, ()), links, routes) for each in vnets]
+        if self._unmanaged:
+            names = (name for each in plans if not each.problem for name in (each.vnet.name, *each.uplinks))
+            await self._unmanaged.declare(names, links)
         await self.dnsmasq.stop_others([each.name for each in vnets if dhcp.served_subnets(each)])
         if obsolete := list(commands.deleting_obsolete(plans, links)):
             await iproute.batch("ip", obsolete)
