@@ -1,0 +1,62 @@
+"""Migration and replication between this release and the previous one, with simulated VMs and real images."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from demo.machines import Machine
+from demo.visitor import ROOT, Refused, eventually
+from tests.releases import before
+from tests.scenarios.conftest import demo_of
+from tests.scenarios.test_replication import copy_now, ended, log
+from tests.scenarios.test_upgrade import exchange
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+
+
+@pytest.fixture
+def mixed():
+    """alpha is upgraded, and beta is not."""
+    with before.release_before() as old:
+        program = (str(old / ".venv/bin/python"), str(old / "script/demo"))
+        with demo_of("loopback", 2, hypervisor="simulated", program=program) as visit:
+            visit.form()
+            exchange(visit["alpha"], old, ROOT)
+            visit.await_online(2, list(visit.nodes.values()), 60)
+            yield visit
+
+
+def test_guests_migrate_and_replicate_in_both_directions(mixed):
+    alpha, beta = mixed["alpha"], mixed["beta"]
+    eventually("writable", lambda: alpha.pvecm("status").returncode == 0, 60)
+    alpha.put("/cluster/options", migration="network=127.0.0.0/8")
+    vm = Machine(alpha, 100)
+    vm.done(alpha.post("/nodes/alpha/qemu", vmid=100, memory=32, scsi0="local:0.001,format=raw", start=1))
+
+    def image(name):
+        (found,) = (mixed.state / name).rglob("images/100/*.raw")
+        return found
+
+    def replicate(guest, target):
+        image(guest.node.name).write_bytes(data := os.urandom(image(guest.node.name).stat().st_size))
+        copy_now(guest)
+        assert [each.read_bytes() for each in (mixed.state / target).rglob("images/copies/100/*/*")] == [data]
+        return data
+
+    alpha.post("/cluster/replication", id="100-0", target="beta", type="local", schedule="2099-01-01")
+    assert "error" not in ended(vm)
+    data = replicate(vm, "beta")
+    assert "instead of the network 127.0.0.0/8" in log(vm)
+
+    (target,) = alpha.get(f"{vm.path}/migrate")["plan"]["nodes"]
+    assert "cannot use the network" in str(target["warnings"]) and not target["hindrances"]
+    with pytest.raises(Refused, match="Update that node first"):
+        vm.migrate(beta, migration_network="127.0.0.0/8")
+    vm = vm.migrate(beta)
+    assert image("beta").read_bytes() == data
+
+    assert "error" not in ended(vm)
+    data = replicate(vm, "alpha")
+    assert vm.migrate(alpha).state() == "running" and image("alpha").read_bytes() == data
