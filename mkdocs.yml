@@ -44,6 +44,7 @@ nav:
           - tasks/migration.md
       - Storage and network:
           - tasks/storage.md
+          - tasks/host-network.md
           - tasks/networks.md
           - tasks/firewall.md
       - Backup and availability:
@@ -107,6 +108,7 @@ nav:
           - decisions/storage.md
           - decisions/backup.md
           - decisions/high-availability.md
+          - decisions/host-network.md
           - decisions/networks.md
           - decisions/packaging.md
           - decisions/testing.md

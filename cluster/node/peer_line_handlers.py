@@ -21,6 +21,8 @@ from cluster.node.guests.consoles import Consoles
 from cluster.node.migration.assembly import Migration
 from cluster.node.migration.calls import Answer
 from cluster.node.migration.messages import FetchDisc
+from cluster.node.network_rollout.member import Member
+from cluster.node.network_rollout.messages import RolloutCall
 from cluster.node.network_test.messages import ProbeCall
 from cluster.node.network_test.responder import Responder
 from cluster.node.replication.assembly import Replication
@@ -38,6 +40,7 @@ class PeerLineHandlers:
     probes: Responder
     keys: Keys
     rights: Rights
+    rollout: Member
     seen: ReplayCache = field(default_factory=ReplayCache)
 
     @handles(PeerLine, require.no_user)
@@ -55,6 +58,8 @@ class PeerLineHandlers:
             return self.backup_jobs.line_for(wanted)
         if isinstance(wanted, ProbeCall):
             return Answer(self.probes.answer(wanted))
+        if isinstance(wanted, RolloutCall):
+            return Answer(self.rollout.respond(wanted))
         if isinstance(wanted, CopyCall):
             return self.replication.line_for(wanted)
         if not isinstance(wanted, peer_lines.ConsoleWanted):

@@ -16,6 +16,7 @@ from cluster.control.proof import proof
 from cluster.errors import InvalidInput
 from cluster.node.forwarding import CONNECT_S, Forwarding
 from cluster.node.migration.messages import Message
+from cluster.node.network_rollout.messages import RolloutCall
 from cluster.node.network_test.messages import ProbeCall
 from cluster.node.replication.messages import CopyCall
 from cluster.node.status.messages import Announcement
@@ -43,7 +44,7 @@ class JobWanted(msgspec.Struct, frozen=True, tag="backup-job"):
     user: str
 
 
-Wanted = ConsoleWanted | ImageWanted | JobWanted | Message | CopyCall | ProbeCall
+Wanted = ConsoleWanted | ImageWanted | JobWanted | Message | CopyCall | ProbeCall | RolloutCall
 OpenLine = Callable[[str, Wanted], Awaitable[Line]]  # from the node of that name
 
 

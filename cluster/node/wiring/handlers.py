@@ -47,6 +47,8 @@ from cluster.node.membership.status_handlers import MembershipStatusHandlers
 from cluster.node.membership.vote_handlers import VoteHandlers
 from cluster.node.metrics.handlers import MetricsHandlers
 from cluster.node.migration.handlers import MigrationHandlers
+from cluster.node.network_rollout.handlers import RolloutHandlers
+from cluster.node.network_rollout.member import Member
 from cluster.node.network_test.handlers import NetworkTestHandlers
 from cluster.node.peer_handlers import PeerHandlers
 from cluster.node.peer_line_handlers import PeerLineHandlers
@@ -122,10 +124,20 @@ def _access(node: Services) -> list[object]:
     ]
 
 
+def _host_network(node: Services) -> HostNetworkHandlers:
+    access, name = node.access, node.options.name
+    return HostNetworkHandlers(name, node.host_network, access.rights, BridgeAccess(access.rights, node.local_store))
+
+
+def _rollout_member(node: Services) -> Member:
+    return Member(node.options.name, _host_network(node), node.tasks, node.access.rights)
+
+
 def _network(node: Services) -> list[object]:
     access, name = node.access, node.options.name
     return [
-        HostNetworkHandlers(name, node.host_network, access.rights, BridgeAccess(access.rights, node.local_store)),
+        _host_network(node),
+        RolloutHandlers(name, _rollout_member(node), node.tasks, access.rights, node.peer_lines.open),
         NetworkTestHandlers(name, node.network_test, access.rights),
         *node.sdn.handlers(node.tasks, access),
         VnetStatusHandlers(node.guest_networks.running, node.guest_networks.reports, access.rights),
@@ -229,5 +241,6 @@ def _guests(node: Services) -> list[object]:
             node.network_test.responder,
             node.keys,
             rights,
+            rollout=_rollout_member(node),
         ),
     ]
