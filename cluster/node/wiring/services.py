@@ -32,6 +32,7 @@ from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.id_reservations import IdReservations
 from cluster.node.host.notes import HostNotes, lost_link_addresses
 from cluster.node.host_network.assembly import HostNetwork, simulated_host
+from cluster.node.host_network.real_host import RealHost
 from cluster.node.interpreter import Interpreter
 from cluster.node.lifecycle import NodeService, Supervisor
 from cluster.node.links.changes import LinkChanges
@@ -238,7 +239,11 @@ class Services:
         self.downloads = Downloads(WebFiles(), self.uploads, self.volumes, self.storages.room)
         self.peer_lines = PeerLines(self.forwarding, store.node_id, self.keys.corosync)
         self.peer_images = PeerImages(self.volumes, self.uploads, self.peer_lines.open, self.forwarding.others)
-        self.network_host = simulated_host(options)
+        self.network_host = (
+            RealHost(options.state_dir, self.tasks, self.publisher.current, options.port)
+            if options.engine == "corosync"
+            else simulated_host(options)
+        )
         self.guest_networks = GuestNetworks(options, store, self.board, self.sender.send, self.publisher.current)
         self.sdn = SdnConfig(options, store, self.guest_networks.reports, self.publisher.current)
         self.guest_networks.reports.changed.connect(lambda: self.publisher.publish("sdn", {}))
