@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 from cluster.firewall.file import parse
+from cluster.firewall.filters import VnetTraffic
 from cluster.firewall.nftables import NOTHING
 from cluster.firewall.nics import nics_of
 from cluster.firewall.options import ACTIONS
@@ -77,6 +78,25 @@ def test_no_rule_closes_the_ports_of_the_cluster(wires) -> None:
     for *service, verdict in ((UDP, 5405, "ACCEPT"), (TCP, 8006, "ACCEPT"), (TCP, 22, "DROP")):
         assert wires.send("outside", HOST, "172.16.1.3", OWN, *service) == verdict
         assert wires.send(HOST, "outside", OWN, "172.16.1.3", *service) == verdict
+
+
+def test_migration_ping_and_vxlan_are_open_only_between_nodes(wires) -> None:
+    node, on_migration_network, peer, neighbour = "172.16.2.3", "10.8.0.3", "10.9.0.3", "172.16.1.99"
+    network = replace(NETWORK, transfer=("10.8.0.0/24",), vnets=VnetTraffic(tunnels=((4789, (peer,)),)))
+    World({"cluster.fw": f"{ON}policy_out: DROP\n"}, network).load(wires)
+    services = [(TCP, 49152), (TCP, 49215), (ICMP, 8), (TCP, 60050), (TCP, 8006)]
+    for other, allowed, dropped in (
+        (node, services, [(UDP, 4789), (TCP, 22)]),
+        (on_migration_network, services, [(UDP, 4789), (TCP, 22)]),
+        (peer, [(UDP, 4789)], services),
+        (neighbour, [], [*services[:3], (UDP, 4789)]),
+    ):
+        for service in (*allowed, *dropped):
+            verdicts = {
+                wires.send("outside", HOST, other, OWN, *service),
+                wires.send(HOST, "outside", OWN, other, *service),
+            }
+            assert verdicts == {"ACCEPT" if service in allowed else "DROP"}, (other, service)
 
 
 @pytest.mark.parametrize("source", ["198.51.100.7", "203.0.113.7", "172.16.1.99", MANAGED_AT])

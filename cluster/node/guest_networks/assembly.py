@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import time
 from collections.abc import Callable
 
 from cluster.deadline import time_limit
@@ -18,7 +19,7 @@ from cluster.node.guest_networks.node_addresses import NodeAddresses
 from cluster.node.guest_networks.reports import VnetReports
 from cluster.node.guest_networks.unmanaged import Unmanaged
 from cluster.node.guest_networks.vlans import VlanBridges
-from cluster.node.guest_networks.vnet_host import VnetHost
+from cluster.node.guest_networks.vnet_host import RETRY_S, VnetHost
 from cluster.node.guest_networks.vnets import Vnets
 from cluster.node.guests.files import GuestFiles
 from cluster.node.lifecycle import NodeService
@@ -50,6 +51,7 @@ class GuestNetworks(NodeService):
         unmanaged = Unmanaged()
         self._host = VnetHost(node, folder, unmanaged) if options.engine == "corosync" else None
         self._inputs: object = None
+        self._repair_after_s = 0.0
         self.addresses = NodeAddresses(node, options.address, state, options.state_dir / "vxlan-peers.json")
         self.reports = VnetReports(node, board, send, state)
         self._vnets = Vnets(node, local_store, self.addresses, self.reports, self._host, folder / "version")
@@ -66,7 +68,7 @@ class GuestNetworks(NodeService):
             while True:
                 self._due.clear()
                 await self._vnets.reconcile()
-                if self._host and self._store.is_open:
+                if self._host and self._store.is_open and time.monotonic() >= self._repair_after_s:
                     await self._repair_ports()
                 with contextlib.suppress(TimeoutError):
                     async with time_limit(CHECK_S if self._has_vnets() else IDLE_CHECK_S):
@@ -92,6 +94,8 @@ class GuestNetworks(NodeService):
                 await guest_ports.reattach(self._files)
         except (QuireError, OSError) as error:
             log.warning("The guests' ports cannot be attached to their bridges: %s", error)
+            self._repair_after_s = time.monotonic() + RETRY_S
+            asyncio.get_running_loop().call_later(RETRY_S + POLL_S, self._due.set)
 
     def _has_vnets(self) -> bool:
         return self._store.is_open and bool(self.running().vnets)

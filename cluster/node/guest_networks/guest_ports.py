@@ -39,8 +39,8 @@ async def reattach(files: GuestFiles) -> None:
     if not (first := _orphans(existing_ports(files), await iproute.links())):
         return
     await asyncio.sleep(CONFIRM_S)
-    for name, index, bridge in sorted(first & _orphans(existing_ports(files), await iproute.links())):
-        log.warning("Attaching %s (index %d) to %s again.", name, index, bridge)
+    for name, _, bridge in sorted(first & _orphans(existing_ports(files), await iproute.links())):
+        log.warning("%s has lost its bridge. Attaching it to %s again.", name, bridge)
         await iproute.batch("ip", [f"link set dev {name} master {bridge}"])
 
 

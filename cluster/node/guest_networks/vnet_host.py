@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import socket
 import time
 from collections.abc import Mapping, Sequence
@@ -102,6 +103,7 @@ class VnetHost:
     ) -> Plan:
         """Returns the plan with what went wrong."""
         name = plan.vnet.name
+        await asyncio.sleep(0)  # an unchanged VNet runs no program, and there may be hundreds
         if not plan.problem and name not in self._failures:
             try:
                 await self._provide(plan, allocations, links, port_vlans)

@@ -201,6 +201,45 @@ def test_dhcp_and_dns_serve_ipam_beside_a_resolver_on_port_53(world, alpha):
     assert world.lease(successor)[0] == "10.1.0.10/24"
 
 
+def test_dhcpv6_offers_the_address_from_ipam(world, alpha):
+    alpha.apply(NAT, allocations=[WEB, replace(WEB, subnet=SIX.cidr, address="fd00:1::10")])
+    web = world.guest(alpha, "nat", mac=MAC)
+    # A transaction ID, a client ID that does not contain the MAC address, and a request for one address
+    solicit = bytes.fromhex("01 000001  0001 0008 0002 00000001 abcd  0003 000c 00000001 00000000 00000000")
+    with web.socket("::", socket.SOCK_DGRAM) as client:
+        client.bind(("", 546))
+        client.settimeout(1)
+
+        def reply():
+            client.sendto(solicit, ("ff02::1:2", 547, 0, web.links()["eth0"]["ifindex"]))
+            return client.recv(2048)
+
+        assert socket.inet_pton(socket.AF_INET6, "fd00:1::10") in eventually("an advertisement", reply, 30)
+
+
+def test_a_nat_guest_cannot_inject_frames_into_a_vxlan_vnet(world, alpha):
+    beta = world.node("beta")
+    for node in (alpha, beta):
+        node.apply(NAT, RED)
+    guest = nat_guest(world, alpha, 10)
+    frame = bytes.fromhex("08000000 00006400  ffffffffffff 020000000099 88b5").ljust(72, b"\0")
+
+    def send(sender, address):
+        with sender.socket(address, socket.SOCK_DGRAM) as each:
+            each.sendto(frame, (address, 4789))
+
+    def has_arrived():
+        return ["02:00:00:00:00:99" in node.run("bridge fdb show br red") for node in (alpha, beta)]
+
+    for address in ADDRESSES.values():
+        send(guest, address)
+        send(world.outside, address)
+    assert source_seen(guest, beta, "192.0.2.2") == "192.0.2.1"
+    assert has_arrived() == [False, False]
+    send(alpha, "192.0.2.2")
+    eventually("the same frame arrives from a peer", lambda: has_arrived()[1], 30)
+
+
 def test_a_second_pass_and_a_restart_change_nothing_and_a_flushed_table_returns(world, alpha):
     alpha.apply(NAT, RED)
     web = nat_guest(world, alpha, 10)
