@@ -41,10 +41,6 @@ async def links() -> dict[str, dict[str, Any]]:
     return {each["ifname"]: each for each in await ip("address", "show")}
 
 
-async def routes(device: str) -> dict[str, list[dict[str, Any]]]:
-    return {family: await ip(family, "route", "show", "table", "all", "dev", device) for family in ("-4", "-6")}
-
-
 def keeper(index: int) -> str:
     """The program that would undo a change of this interface; empty for none."""
     for name, (folder, words) in KEEPERS.items():

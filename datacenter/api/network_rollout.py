@@ -29,7 +29,11 @@ from datacenter.api.types import Upid
 
 PATH = "/cluster/network-rollout"
 MODIFY = Within("Requires Sys.Modify on each of the nodes.")
-SETTINGS = {"create": host_network.Creation, "update": host_network.Update, "delete": host_network.Deletion}
+SETTINGS: dict[str, type[Parameters]] = {
+    "create": host_network.Creation,
+    "update": host_network.Update,
+    "delete": host_network.Deletion,
+}
 
 
 class Entry(msgspec.Struct, forbid_unknown_fields=True):

@@ -14,8 +14,8 @@ from cluster.netconfig.networkd import files
 from cluster.netconfig.networkd.manager import is_running
 
 PATH = files.RUN / "0-guests-quire.network"
-# The ports of VMs and containers, with an example of each
-_PORTS = {"tap[0-9]*i[0-9]*": "tap100i0", "veth[0-9]*i[0-9]*": "veth100i0"}
+# The ports of VMs, containers and the network test, with an example of each
+_PORTS = {"tap[0-9]*i[0-9]*": "tap100i0", "veth[0-9]*i[0-9]*": "veth100i0", "tapprobe[0-9]*": "tapprobe0"}
 
 
 async def exclude(names: Collection[str]) -> None:

@@ -109,7 +109,8 @@ def parse_running(data: bytes) -> Running:
 
 def render_running(running: Running) -> bytes:
     kinds = {kind: {"ids": {name: _stored(each) for name, each in running.config.of(kind).items()}} for kind in KINDS}
-    document = {"controllers": {"ids": {}}, **running.foreign, **kinds, "version": running.version}
+    document: dict[str, object] = {"controllers": {"ids": {}}, **running.foreign, "version": running.version}
+    document.update(kinds.items())
     return json.dumps(document, sort_keys=True, separators=(",", ":")).encode()
 
 

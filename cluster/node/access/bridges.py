@@ -7,6 +7,7 @@ open, as in release 0.2.0, to every user who has no NoAccess entry for it.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Protocol
 
 from cluster.access.names import ROOT
 from cluster.errors import Forbidden
@@ -17,9 +18,14 @@ from cluster.message import Message
 from cluster.network.sdn.access import bridges_are_restricted, paths_of, zones_of
 from cluster.network.sdn.identifiers import HOST_ZONE, acl_path
 from cluster.node.access.rights import Rights
-from cluster.node.guests.files import Store
+from cluster.replica.tree import Tree
 
 USE, AUDIT = "SDN.Use", "SDN.Audit"
+
+
+class Store(Protocol):
+    @property
+    def tree(self) -> Tree: ...
 
 
 class BridgeAccess:

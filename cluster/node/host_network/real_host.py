@@ -33,7 +33,7 @@ class RealHost(NodeService):
     """Implements `Host`. The other nodes are probed at `port`, where a refused connection is a response too."""
 
     def __init__(
-        self, state_dir: Path, tasks: TaskRunner, cluster: Callable[[], ClusterState], port: int = 8006
+        self, state_dir: Path, tasks: TaskRunner, cluster: Callable[[], ClusterState | None], port: int = 8006
     ) -> None:
         self._journal, self._tasks, self._cluster, self._port = Journal(state_dir), tasks, cluster, port
         self._conversion = Conversion(self._journal)
@@ -105,7 +105,7 @@ class RealHost(NodeService):
 
     async def _check_availability(self, change: Change) -> None:
         """Disarming is left to the administrator: it stops failover in the whole cluster, until it is armed again."""
-        availability = self._cluster().availability
+        availability = cluster.availability if (cluster := self._cluster()) else None
         if availability is None or availability.state == "disarmed":
             return
         for node in self._nodes():
@@ -124,7 +124,7 @@ class RealHost(NodeService):
         )
 
     def _nodes(self) -> Iterator[Responder]:
-        for node in self._cluster().nodes:
+        for node in cluster.nodes if (cluster := self._cluster()) else ():
             if not node.local and node.online is not False:
                 for address in dict.fromkeys((*(link.address for link in node.links), node.address)):
                     with contextlib.suppress(ValueError):  # a host name

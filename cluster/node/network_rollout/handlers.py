@@ -18,7 +18,7 @@ from cluster.control.rollout_requests import (
     RolloutProgress,
     RolloutStart,
 )
-from cluster.errors import Busy, Conflict, InvalidInput, NotFound, OutcomeUnknown, PeerError, QuireError, TaskFailed
+from cluster.errors import Busy, Conflict, InvalidInput, NotFound, PeerError, QuireError, TaskFailed
 from cluster.message import Message, joined
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
@@ -111,7 +111,7 @@ class RolloutHandlers:
                     await self._apply(task, request, change, rows[change.node])
                 except QuireError as error:
                     row, reason = rows[change.node], _reason(error)
-                    row["status"] = "unknown" if isinstance(error, OutcomeUnknown | PeerError) else "failed"
+                    row["status"] = "unknown" if isinstance(error, PeerError) else "failed"
                     row["message"] = reason
                     raise TaskFailed(Message("Stopped at {node}: {reason}", node=change.node, reason=reason)) from None
         finally:
@@ -158,7 +158,7 @@ class RolloutHandlers:
                 row["until"] = state["until"]
             if state["status"]:
                 return state
-        raise OutcomeUnknown(Message("The node did not report a result. Check its network before you try again."))
+        raise PeerError(Message("The node did not report a result. Check its network before you try again."))
 
     async def _call(self, node: str, request: RolloutCall) -> Any:
         return await (self._member.respond(request) if node == self._node else call(self._open_line, node, request))

@@ -55,7 +55,7 @@ class RealProbing:
             return Attachment(links[bridge]["mtu"])
 
         bridges = [bridge for bridge in tags if bridge in links]
-        found = {}
+        found: dict[str, Attachment] = {}
         for bridge, attachment in zip(bridges, await asyncio.gather(*map(attach, bridges)), strict=True):
             found |= {key_of(bridge, tag): attachment for tag in tags[bridge]}
         self._arrivals = {key: {} for key in found}

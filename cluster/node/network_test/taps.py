@@ -40,7 +40,7 @@ class Tap:
         device, settings = f"link set dev {self._name}", kernel.details(bridge)
         with contextlib.suppress(Unavailable):  # the host has no IPv6
             await iproute.batch("ip", [f"{device} addrgenmode none"])
-        options = f"address {_HIGHEST_MAC} mtu {bridge['mtu']} txqueuelen {_QUEUE} group {kernel.GUEST_GROUP}"
+        options = f"address {_HIGHEST_MAC} mtu {bridge['mtu']} txqueuelen {_QUEUE}"
         await iproute.batch("ip", [f"{device} {options}", f"{device} master {bridge['ifname']} up"])
         if settings.get("vlan_filtering"):
             self.untagged = settings.get("vlan_default_pvid", 0)
