@@ -1,4 +1,6 @@
-"""Test network on three real nodes, with faults in the switch between them."""
+"""Test network, with faults in the switch, and a change to all nodes' networks. On three real nodes."""
+
+import json
 
 import pytest
 
@@ -66,3 +68,27 @@ def test_it_names_the_node_and_the_vlan_that_fail(cabled):
 
     with pytest.raises(Refused, match="is not a bridge"):
         run(visit, vlans="20", bridge="vmbr77")
+
+
+def test_a_rollout_changes_every_node_or_none(cabled):
+    visit, lab = cabled
+
+    def start(action, **settings):
+        changes = [{"node": node, "action": action, "iface": "vmbr5", "settings": settings[node]} for node in settings]
+        return visit["beta"].post("/cluster/network-rollout", changes=json.dumps(changes))
+
+    def addressed():
+        return [node for node in lab.nodes if "inet 10.55.0." in lab.output(node, ["ip", "address", "show", "vmbr5"])]
+
+    wanted = {node: {"type": "bridge", "cidr": f"10.55.0.{lab.number(node)}/24"} for node in lab.nodes}
+    with pytest.raises(Refused, match=r"No node was changed. gamma: .*overlap"):
+        start("update", **wanted | {"gamma": {"type": "bridge", "cidr": f"{lab.address('alpha')}/16"}})
+    assert addressed() == []
+
+    upid = start("update", **wanted)
+    assert visit["beta"].task_end(upid) == "OK"
+    progress = visit["alpha"].get(f"/nodes/beta/network-rollouts/{upid}")
+    assert [(each["node"], each["status"]) for each in progress] == [
+        (each, "applied") for each in ("alpha", "gamma", "beta")
+    ]
+    assert addressed() == ["alpha", "beta", "gamma"]

@@ -1,4 +1,4 @@
-"""/nodes/{node}/network over HTTPS and through Ansible's modules, on a node with a simulated host."""
+"""/nodes/{node}/network and /cluster/sdn over HTTPS and through Ansible's modules, on a node with a simulated host."""
 
 from __future__ import annotations
 
@@ -64,3 +64,41 @@ def test_refusals_name_the_parameter(ansible):
     with pytest.raises(Refused) as gateway:
         node.put(f"{PATH}/ens1f0", type="eth", cidr="10.1.0.5/24", gateway="10.1.0.1")
     assert (gateway.value.status, list(gateway.value.fields)) == (400, ["gateway"])
+
+
+def test_a_playbook_creates_updates_and_deletes_virtual_networks(ansible):
+    def run(module, **task):
+        result = ansible.run(f"proxmox_{module}", **task)
+        assert not result.get("failed"), result["msg"]
+        return result
+
+    node = ansible.visit["alpha"]
+    subnet = {"zone": "private", "vnet": "nat", "subnet": "10.1.0.0/24", "gateway": "10.1.0.1", "snat": True}
+    subnet["dhcp_range"] = [{"start": "10.1.0.50", "end": "10.1.0.99"}]
+    office = {"vnet": "office", "zone": "overlay", "tag": 100, "alias": "Büro 2"}
+    run("zone", zone="private", type="simple", dhcp="dnsmasq", ipam="pve")
+    run("zone", zone="overlay", type="vxlan", peers="127.0.0.21,127.0.0.22")
+    run("zone", zone="overlay", type="vxlan", peers="127.0.0.21,127.0.0.22", mtu=1400)
+    run("vnet", vnet="nat", zone="private")
+    assert [run("vnet", **office)["changed"] for _ in range(2)] == [True, False]
+    assert [run("subnet", **subnet)["changed"] for _ in range(2)] == [True, False]
+    assert run("vnet", **office | {"tag": 101})["changed"]
+    assert run("subnet", **subnet | {"dhcp_range": [{"start": "10.1.0.150", "end": "10.1.0.199"}]})["changed"]
+
+    overlapping = ansible.run("proxmox_subnet", zone="private", vnet="nat", subnet="10.1.0.128/25")
+    assert overlapping["failed"] and "overlaps" in overlapping["msg"]
+
+    (zone,) = run("zone_info", type="vxlan")["zones"]
+    assert (zone["mtu"], zone["peers"]) == (1400, "127.0.0.21,127.0.0.22")
+    vnets = {each["vnet"]: each for each in run("vnet_info")["vnets"]}
+    assert (vnets["office"]["tag"], vnets["office"]["alias"]) == (101, "Büro 2")
+    (found,) = vnets["nat"]["subnets"]
+    assert found["snat"] == 1
+    assert sorted(each["start-address"] for each in found["dhcp-range"]) == ["10.1.0.150", "10.1.0.50"]
+    assert [(each["ip"], each["gateway"]) for each in run("ipam_info")["ipams"]["pve"]] == [("10.1.0.1", 1)]
+    assert [each["tag"] for each in node.get("/cluster/sdn/vnets", running=1) if "tag" in each] == [101]
+
+    run("subnet", **subnet, state="absent")
+    run("vnet", vnet="nat", state="absent")
+    run("zone", zone="private", state="absent")
+    assert [each["zone"] for each in node.get("/cluster/sdn/zones", running=1)] == ["overlay"]
