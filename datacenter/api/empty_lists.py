@@ -42,7 +42,6 @@ CLUSTER: dict[str, tuple[Permission, str, dict[str, type]]] = {
 }
 NODE: dict[str, tuple[Permission, str, dict[str, type]]] = {
     "/nodes/{node}/netstat": (NODE_AUDIT, "GuestTraffic", {"vmid": int, "dev": str}),
-    "/nodes/{node}/sdn/zones": (SIGNED_IN, "NodeSdnZone", {"zone": str, "status": str}),
     "/nodes/{node}/aplinfo": (SIGNED_IN, "Template", {"template": str, "type": str}),
 }
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-import msgspec
 from msgspec import UNSET, Meta, UnsetType, field
 
+from cluster import codec
 from cluster.control import network_requests as requests
 from cluster.control.network_requests import Preview
 from datacenter import gateway
@@ -191,7 +191,7 @@ async def status(call: Call, _params: OfNode) -> requests.NetworkState:
 def settings_of(params: Deletion) -> dict[str, str]:
     return {
         name: value if isinstance(value, str) else str(int(value))
-        for name, value in msgspec.to_builtins(params).items()
+        for name, value in codec.to_builtins(params).items()
         if value is not None and name not in ("node", "iface", "dry-run")
     }
 

@@ -22,8 +22,8 @@ SDN = "/cluster/sdn"
 ID_KEYS: dict[Kind, str] = {"zones": "zone", "vnets": "vnet", "subnets": "subnet", "port-forwards": "id"}
 ADMINISTER = perm("/sdn", "SDN.Allocate")
 VISIBLE = Within("Lists the objects on which the caller has SDN.Audit or SDN.Allocate.")
-READ_VNET = Within("SDN.Audit or SDN.Allocate on /sdn/zones/{zone}/{vnet}")
-CHANGE_VNET = Within("SDN.Allocate on /sdn/zones/{zone}/{vnet}")
+READ_VNET = Within("Requires SDN.Audit or SDN.Allocate on /sdn/zones/{zone}/{vnet}.")
+CHANGE_VNET = Within("Requires SDN.Allocate on /sdn/zones/{zone}/{vnet}.")
 
 
 def _view(given: parameters.Views) -> requests.View:
@@ -136,7 +136,7 @@ ENDPOINTS: tuple[Endpoint, ...] = (
         "VNet",
         parameters.SdnVnet,
         (parameters.ListViews, parameters.NewVnet, parameters.VnetView, parameters.VnetChange, parameters.VnetRemoval),
-        (VISIBLE, Within("SDN.Allocate on /sdn/zones/{zone}"), READ_VNET, CHANGE_VNET),
+        (VISIBLE, Within("Requires SDN.Allocate on /sdn/zones/{zone}."), READ_VNET, CHANGE_VNET),
     ),
     *_resource(
         "subnets",

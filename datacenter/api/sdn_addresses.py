@@ -18,7 +18,7 @@ from datacenter.api.types import GuestId
 
 IPAMS, IPS = "/cluster/sdn/ipams", "/cluster/sdn/vnets/{vnet}/ips"
 BUILT_IN = "pve"
-CHANGE = Within("SDN.Allocate on /sdn/zones/{zone}/{vnet}")
+CHANGE = Within("Requires SDN.Allocate on /sdn/zones/{zone}/{vnet}.")
 
 
 class SdnIpam(OpenRow):

@@ -219,10 +219,10 @@ TEXT = """
 /nodes/{node}/migrateall POST target vms max-workers maxworkers with-local-disks
 /nodes/{node}/netstat GET
 /nodes/{node}/network GET type
-/nodes/{node}/network -POST
-/nodes/{node}/network -PUT
+/nodes/{node}/network POST iface type autostart bridge_ports bridge_vlan_aware cidr gateway mtu slaves bond_mode
+/nodes/{node}/network PUT
 /nodes/{node}/network/{iface} GET
-/nodes/{node}/network/{iface} -PUT
+/nodes/{node}/network/{iface} PUT type delete cidr gateway mtu
 /nodes/{node}/qemu GET full
 /nodes/{node}/qemu POST vmid name memory cores scsi0 net0 start pool storage
 /nodes/{node}/qemu/{vmid} DELETE purge destroy-unreferenced-disks skiplock

@@ -15,6 +15,7 @@ from cluster.control import membership_requests, node_requests, protocol, sessio
 from cluster.control.framing import HEADER
 from cluster.control.membership_requests import Plan
 from cluster.control.request import SECRET_FIELDS, Request
+from cluster.control.rollout_requests import NodeChange
 from cluster.errors import InvalidInput, QuireError
 from cluster.secret import Secret
 
@@ -33,6 +34,7 @@ def test_every_request_arrives_as_it_was_sent(kind: type[Request]) -> None:
         bool: True, Secret: Secret("x"), dict[str, Secret]: {"a": Secret("b")},
         str: "x", bytes: b"\x00\xff", int: 7, list[str]: ["x"], dict[str, str]: {"a": "b"}, dict[int, str]: {7: "b"},
         msgspec.structs.fields(Plan)[0].type: membership_requests.JoinCluster("alpha", "AB", Secret(SECRET)),
+        list[NodeChange]: [NodeChange("alpha", "apply")],
     }
     # fmt: on
 
@@ -142,4 +144,5 @@ def test_every_field_that_sounds_like_a_secret_is_hidden() -> None:
     names = {name for kind in protocol.REQUESTS.values() for name in kind.__struct_fields__}
     telling = {name for name in names if any(word in name for word in ("password", "ticket", "token", "key", "proof"))}
     names_only = {"token_coefficient", "tokens", "tokenid", "keys", "ssh_keys"}  # names, kinds, and public keys
-    assert telling - names_only <= SECRET_FIELDS
+    advisory = {"lock_token"}  # identifies the SDN lock, and grants no permission
+    assert telling - names_only - advisory <= SECRET_FIELDS

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import Unavailable
 from cluster.netconfig import kernel, programs
 from cluster.netconfig.direct import commands
@@ -25,7 +26,7 @@ _FAILURE = re.compile(r"(.*?)Command failed -:([0-9]+)", re.DOTALL)
 def prepare(change: Change, state: State, scratch: Path) -> Target:
     """Return the change's target, and record the way back for `recorded`."""
     target = for_change(change, state)
-    (partial := scratch / "kernel.new").write_bytes(msgspec.json.encode(snapshot(state, target)))
+    (partial := scratch / "kernel.new").write_bytes(codec.to_json(snapshot(state, target)))
     partial.replace(scratch / "kernel.json")
     return target
 

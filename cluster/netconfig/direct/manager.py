@@ -8,6 +8,7 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
+from cluster import codec
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
 from cluster.netconfig import kernel, topology
@@ -49,7 +50,7 @@ class Direct:
             # Whatever configured a NIC before its bridge was created configures it again.
             if after is not None and not (after.type == "eth" and after.addresses_from):
                 stored[name] = replace(after, addresses_from="")
-        return {self._path: msgspec.json.encode(stored) if stored else None}
+        return {self._path: codec.to_json(stored) if stored else None}
 
     async def activate(self, change: Change, scratch: Path) -> None:
         await converge.converge(converge.prepare(change, await kernel.state(), scratch), converge.takeovers(change))

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
 from cluster.netconfig import iproute, kernel
@@ -69,7 +70,7 @@ class NetworkManager:
             if not old or not new or plan.ip_settings(old.document) != plan.ip_settings(new.document):
                 record.readdressed.add(name)
         record.guests = guest_ports.attached(await kernel.state())
-        programs.write(scratch / _RECORD, msgspec.json.encode(record), 0o600)
+        programs.write(scratch / _RECORD, codec.to_json(record), 0o600)
         paths = {name: profiles.RUN / f"{_TRIAL}{name}.nmconnection" for name in planned}
         for name, new in planned.items():
             programs.write(paths[name], (new or _disabled(present[name])).document.render(), 0o600)

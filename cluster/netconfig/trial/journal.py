@@ -14,6 +14,7 @@ from typing import IO, Literal
 
 import msgspec
 
+from cluster import codec
 from cluster.deadline import time_limit
 from cluster.errors import Unavailable
 from cluster.message import Message
@@ -82,7 +83,7 @@ class Journal:
             raise Unavailable(Message("{path} cannot be read: {reason}", path=self._path, reason=error)) from None
 
     def save(self, record: Record) -> None:
-        files.write({str(self._path): Content(msgspec.json.encode(record), 0o600)})
+        files.write({str(self._path): Content(codec.to_json(record), 0o600)})
 
     @contextlib.asynccontextmanager
     async def locked(self) -> AsyncIterator[Record]:

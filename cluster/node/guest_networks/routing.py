@@ -8,6 +8,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import TaskFailed
 from cluster.network.sdn.model import Vnet
 from cluster.network.vnets import forwarding
@@ -64,7 +65,7 @@ class Routing:
 
     def _save(self, enabled: Enabled) -> None:
         self._record.parent.mkdir(parents=True, exist_ok=True)
-        self._record.write_bytes(msgspec.json.encode(enabled))
+        self._record.write_bytes(codec.to_json(enabled))
         self._enabled = enabled
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
+from cluster import codec
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
 from cluster.netconfig import iproute, kernel
@@ -46,7 +47,7 @@ def load(path: Path) -> Record:
 
 def files_without(path: Path, names: set[str]) -> Files:
     kept = {name: bridge for name, bridge in load(path).kept.items() if name not in names}
-    return {path: msgspec.json.encode(Record(kept)) if kept else None}
+    return {path: codec.to_json(Record(kept)) if kept else None}
 
 
 def bridging(bridge: Bridge, layout: Layout) -> Change:

@@ -8,8 +8,7 @@ import sys
 from asyncio.subprocess import PIPE, STDOUT, Process
 from collections.abc import AsyncIterator, Callable
 
-import msgspec
-
+from cluster import codec
 from cluster.control.relay import Job
 from cluster.deadline import time_limit
 from cluster.storage.subprocesses import END_S
@@ -70,7 +69,7 @@ async def started(job: Job, on_report: Callable[[str, str], None] = lambda word,
     assert process.stdin is not None
     relay = Relay(process, on_report)
     try:
-        process.stdin.write(msgspec.json.encode(job) + b"\n")
+        process.stdin.write(codec.to_json(job) + b"\n")
         yield relay
     finally:
         process.stdin.close()
