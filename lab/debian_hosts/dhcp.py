@@ -33,8 +33,11 @@ class Server:
         leases = self.folder / "leases"
         until(lambda: f" {address} " in leases.read_text(), START_S, f"{address} is not leased")
         _, mac, _, _, client = next(line for line in leases.read_text().splitlines() if f" {address} " in line).split()
-        with (self.folder / "hosts").open("a") as hosts:
-            hosts.write(f"{mac if client == '*' else f'id:{client}'},{address}\n")
+        self.assign(mac if client == "*" else f"id:{client}", address)
+
+    def assign(self, client: str, address: str) -> None:
+        """Replace the reservation. `client` is a MAC address, or `id:` and a client ID."""
+        (self.folder / "hosts").write_text(f"{client},{address}\n")
         reads = self.log().count("/hosts\n")
         self.process.send_signal(signal.SIGHUP)
         until(lambda: self.log().count("/hosts\n") > reads, START_S, "dnsmasq did not read the reservation")

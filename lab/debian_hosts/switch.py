@@ -30,8 +30,9 @@ def delete() -> None:
         ip("link", "delete", network)
 
 
-def plug(network: str, number: int) -> None:
-    ip("link", "set", port(network, number), "master", network, "up")
+def plug(cable: str, number: int, network: str = "") -> None:
+    """A host's own cables are named after their networks."""
+    ip("link", "set", port(cable, number), "master", network or cable, "up")
 
 
 def unplug(network: str, number: int) -> None:

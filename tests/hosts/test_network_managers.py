@@ -1,4 +1,4 @@
-"""The adapters for systemd-networkd and NetworkManager against the real programs, in containers.
+"""The adapters for the network managers against the real programs, in containers.
 
 Bonds and VLANs need Debian's kernel: see test_host_network.py.
 """
@@ -15,9 +15,20 @@ from tests.hosts import adapters
 from tests.hosts.adapters import addresses, expect, links
 from tests.hosts.lab import both_releases
 
+IFUPDOWN = "cluster.netconfig.ifupdown.manager:Ifupdown"
 NETWORKD = "cluster.netconfig.networkd.manager:Networkd"
 NETWORK_MANAGER = "cluster.netconfig.network_manager.manager:NetworkManager"
 KEYFILES = "/etc/NetworkManager/system-connections"
+INTERFACES = """\
+source /etc/network/interfaces.d/*
+auto lo
+iface lo inet loopback
+
+# The primary network interface
+auto eth0
+iface eth0 inet dhcp
+    up ip route add 10.9.0.0/16 via 192.0.2.7 dev eth0 table 7
+"""
 NETPLAN = """\
 network:
   version: 2
@@ -59,6 +70,7 @@ method=auto
 # udev does this on a real host. eth1 has no profile.
 NO_VETHS = "[main]\nno-auto-default=eth1\n[keyfile]\nunmanaged-devices=interface-name:veth*;interface-name:peer*\n"
 DHCP_HOSTS = {
+    "ifupdown": (IFUPDOWN, {"/etc/network/interfaces": INTERFACES}),
     "networkd": (NETWORKD, {"/etc/systemd/network/00-all.network": CATCH_ALL}),
     "netplan": (NETWORKD, {"/etc/netplan/50-cloud-init.yaml": NETPLAN}),
     "NetworkManager": (NETWORK_MANAGER, {f"{KEYFILES}/Wired connection 1": INSTALLED}),
@@ -119,7 +131,8 @@ class Machine:
         assert self.host.run("systemctl", "--failed", "--no-legend") == ""
 
     def etc(self):
-        return self.host.shell("find /etc/systemd /etc/NetworkManager /etc/netplan -type f -exec md5sum {} + | sort")
+        folders = "/etc/systemd /etc/NetworkManager /etc/netplan /etc/network"
+        return self.host.shell(f"find {folders} -type f -exec md5sum {{}} + | sort")
 
     def add_guest(self, bridge):
         self.host.shell(f"""
@@ -146,10 +159,14 @@ def machine(release, tmp_path, setup):
         for path, content in {**files, "/etc/NetworkManager/conf.d/lab.conf": NO_VETHS}.items():
             host.write(path, content)
         host.shell(f"find {KEYFILES} /etc/netplan -type f -exec chmod 600 {{}} +", check=False)
-        service = "systemd-networkd" if manager == NETWORKD else "NetworkManager"
-        host.run("systemctl", "enable", service, f"{service}-wait-online")
-        # On a real host netplan's generator does this; it fails without udev.
-        host.write(f"/etc/systemd/system/{service}.service.d/lab.conf", "[Service]\nExecStartPre=-+netplan generate\n")
+        if manager == IFUPDOWN:
+            host.run("systemctl", "enable", "networking")
+        else:
+            service = "systemd-networkd" if manager == NETWORKD else "NetworkManager"
+            host.run("systemctl", "enable", service, f"{service}-wait-online")
+            # On a real host netplan's generator does this; it fails without udev.
+            drop_in = "[Service]\nExecStartPre=-+netplan generate\n"
+            host.write(f"/etc/systemd/system/{service}.service.d/lab.conf", drop_in)
         machine = Machine(host, server, adapters.Adapter(host, manager))
         machine.reboot()
         expect("the host has an address", lambda: addresses(host))
@@ -196,6 +213,7 @@ def test_a_bridge_takes_over_a_dhcp_nic_and_gives_it_back(machine, setup):
     machine.expect(vmbr0=leased)
     if extras:
         assert routes(host, "7") == extras
+    if extras and setup[0] != IFUPDOWN:  # which has no DNS settings of its own
         assert machine.adapter.read()["vmbr0"].ipv4.dns_servers == ("192.0.2.53",)
 
     machine.adapter.step("restore")
@@ -255,7 +273,7 @@ def test_the_administrators_bridge_keeps_its_guests_and_settings(machine):
 
 
 @both_releases
-@hosts({name: DHCP_HOSTS[name] for name in ("netplan", "NetworkManager")})
+@hosts({name: DHCP_HOSTS[name] for name in ("ifupdown", "netplan", "NetworkManager")})
 def test_other_changes_leave_the_lease_alone_and_a_reboot_undoes_a_trial(machine):
     host, leased = machine.host, lease(machine)
     log = machine.server.log()
@@ -269,7 +287,10 @@ def test_other_changes_leave_the_lease_alone_and_a_reboot_undoes_a_trial(machine
     wanted = {"eth0": leased, "eth1": ["10.2.0.1"], "vmbr1": ["10.1.0.1"]}
     machine.expect(**wanted)
     assert machine.server.log() == log
-    assert machine.adapter.read() == machine.adapter.change.after
+    wanted_layout = machine.adapter.change.after  # the kernel chooses the MAC address of a bridge without ports
+    assert {
+        name: replace(each, mac=wanted_layout[name].mac) for name, each in machine.adapter.read().items()
+    } == wanted_layout
 
     machine.activate(BRIDGE_ETH0, (edits.delete, "eth1", {}), (edits.delete, "vmbr2", {}))
     machine.expect(vmbr0=leased, vmbr1=["10.1.0.1"])
