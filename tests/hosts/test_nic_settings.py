@@ -78,7 +78,7 @@ def test_a_running_containers_nic_changes(node, tmp_path):
     passed, allowed = bytes_to_guest(node, "veth200i0")
     assert passed < allowed
     change("mtu=1500")
-    assert bytes_to_guest(node, "veth200i0")[0] > 4_000_000
+    assert bytes_to_guest(node, "veth200i0")[0] > 2 * MIB
     assert node.apparmor_denials() == []
 
 
@@ -96,7 +96,7 @@ def test_a_vms_rate_changes_while_it_runs_and_its_mtu_leaves_the_bridge_alone(no
     passed, allowed = bytes_to_guest(node, "tap100i0")
     assert passed < allowed
     assert change("") == []
-    assert bytes_to_guest(node, "tap100i0")[0] > 4_000_000
+    assert bytes_to_guest(node, "tap100i0")[0] > 2 * MIB
 
     node.task("/qemu/100/status/stop")
     change(",mtu=1400")

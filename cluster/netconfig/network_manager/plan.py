@@ -123,7 +123,7 @@ def _document(name: str, change: Change, present: Profiles) -> Document:
         document.drop([*document.named("bridge-port"), *document.named("bond-port")])
         for key in _MASTER_KEYS:
             document.set("connection", key)
-    if master and not profiles.master({name: Profile("", profiles.ETC, document)}, name):
+    if master and not (document.get("connection", "master") or document.get("connection", "controller")):
         document = document.select(lambda section, key: not _is_ip(section, key))
         document.set("connection", "master", master.name)
         document.set("connection", "slave-type", master.type)

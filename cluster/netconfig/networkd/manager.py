@@ -91,6 +91,7 @@ async def _converge(change: Change, *, existed: Collection[str], reconfigure: It
             _clear_primary(bond.name)
     await live.adjust(change)
     await programs.run("networkctl", "reload")
+    await live.dismantle(change)  # until the reload, networkd may have attached a removed port again
     if any(name in existed and name in change.after and name not in found for name in change.names):
         # An unchanged .network file still refers to the deleted device, until networkd parses it again.
         await programs.run("systemctl", "restart", "systemd-networkd.service")
