@@ -33,9 +33,18 @@ class Preview(TypedDict):
     warnings: list[str]
 
 
+class GuestAttachment(TypedDict):
+    """A guest's NIC on a bridge or VNet. `tag` is 0 if the NIC is untagged."""
+
+    vmid: int
+    bridge: str
+    tag: int
+
+
 class NetworkState(TypedDict):
     manager: str
     interfaces: list[InterfaceRow]
+    nics: list[GuestAttachment]
     changes: str
     digest: str
     confirm: Flag

@@ -166,10 +166,11 @@ class Status(Row):
     """`manager` is the host's network manager. `changes` is a diff of the pending changes, or else of the change that
     the task `upid` is applying. `confirm` is set if it affects an existing address, and `problem` is the reason why an
     apply would be refused. If `until` is present, the change is rolled back at that time unless it is confirmed.
-    `failure` is the reason why the last apply failed."""
+    `failure` is the reason why the last apply failed. `nics` lists the NICs of the node's guests."""
 
     manager: str
     interfaces: list[InterfaceStatus]
+    nics: list[requests.GuestAttachment]
     changes: str
     digest: str
     confirm: Flag

@@ -39,6 +39,7 @@ class NetworkChanges:
         state = NetworkState(
             manager=manager,
             interfaces=rows.detailed(shown, used),
+            nics=[{"vmid": each.guest_id, "bridge": each.bridge, "tag": each.tag} for each in used.nics],
             changes=diff.changes_text(shown),
             digest=diff.digest(shown),
             confirm=flag(usage.needs_confirmation(shown)),
