@@ -64,5 +64,6 @@ VLAN_TAG = Input(".tag", _("VLAN tag"), placeholder=_("No VLAN"), detail="VLAN {
 MAC_ADDRESS = Input(".macaddr", _("MAC address"), placeholder=_("auto"), permanent=True, detail="{value}")
 FIREWALL = Input(".firewall", _("Firewall"))
 DISCONNECTED = Input(".link_down", _("Disconnected"))
+RATE = Input(".rate", _("Rate limit (MiB/s)"), placeholder=_("Unlimited"), advanced=True)
 MTU = Input(".mtu", "MTU", placeholder=_("Default"), advanced=True)
 TRUNKS = Input(".trunks", _("VLAN trunks"), placeholder=_("None"), advanced=True)

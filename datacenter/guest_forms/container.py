@@ -136,6 +136,7 @@ NIC = Form(
         common.FIREWALL,
         common.DISCONNECTED,
         replace(common.MAC_ADDRESS, path=".hwaddr", advanced=True),
+        common.RATE,
         common.MTU,
         replace(common.TRUNKS, hint=_("Example: 10, 20")),
         Input(".host-managed", _("Host-managed addresses"), advanced=True),

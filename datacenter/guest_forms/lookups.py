@@ -27,20 +27,29 @@ async def for_guest(request: Any, guest: Guest, names: Iterable[str]) -> dict[st
 
 
 async def bridges(request: Any, nodes: Iterable[str]) -> Choices:
-    found = (_rows(request, "/nodes/{node}/network", node=node, type="bridge") for node in nodes)
+    found = (_rows(request, "/nodes/{node}/network", node=node, type="any_bridge") for node in nodes)
     return bridge_choices(await asyncio.gather(*found))
 
 
 def bridge_choices(by_node: Sequence[Sequence[Values]]) -> Choices:
-    """The bridges that every node has. The first is preselected, so those that are private to a node come last."""
-    common = set.intersection(*({each["iface"] for each in rows} for rows in by_node)) if by_node else set()
+    """The bridges and VNets that the user may use on every node. The first is preselected, so host bridges come first,
+    and those that are private to a node last."""
+    usable = [{each["iface"] for each in rows if each.get("usable", 1)} for rows in by_node]
+    found = {each["iface"]: each for rows in by_node for each in rows}
     nat = {each["iface"] for rows in by_node for each in rows if each.get("nat")}
+    vnets = {name for name, row in found.items() if row.get("type") == "vnet"}
 
-    def order(name: str) -> tuple[bool, bool, bool, str]:
-        return bool(_DOCKER_BRIDGE.fullmatch(name)), name in nat, not name.startswith("vmbr"), name
+    def order(name: str) -> tuple[bool, bool, bool, bool, str]:
+        is_docker = bool(_DOCKER_BRIDGE.fullmatch(name))
+        return is_docker, name in nat and name not in vnets, name in vnets, not name.startswith("vmbr"), name
 
-    label = gettext("%(bridge)s (NAT, private to the node)")
-    return tuple((name, label % {"bridge": name} if name in nat else name) for name in sorted(common, key=order))
+    def label(name: str) -> str:
+        if name in vnets:
+            details = ("NAT VNet" if name in nat else "VNet", found[name].get("comments", "").strip())
+            return f"{name} ({', '.join(filter(None, details))})"
+        return gettext("%(bridge)s (NAT, private to the node)") % {"bridge": name} if name in nat else name
+
+    return tuple((name, label(name)) for name in sorted(set.intersection(*usable) if usable else (), key=order))
 
 
 def storage_choices(free_bytes: dict[str, int]) -> Choices:

@@ -209,7 +209,7 @@ NIC = Form(
         common.MAC_ADDRESS,
         common.FIREWALL,
         common.DISCONNECTED,
-        Input(".rate", _("Rate limit (MiB/s)"), placeholder=_("Unlimited"), advanced=True),
+        common.RATE,
         replace(common.MTU, hint=_("1 uses the MTU of the bridge.")),
         Input(".queues", "Multiqueue", placeholder=_("Default"), advanced=True),
         replace(common.TRUNKS, hint=_("Example: 10, 20-29")),
