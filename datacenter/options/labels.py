@@ -53,8 +53,17 @@ def _target(label: str) -> Input:
 
 
 _TRANSPORT = {
-    "type": Input(_("Transport"), words={"secure": _("Encrypted"), "insecure": _("Unencrypted")}),
-    "network": Input(_("Network"), expected=_("Enter a network in CIDR notation, such as 10.0.0.0/24.")),
+    "network": Input(
+        _("Network"),
+        hint=_("Each node needs exactly one address in this network."),
+        expected=_("Enter a network in CIDR notation, such as 10.0.0.0/24."),
+    ),
+    "type": Input(
+        _("Transport"),
+        hint=_("Stored for API compatibility only. Traffic is always encrypted."),
+        words={"secure": _("Encrypted"), "insecure": _("Unencrypted")},
+        advanced=True,
+    ),
 }
 _WHEN = {"auto": _("Automatic"), "always": _("Always"), "never": _("Never")}
 
@@ -105,6 +114,8 @@ APPLIED: dict[str, Input | Structured] = {
         },
         _("Basic (guest count)"),
     ),
+    "migration": Structured(_("Migration network"), _TRANSPORT, _("The nodes' addresses")),
+    "replication": Structured(_("Replication network"), _TRANSPORT, _("Same as migration")),
     "bwlimit": Structured(
         _("Bandwidth limits"),
         {
@@ -138,8 +149,6 @@ STORED_ONLY: dict[str, Input | Structured] = {
     "email_from": Input(_("From address"), expected=_("Enter an email address.")),
     "consent-text": Input(_("Consent text"), expected=_("Enter one line of at most 64 KiB.")),
     "fencing": Input(_("Fencing"), words={"watchdog": _("Watchdog"), "hardware": _("Fence device"), "both": _("Both")}),
-    "migration": Structured(_("Migration"), _TRANSPORT),
-    "replication": Structured(_("Replication"), _TRANSPORT),
     "u2f": Structured("U2F", {"appid": Input(_("App ID")), "origin": Input(_("Origin"), expected=_URL)}),
     "webauthn": Structured(
         "WebAuthn",
