@@ -20,7 +20,6 @@ from datacenter.log import views as log
 from datacenter.membership import checks, expected, join_tokens, link_dialog, link_history, removal, renaming, witness
 from datacenter.membership import views as membership
 from datacenter.metrics.views import metrics
-from datacenter.networks import bridges
 from datacenter.options import views as options
 from datacenter.permissions import views as permissions
 from datacenter.replication import sheets as replication
@@ -73,7 +72,7 @@ urlpatterns = [
     *sheet_urls(options.ROOM, AUDIT),
     path("datacenter/tasks", tasks.tasks_page, name="tasks"),
     path("datacenter/log", log.log_page, name="log"),
-    *sheet_urls(bridges.ROOM),
+    path("", include("datacenter.networks.urls")),
     path("datacenter/machines/bridges", moved_to("networks")),  # before the guest list, which would match it
     path("", include("datacenter.machines.urls")),
     path("", include("datacenter.guest_forms.urls")),

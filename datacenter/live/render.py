@@ -43,7 +43,8 @@ CONFIGURATION = "@config"  # what the page of the configuration says it is about
 EVENTS = "@events"  # likewise, the page of events
 STORAGES = "@storages"  # and the page of storages
 MACHINES = "@machines"  # and the page of virtual machines
-FOR_MACHINES = ("bridge", "download", "imgcopy", "imgdel")  # types of tasks
+# Types of tasks.
+FOR_MACHINES = ("bridge", "srvreload", "netrollout", "reloadnetworkall", "download", "imgcopy", "imgdel")
 MESSAGE_CHARS = 40_000  # a fragment larger than that travels alone
 TASKS_FOLLOWED = 5  # an open task window is about one of the newest
 

@@ -1,1 +1,1 @@
-"""The Networks page: the bridges of all nodes."""
+"""The Networks page: host interfaces, guest networks and the network test."""

@@ -8,7 +8,8 @@ from django.urls import reverse
 from django.utils.translation import gettext_noop as _
 
 from datacenter.backups.jobs import JOBS
-from datacenter.networks.bridges import BRIDGES
+from datacenter.networks.interfaces import INTERFACES
+from datacenter.networks.vnets import VNETS
 from datacenter.permissions.people import USERS
 from datacenter.permissions.pools import POOLS
 from datacenter.sheets.own import Own
@@ -18,7 +19,8 @@ from datacenter.storage.library import DOWNLOAD, LIBRARY, UPLOAD
 ENTRIES = (
     (_("Download Image"), "download", "images-sheet", LIBRARY, DOWNLOAD.name),
     (_("Upload Image"), "upload", "images-sheet", LIBRARY, UPLOAD.name),
-    (_("Create Bridge"), "network", "networks-sheet", BRIDGES, "add"),
+    (_("Create Bridge"), "network", "networks-sheet", INTERFACES, "add-bridge"),
+    (_("Create Guest Network"), "network", "networks-sheet", VNETS, "create"),
     (_("Add Backup Job"), "backup", "backup-sheet", JOBS, "add"),
     (_("Add Pool"), "folder", "permissions-sheet", POOLS, "add"),
     (_("Add User"), "user", "permissions-sheet", USERS, "add"),
