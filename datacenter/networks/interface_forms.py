@@ -10,10 +10,12 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from cluster.errors import NotFound
-from cluster.network.host.edits import BOND_MODES, HASH_POLICIES, HASHING_MODES, NAME_MAX
 from datacenter.networks.hosts import Host, ports_of
 from datacenter.sheets.sheet import Choices, Field, Values
 
+NAME_MAX = 15
+BOND_MODES = ("active-backup", "802.3ad", "balance-rr", "balance-xor", "broadcast", "balance-tlb", "balance-alb")
+HASHING_MODES, HASH_POLICIES = ("802.3ad", "balance-xor"), ("layer2", "layer2+3", "layer3+4")
 _NONE = ("", _("None"))
 _METHODS = (("static", _("Static")), ("dhcp", "DHCP"))
 _SUFFIXES = ("", "6")

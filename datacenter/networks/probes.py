@@ -30,7 +30,7 @@ async def _run(request: Any, values: dict[str, Any]) -> Values:
 def _network(result: Values) -> Values:
     level, label = RESULTS[result["status"]]
     faults = [(node, FAULTS[state]) for node, state in sorted(result["nodes"].items()) if state != "ok"]
-    return {**result, "level": level, "label": label, "faults": faults}
+    return {**result, "level": level, "label": label, "faults": faults, "mtu_text": f"MTU {result['mtu']}"}
 
 
 TEST = Act(

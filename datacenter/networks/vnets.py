@@ -9,13 +9,15 @@ from typing import Any
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
-from cluster.network.sdn.support import KEYS
 from datacenter.api.internal_call import ask
 from datacenter.api.sdn import SDN
 from datacenter.networks import labels, new_network, sdn
 from datacenter.networks.hosts import grouped
 from datacenter.networks.subnets import dhcp_range
 from datacenter.sheets.sheet import Column, Field, Sheet, Values
+
+FORWARD_KEYS = ("protocol", "port", "vnet", "vmid", "target-address", "target-port", "comment")
+SUBNET_KEYS = ("vnet", "gateway", "snat", "dhcp-dns-server")
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -61,12 +63,12 @@ async def _delete(request: Any, values: dict[str, Any]) -> None:
     async with AsyncExitStack() as undo:
         for row in await ask(request, "GET", forwards, {"vnet": name}):
             await ask(request, "DELETE", f"{forwards}/{{id}}", {"id": row["id"]})
-            settings = _only(row, (*KEYS["port-forwards"]["forward"], "protocol", "port"))
+            settings = _only(row, FORWARD_KEYS)
             undo.push_async_callback(ask, request, "POST", forwards, settings)
         for row in await ask(request, "GET", subnets, {"vnet": name}):
             await ask(request, "DELETE", f"{subnets}/{{subnet}}", {"vnet": name, "subnet": row["subnet"]})
             ranges = [dhcp_range(each["start-address"], each["end-address"]) for each in row["dhcp-range"]]
-            settings = _only(row, KEYS["subnets"]["subnet"]) | {"subnet": row.get("cidr"), "dhcp-range": ranges}
+            settings = _only(row, SUBNET_KEYS) | {"subnet": row.get("cidr"), "dhcp-range": ranges}
             undo.push_async_callback(ask, request, "POST", subnets, sdn.without_empty(settings))
         await ask(request, "DELETE", f"{SDN}/vnets/{{vnet}}", {"vnet": name})
         undo.pop_all()

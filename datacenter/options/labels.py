@@ -39,9 +39,8 @@ def _number(label: str, default: str, hint: str = "", *, advanced: bool = False)
     return Input(label, default, hint, _INTEGER, "number", advanced=advanced)
 
 
-def _rate(label: str, *, is_applied: bool = False) -> Input:
-    hint = "" if is_applied else _("Stored for API compatibility only.")
-    return Input(label, _UNLIMITED, hint, _("Enter a rate in KiB/s."), "number", advanced=not is_applied)
+def _rate(label: str) -> Input:
+    return Input(label, _UNLIMITED, "", _("Enter a rate in KiB/s."), "number")
 
 
 def _tags(label: str) -> Input:
@@ -53,16 +52,16 @@ def _target(label: str) -> Input:
 
 
 _TRANSPORT = {
-    "network": Input(
-        _("Network"),
-        hint=_("Each node needs exactly one address in this network."),
-        expected=_("Enter a network in CIDR notation, such as 10.0.0.0/24."),
-    ),
     "type": Input(
         _("Transport"),
         hint=_("Stored for API compatibility only. Traffic is always encrypted."),
         words={"secure": _("Encrypted"), "insecure": _("Unencrypted")},
         advanced=True,
+    ),
+    "network": Input(
+        _("Network"),
+        hint=_("Each node needs exactly one address in this network."),
+        expected=_("Enter a network in CIDR notation, such as 10.0.0.0/24."),
     ),
 }
 _WHEN = {"auto": _("Automatic"), "always": _("Always"), "never": _("Never")}
@@ -119,8 +118,8 @@ APPLIED: dict[str, Input | Structured] = {
     "bwlimit": Structured(
         _("Bandwidth limits"),
         {
-            "default": _rate(_("Default (KiB/s)"), is_applied=True),
-            "migration": _rate(_("Migration (KiB/s)"), is_applied=True),
+            "default": _rate(_("Default (KiB/s)")),
+            "migration": _rate(_("Migration (KiB/s)")),
             "restore": _rate(_("Restore (KiB/s)")),
             "clone": _rate(_("Clone (KiB/s)")),
             "move": _rate(_("Disk move (KiB/s)")),

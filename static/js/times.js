@@ -25,7 +25,8 @@ function show() {
     const left = "left" in place.dataset;
     const exact = "clock" in place.dataset || (!left && document.documentElement.dataset.times === "exact");
     const away = (Date.now() - moment) / 1000;
-    const words = exact ? clock(moment) : lasted(left ? -away : away);
+    const seconds = place.dataset.left === "seconds" && `${Math.max(0, Math.floor(-away))} s`;
+    const words = seconds || (exact ? clock(moment) : lasted(left ? -away : away));
     if (place.textContent !== words) place.textContent = words;
   }
 }

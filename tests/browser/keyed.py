@@ -31,6 +31,7 @@ DIALOGS: dict[str, dict[str, str]] = {
     "cluster": {"membership/_join_information.html": "invite-title", "tasks/_window.html": "task-title"},
     "console": {"consoles/console.html": "console-typing-title"},
     "test_real_machine.py": {"storage/_upload.html": "act-title"},
+    "test_networks.py": {"networks/_progress_dialog.html": "rollout-title"},
     "test_axe.py": {"backups/_view.html": "act-title"},
     "test_survival.py": {"availability/_replay.html": "act-title", "replication/_log.html": "act-title"},
     "session": {

@@ -43,11 +43,7 @@ TURNS = {f"/datacenter/machines/removed/{name}" for name in ("restore", "purge")
 # These would stop or migrate the guests: `test_real_machine.py` and tests/datacenter/test_node_pages.py send them.
 TURNS |= {f"/nodes/*/actions/{name}" for name in ACTIONS}
 OF_A_NODE = {"/datacenter/machines/foreign/adopt"}
-# These take a file, or a host with a network of its own: `test_real_machine.py` sends them.
-UPLOAD, OF_A_BRIDGE = (
-    "/datacenter/images/library/upload",
-    {f"/datacenter/networks/bridges/{name}" for name in ("keep", "remove")},
-)
+UPLOAD = "/datacenter/images/library/upload"  # takes a file: `test_real_machine.py` sends it
 # What is right in each field; a select takes letters, a moment the keys of its parts, a tick is ticked.
 RIGHT = {
     "userid": "carol", "password": "correct horse", "again": "correct horse", "email": "carol@example.org",
@@ -75,14 +71,14 @@ def test_the_dialogs_of_every_list(node: Services, browser: Browser) -> None:
     page.goto(f"{node.url}/datacenter/cluster")
     keyed = Keyed(enter(page))
     seen: dict[str, str] = {}
-    for path in PAGES:
+    for path in (each for each in PAGES if each != "/datacenter/networks"):  # `test_networks.py` has its dialogs
         every_dialog(keyed, node.url, path, seen)
     context.close()
     own_dialogs(node, browser, keyed, seen)
     for name, became in seen.items():
         print(f"{became:10} {name}")
     assert keyed.problems == [], "\n".join(keyed.problems)
-    assert sorted(acts() - OF_A_BRIDGE - OF_A_NODE - set(seen)) == [], "these were not offered"
+    assert sorted(acts() - OF_A_NODE - set(seen)) == [], "these were not offered"
     assert set(DIALOGS["lists"].values()) - keyed.walked == set()
 
 

@@ -140,19 +140,27 @@ def test_an_upload_that_broke_off_goes_on_where_it_stopped(hosts: Visit, visitor
 
 
 def test_a_bridge_is_made_under_the_page_s_own_connection_kept_and_removed(hosts: Visit, visitor: Visitor) -> None:
-    page, alpha = at(visitor, hosts, "alpha", "/datacenter/networks"), hosts["alpha"]
+    page, alpha = at(visitor, hosts, "alpha", "/datacenter/networks/interfaces"), hosts["alpha"]
+
+    def apply(dialog: Locator) -> None:
+        expect(dialog).to_contain_text("Ready")
+        dialog.get_by_role("button", name="Apply").click()
+        dialog.get_by_role("button", name="Confirm").click(timeout=90_000)
+        expect(dialog).to_contain_text("The change was applied.", timeout=90_000)
+        page.keyboard.press("Escape")
+
     dialog = opened(page, "Create bridge")
-    dialog.get_by_label("Interface").select_option("alpha/mgmt0")
-    send(dialog)
-    send(opened(page, "Confirm"))
+    dialog.get_by_label("Port", exact=True).select_option("mgmt0")
+    dialog.get_by_role("checkbox", name="beta").uncheck()
+    apply(dialog)
     machine = Machine(alpha, 200).create(net0="virtio,bridge=vmbr0")
-    expect(page.locator("#shown")).to_contain_text("tap200i0")
-    dialog = opened(page, "Remove")
-    dialog.locator("[type=submit]").click()
-    expect(dialog).to_contain_text("is in use by tap200i0")
+    dialog = opened(page, "Delete: vmbr0.*")
+    expect(dialog).to_contain_text("Refused")
+    page.keyboard.press("Escape")
     machine.do("status/stop")
-    send(dialog)
-    expect(page.locator("#shown")).to_contain_text("No bridges")
+    alpha.put("/nodes/alpha/qemu/200/config", delete="net0")
+    apply(opened(page, "Delete: vmbr0.*"))
+    expect(page.locator("#sheet-interfaces")).not_to_contain_text("vmbr0")
     eventually("the cluster is whole", lambda: alpha.online() == {"alpha", "beta"}, SOON_S)
 
 
