@@ -39,9 +39,8 @@ def _number(label: str, default: str, hint: str = "", *, advanced: bool = False)
     return Input(label, default, hint, _INTEGER, "number", advanced=advanced)
 
 
-def _rate(label: str, *, is_applied: bool = False) -> Input:
-    hint = "" if is_applied else _("Stored for API compatibility only.")
-    return Input(label, _UNLIMITED, hint, _("Enter a rate in KiB/s."), "number", advanced=not is_applied)
+def _rate(label: str) -> Input:
+    return Input(label, _UNLIMITED, "", _("Enter a rate in KiB/s."), "number")
 
 
 def _tags(label: str) -> Input:
@@ -53,8 +52,17 @@ def _target(label: str) -> Input:
 
 
 _TRANSPORT = {
-    "type": Input(_("Transport"), words={"secure": _("Encrypted"), "insecure": _("Unencrypted")}),
-    "network": Input(_("Network"), expected=_("Enter a network in CIDR notation, such as 10.0.0.0/24.")),
+    "type": Input(
+        _("Transport"),
+        hint=_("Stored for API compatibility only. Traffic is always encrypted."),
+        words={"secure": _("Encrypted"), "insecure": _("Unencrypted")},
+        advanced=True,
+    ),
+    "network": Input(
+        _("Network"),
+        hint=_("Each node needs exactly one address in this network."),
+        expected=_("Enter a network in CIDR notation, such as 10.0.0.0/24."),
+    ),
 }
 _WHEN = {"auto": _("Automatic"), "always": _("Always"), "never": _("Never")}
 
@@ -105,11 +113,13 @@ APPLIED: dict[str, Input | Structured] = {
         },
         _("Basic (guest count)"),
     ),
+    "migration": Structured(_("Migration network"), _TRANSPORT, _("The nodes' addresses")),
+    "replication": Structured(_("Replication network"), _TRANSPORT, _("Same as migration")),
     "bwlimit": Structured(
         _("Bandwidth limits"),
         {
-            "default": _rate(_("Default (KiB/s)"), is_applied=True),
-            "migration": _rate(_("Migration (KiB/s)"), is_applied=True),
+            "default": _rate(_("Default (KiB/s)")),
+            "migration": _rate(_("Migration (KiB/s)")),
             "restore": _rate(_("Restore (KiB/s)")),
             "clone": _rate(_("Clone (KiB/s)")),
             "move": _rate(_("Disk move (KiB/s)")),
@@ -138,8 +148,6 @@ STORED_ONLY: dict[str, Input | Structured] = {
     "email_from": Input(_("From address"), expected=_("Enter an email address.")),
     "consent-text": Input(_("Consent text"), expected=_("Enter one line of at most 64 KiB.")),
     "fencing": Input(_("Fencing"), words={"watchdog": _("Watchdog"), "hardware": _("Fence device"), "both": _("Both")}),
-    "migration": Structured(_("Migration"), _TRANSPORT),
-    "replication": Structured(_("Replication"), _TRANSPORT),
     "u2f": Structured("U2F", {"appid": Input(_("App ID")), "origin": Input(_("Origin"), expected=_URL)}),
     "webauthn": Structured(
         "WebAuthn",
