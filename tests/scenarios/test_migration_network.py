@@ -218,7 +218,7 @@ def test_moves_clones_and_restores_keep_to_their_limits(hosts):
     def limited():
         began_s = time.monotonic()
         yield
-        assert time.monotonic() - began_s > 1.4
+        assert time.monotonic() - began_s > 1  # of two seconds; QEMU does not wait after its last chunk
 
     def restore(guest, **more):
         guest.done(alpha.post("/nodes/alpha/vzdump", vmid=guest.vmid, storage="local"))
