@@ -50,6 +50,7 @@ TEST = Act(
     ),
     icon="check",
     template="networks/_test.html",
+    runs_at_once=True,
     submit=_("Test again"),
     shows=lambda _report: "networks/_test_result.html",
     into="#network-test-result",

@@ -87,6 +87,7 @@ class Act:
     into: str = "#dialog-slot"
     leaves: str = ""
     template: str = "sheets/_dialog.html"
+    runs_at_once: bool = False  # a test that starts when its dialog opens, and may take two minutes
     fixed: Values | None = None
     given: Callable[[dict[str, Any]], dict[str, Any]] | None = None
     fill: Callable[[Any, Values], Awaitable[Values]] | None = None
