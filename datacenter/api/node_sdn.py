@@ -9,12 +9,17 @@ from cluster.errors import NotFound
 from cluster.message import Message
 from datacenter import gateway
 from datacenter.api.call import Call
+from datacenter.api.empty_lists import NodeFilters
 from datacenter.api.endpoint import Endpoint
 from datacenter.api.guests import OfNode
 from datacenter.api.permission import Within
 
 PATH = "/nodes/{node}/sdn/zones"
 VISIBLE = Within("Lists only the zones and VNets on which the caller has SDN.Audit, SDN.Allocate or SDN.Use.")
+
+
+class ZoneList(NodeFilters, kw_only=True):
+    """`type` and `full` are accepted as in release 0.2.0, and have no effect."""
 
 
 class OfZone(OfNode, kw_only=True):
@@ -28,7 +33,7 @@ class ZoneOnNode(TypedDict):
     status: Literal["available", "pending", "error"]
 
 
-async def zones(call: Call, params: OfNode) -> list[ZoneOnNode]:
+async def zones(call: Call, params: ZoneList) -> list[ZoneOnNode]:
     rows = await gateway.call(ZoneStatuses(call.user, params.node))
     return [{"zone": row["zone"], "status": row["status"]} for row in rows]
 
@@ -41,7 +46,7 @@ async def content(call: Call, params: OfZone) -> list[VnetStatusRow]:
 
 
 ENDPOINTS = (
-    Endpoint("GET", PATH, "List the status of the SDN zones on a node.", zones, VISIBLE, OfNode, list[ZoneOnNode]),
+    Endpoint("GET", PATH, "List the status of the SDN zones on a node.", zones, VISIBLE, ZoneList, list[ZoneOnNode]),
     Endpoint(
         "GET",
         f"{PATH}/{{zone}}/content",

@@ -24,7 +24,7 @@ DATACENTER = (
     "summary", "cluster", "what-if", "options", "options/compatibility", "machines",
     "machines/removed", "networks", "machines/foreign", "storage", "images",
     "backup", "backup/guests", "backup/archives", "backup/calendar", "replication",
-    "permissions", "permissions/groups", "permissions/pools", "permissions/roles",
+    "permissions", "permissions/groups", "permissions/pools", "permissions/roles", "permissions/bridges",
     "permissions/acl", "permissions/tokens", "permissions/two-factor", "permissions/realms",
     "permissions/rights?userid=root@pam", "tasks", "log", "events", "alerts", "alerts/history", "alerts/rules",
     "alerts/targets", "alerts/silences", "config", "api",
