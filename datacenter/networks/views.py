@@ -76,7 +76,7 @@ async def _host_tab(request: Any, name: str, own: Own) -> dict[str, Any]:
         return interfaces.rows_of(found)
 
     table = await views.shown(request, replace(INTERFACES, rows=rows), own, _address(INTERFACES))
-    return context | {"sheets": [table], "unavailable": [host for host in found if host.error]}
+    return context | {"sheets": [table], "unavailable": [host.node for host in found if host.error]}
 
 
 async def _sdn_tab(request: Any, name: str, own: Own) -> dict[str, Any]:

@@ -5,7 +5,7 @@ from playwright.sync_api import Locator, Page, expect
 
 from tests.browser import looked
 from tests.browser.conftest import Visitor
-from tests.browser.test_real_machine import at, opened, send
+from tests.browser.test_real_machine import at, opened, opened_by, send
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
@@ -32,7 +32,8 @@ def test_a_new_cluster_gets_a_bridge_a_vlan_and_a_guest_network(visitor: Visitor
         alpha, page = visit.first, at(visitor, visit, "alpha", "/datacenter/networks")
         expect(page.locator("#shown")).to_contain_text("Corosync link 0 shares eno1 with migration traffic")
 
-        dialog = opened(page, "Create bridge")
+        page.locator("#create-button").click()
+        dialog = opened_by(page.get_by_role("link", name="Create Bridge"))
         expect(dialog.get_by_label("Changes").first).to_contain_text("iface vmbr0 inet static")
         press(dialog.get_by_role("button", name="Apply"))
         for node in ("beta", "alpha"):
@@ -42,7 +43,6 @@ def test_a_new_cluster_gets_a_bridge_a_vlan_and_a_guest_network(visitor: Visitor
         assert_accessible(page, "dialog[open]")
         page.keyboard.press("Escape")
 
-        show_tab(page, "Host interfaces")
         dialog = opened(page, "Create VLAN interface")
         dialog.get_by_label("VLAN ID").fill("20")
         dialog.get_by_label("Address of alpha", exact=True).fill("10.20.0.1/24")
