@@ -31,8 +31,8 @@ class PlanParameters(OfGuest, kw_only=True):
 
 
 class MigrateParameters(OfGuest, kw_only=True):
-    """`bwlimit` is in KiB/s. Only root@pam may set `migration_network` and `migration_type`; the data is always
-    encrypted. Local disks are always migrated. `with-conntrack-state` and `force` have no effect."""
+    """`bwlimit` is in KiB/s. Only root@pam may set `migration_network`. The data is encrypted with every
+    `migration_type`. Local disks are always migrated. `with-conntrack-state` and `force` have no effect."""
 
     target: NodeName
     online: bool = False

@@ -148,6 +148,8 @@ def wrong(caller: Caller, case: Any, permission: Any, status: int, body: bytes) 
         return "" if (status, body) == (401, b"") else "a stranger was answered"
     if status == 401:
         return "its ticket or token was refused"
+    if caller.user != "root@pam" and isinstance(case.body, dict) and case.body.get("migration_network"):
+        return "chose a migration network" if status == 200 else ""
     if "description" not in permission:
         refused = status == 403
         return "" if refused != may(permission, caller.held) else "refused" if refused else "let in"

@@ -204,10 +204,9 @@ def test_only_root_chooses_the_network_of_a_call(hosts):
     vm, _ = with_data(hosts)
     vm.node.post("/access/users", userid="operator@pve")
     vm.node.put("/access/acl", path="/", users="operator@pve", roles="Administrator")
-    for given in ({"network": NETWORK}, {"type": "insecure"}):
-        request = {"method": "guest.migrate", "vmid": vm.vmid, "target": "beta", "user": "operator@pve", **given}
-        with pytest.raises(Forbidden, match="root@pam"):
-            BlockingClient(vm.node.socket).call(request)
+    request = {"method": "guest.migrate", "vmid": vm.vmid, "target": "beta", "user": "operator@pve"}
+    with pytest.raises(Forbidden, match="root@pam"):
+        BlockingClient(vm.node.socket).call(request | {"network": NETWORK})
 
 
 def test_moves_clones_and_restores_keep_to_their_limits(hosts):

@@ -81,7 +81,7 @@ def _merged(config: Config, kind: Kind, name: str, old: Settings, given: Mapping
     new = {key: value for key, value in values.items() if value} | {"type": old["type"]}
     refused = unsupported(kind, new)
     # Clients send the switches of other zone types as 0, which asks for nothing.
-    new = {key: value for key, value in new.items() if key not in refused or value != "0"}
+    new = {key: value for key, value in new.items() if key not in refused or value != "0" or key == "type"}
     faults = faults_of(new) | {key: reason for key, reason in refused.items() if key in new}
     merged = {key: value for key, value in old.items() if key not in values} | tolerated(new)
     if kind != "zones" and not is_in_supported_zone(config, kind, merged):

@@ -27,7 +27,7 @@ from cluster.node.migration.planning import Planning, Wish
 
 def _may_migrate(rights: Rights, request: requests.MigrateGuest) -> None:
     rights.demand(request.user, f"/vms/{request.vmid}", "VM.Migrate")
-    if request.network or request.type:
+    if request.network:
         rights.demand_root(request.user)
     for storage in storage_map(request.storages).values():
         rights.demand(request.user, f"/storage/{storage}", "Datastore.AllocateSpace")
