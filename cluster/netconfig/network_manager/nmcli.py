@@ -71,9 +71,13 @@ def preferred(name: str, candidates: Mapping[str, Profile]) -> Profile | None:
 
 
 async def in_use() -> dict[str, Profile]:
-    """The profile of each managed interface."""
-    candidates, found = await stored(), {}
-    for name, device in (await devices()).items():
+    """The profile of each managed interface, and of each bridge, bond or VLAN interface that is not active."""
+    candidates, existing, found = await stored(), await devices(), {}
+    virtual = (each.document for each in candidates.values() if profiles.is_virtual(each.document))
+    for name in {each.get("connection", "interface-name") for each in virtual} - {"", *existing}:
+        if profile := preferred(name, candidates):
+            found[name] = profile
+    for name, device in existing.items():
         profile = candidates.get(device.uuid) or preferred(name, candidates)
         if profile and device.state != UNMANAGED:
             found[name] = Profile(profile.uuid, profile.path, profile.document, device.identity)

@@ -86,7 +86,7 @@ def _profile(name: str, document: Document, old: Profile | None, machine_id: str
         if not document.get("connection", "interface-name") and not document.get("ethernet", "mac-address"):
             document.set("connection", "interface-name", name)  # or another NIC could activate it
         return Profile(old.uuid, old.path, document)
-    if old and not document.get("connection", "master"):
+    if old and not profiles.master_reference(document):
         _keep_identity(document, old)
     # The same for `files` and `activate`, and different on every host, because DHCP client IDs may derive from it.
     identifier = str(uuid.uuid5(uuid.NAMESPACE_OID, f"quire/{machine_id}/{name}"))
@@ -123,7 +123,7 @@ def _document(name: str, change: Change, present: Profiles) -> Document:
         document.drop([*document.named("bridge-port"), *document.named("bond-port")])
         for key in _MASTER_KEYS:
             document.set("connection", key)
-    if master and not (document.get("connection", "master") or document.get("connection", "controller")):
+    if master and not profiles.master_reference(document):
         document = document.select(lambda section, key: not _is_ip(section, key))
         document.set("connection", "master", master.name)
         document.set("connection", "slave-type", master.type)

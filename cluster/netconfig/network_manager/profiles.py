@@ -16,7 +16,8 @@ from cluster.network.host.model import Interface, Layout
 
 ETC, RUN = Path("/etc/NetworkManager/system-connections"), Path("/run/NetworkManager/system-connections")
 COMMENTS, VLANS = "quire.comments", "quire.vlans"  # keys in [user]
-_TYPES = ("ethernet", "802-3-ethernet", "veth", "bridge", "bond", "vlan")
+_VIRTUAL_TYPES = ("bridge", "bond", "vlan")
+_TYPES = ("ethernet", "802-3-ethernet", "veth", *_VIRTUAL_TYPES)
 
 
 @dataclass(frozen=True)
@@ -45,13 +46,22 @@ def parse(data: bytes) -> Document:
 
 
 def layout(profiles: Profiles, kernel: Layout) -> dict[str, Interface]:
-    return {name: _interface(profiles, kernel[name]) for name in sorted(profiles.keys() & kernel.keys())}
+    names = sorted(name for name, each in profiles.items() if name in kernel or is_virtual(each.document))
+    return {name: _interface(profiles, kernel.get(name) or _inactive(profiles, name)) for name in names}
+
+
+def is_virtual(profile: Document) -> bool:
+    """Whether the interface exists only while the profile is active."""
+    return profile.get("connection", "type") in _VIRTUAL_TYPES
+
+
+def master_reference(profile: Document) -> str:
+    """An interface name or a UUID."""
+    return profile.get("connection", "controller") or profile.get("connection", "master")
 
 
 def master(profiles: Profiles, name: str) -> str:
-    document = profiles[name].document
-    value = document.get("connection", "controller") or document.get("connection", "master")
-    return next((each for each, profile in profiles.items() if profile.uuid == value), value)
+    return _resolve(profiles, master_reference(profiles[name].document))
 
 
 def starts(profile: Document) -> bool:
@@ -62,6 +72,23 @@ def split_vlans(value: str) -> tuple[set[int], list[str]]:
     """The tagged VLANs, and the entries with flags, such as `10 pvid untagged`."""
     entries = [each.strip() for each in value.split(",") if each.strip()]
     return topology.parse_vlans(entries), [each for each in entries if " " in each]
+
+
+def _resolve(profiles: Profiles, reference: str) -> str:
+    return next((name for name, profile in profiles.items() if profile.uuid == reference), reference)
+
+
+def _inactive(profiles: Profiles, name: str) -> Interface:
+    """What the kernel would report for a bridge, bond or VLAN interface that is not active."""
+    profile = profiles[name].document
+    if profile.get("connection", "type") == "bridge":
+        is_aware = ini.boolean(profile.get("bridge", "vlan-filtering"))
+        return Interface(name=name, type="bridge", vlan_aware=is_aware)
+    if profile.get("connection", "type") == "bond":
+        mode, policy = profile.get("bond", "mode") or "balance-rr", profile.get("bond", "xmit_hash_policy")
+        return Interface(name=name, type="bond", bond_mode=mode, bond_hash_policy=policy)
+    parent = _resolve(profiles, profile.get("vlan", "parent"))
+    return Interface(name=name, type="vlan", vlan_id=ini.number(profile.get("vlan", "id")), vlan_parent=parent)
 
 
 def _interface(profiles: Profiles, found: Interface) -> Interface:
