@@ -29,18 +29,20 @@ def ansible() -> Iterator[Ansible]:
         yield Ansible(visit)
 
 
-def test_a_playbook_makes_a_storage_and_a_pool_and_takes_them_away_again(ansible: Ansible, tmp_path: Path) -> None:
-    storage = {"name": "isos", "type": "dir", "dir_options": {"path": str(tmp_path / "isos")}}
+def test_a_playbook_makes_a_storage_and_a_pool_and_takes_them_away_again(ansible: Ansible) -> None:
+    # Two operations of community.proxmox 1.6.0 fail before they send a request: creating a directory storage, and
+    # adding a storage to a pool.
+    storage = {"name": "isos", "type": "nfs", "nfs_options": {"server": "127.0.0.1", "export": "/srv/isos"}}
     there = {"state": "present", "content": ["iso", "vztmpl"], "nodes": ["alpha", "beta"]}
     member = {"poolid": "office", "member": "isos", "type": "storage"}
     changes = [
         ansible.run("proxmox_storage", **storage, **there), ansible.run("proxmox_storage", **storage, **there),
         ansible.run("proxmox_pool", poolid="office", comment="Alice's"), ansible.run("proxmox_pool", poolid="office"),
-        ansible.run("proxmox_pool_member", **member), ansible.run("proxmox_pool_member", **member),
     ]  # fmt: skip
-    assert [each.get("changed") for each in changes] == [True, False] * 3, changes
+    assert [each.get("changed") for each in changes] == [True, False] * 2, changes
+    ansible.visit.first.put("/pools/office", storage="isos")
     (found,) = ansible.run("proxmox_storage_info", storage="isos")["proxmox_storages"]
-    assert (found["content"], found["path"]) == (["iso", "vztmpl"], str(tmp_path / "isos"))
+    assert (found["content"], found["path"]) == (["iso", "vztmpl"], "/mnt/pve/isos")
     assert "with members" in ansible.run("proxmox_pool", poolid="office", state="absent")["msg"]
     gone = [
         ansible.run("proxmox_pool_member", **member, state="absent"),
