@@ -39,13 +39,16 @@ async def _vnets(request: Any) -> list[Values]:
     """Each applied VNet on each of its nodes."""
     zones = {each["zone"]: each for each in await sdn.applied(request, "zones")}
     tags = {each["vnet"]: each.get("tag", "") for each in await sdn.applied(request, "vnets")}
-    subnets = await sdn.applied(request, "subnets")
+    subnets: dict[str, list[str]] = {}
+    for each in await sdn.applied(request, "subnets"):
+        if "cidr" in each:
+            subnets.setdefault(each.get("vnet", ""), []).append(each["cidr"])
     return [
         {
             **state,
             **{key: zones.get(state["zone"], {}).get(key, "") for key in ("type", "bridge")},
             "tag": tags.get(state["vnet"], ""),
-            "subnets": [each["cidr"] for each in subnets if each.get("vnet") == state["vnet"] and "cidr" in each],
+            "subnets": subnets.get(state["vnet"], []),
         }
         for state in await sdn.states(request)
     ]
