@@ -1,6 +1,5 @@
 """VLAN tags and VLAN zones as seen on the wire, Quire's bridge under ifupdown, and the firewall on NAT bridges."""
 
-import contextlib
 import itertools
 import json
 import socket
@@ -273,29 +272,15 @@ def test_a_filtered_container_works_in_a_vlan_and_on_the_nat_bridges(node):
 
 
 @both_releases
-def test_a_node_with_a_bridge_stays_reachable_when_its_port_is_reconfigured(node):
-    node.shell("printf '\\tup ip route add 203.0.113.0/24 via 192.0.2.1 dev eth0\\n' >>/etc/network/interfaces")
+def test_a_node_and_its_guests_are_reachable_again_after_a_restart_of_networking(node):
+    node.create_vm(100, "beacon.s", net0=NIC0, net1=f"{NIC1},tag=20")
+    node.task("/qemu/100/status/start")
 
-    def gateways():
-        routes = json.loads(node.run("ip", "-json", "route"))
-        return {(route["dst"], route["dev"]) for route in routes if "gateway" in route}
+    node.run("systemctl", "restart", "networking")  # which deletes the bridge and creates it again
 
-    def expect_everything_on_the_bridge():
-        wanted = ([], [node.address], {("default", "vmbr0"), ("203.0.113.0/24", "vmbr0")})
-        wait_for("the move", lambda: (addresses(node, "eth0"), addresses(node, "vmbr0"), gateways()) == wanted, 300)
-        node.wait_for_api()
-        assert node.failed_units() == []
-
-    for _ in range(2):
-        node.run("systemctl", "restart", "networking")
-        expect_everything_on_the_bridge()
-
-    node.shell("systemctl stop quire-node; systemctl restart networking")
-    assert ("default", "vmbr0") in gateways()
-    with contextlib.suppress(ConnectionRefusedError):  # an answer, too
-        socket.create_connection((node.address, 22), 120).close()
-
-    node.run("sed", "-i", f"s/127.0.1.1/{node.address}/", "/etc/hosts")  # otherwise the daemon waits for an address
-    node.shell("ifdown eth0; ip link delete vmbr0; systemctl start quire-node; ip link show vmbr0; ifup eth0")
-    expect_everything_on_the_bridge()
-    assert "eth0 was reconfigured" in node.run("journalctl", "--unit=quire-node", "--output=cat")
+    assert (addresses(node, "eth0"), addresses(node, "vmbr0")) == ([], [node.address])
+    node.wait_for_api()
+    with node.capture() as wire:
+        expect(wire, MAC0, *UNTAGGED)
+        expect(wire, MAC1, 20)
+    assert node.failed_units() == []
