@@ -59,7 +59,7 @@ class Networkd:
         if (touched := programs.read(scratch / _TOUCHED)) is None:
             return
         # A reload reconfigures only the interfaces whose temporary file networkd has loaded.
-        states = {name: files.link_state(link["ifindex"]) for name, link in (await iproute.links()).items()}
+        states = await _link_states()
         loaded = {name for name, state in states.items() if files.TRIAL in state.get("NETWORK_FILE", "")}
         files.remove_temporary()
         await _converge(
@@ -80,6 +80,10 @@ async def is_running() -> bool:
     return state.strip() in ("active", "activating", "reloading")
 
 
+async def _link_states() -> dict[str, Mapping[str, str]]:
+    return {name: files.link_state(link["ifindex"]) for name, link in (await iproute.links()).items()}
+
+
 async def _converge(change: Change, *, existed: Collection[str], reconfigure: Iterable[str] = ()) -> None:
     """Make networkd apply its files. It neither deletes an interface nor, in systemd 252, changes an existing one."""
     await live.dismantle(change)
@@ -92,8 +96,11 @@ async def _converge(change: Change, *, existed: Collection[str], reconfigure: It
     await live.adjust(change)
     await programs.run("networkctl", "reload")
     await live.dismantle(change)  # until the reload, networkd may have attached a removed port again
-    if any(name in existed and name in change.after and name not in found for name in change.names):
-        # An unchanged .network file still refers to the deleted device, until networkd parses it again.
+    # An unchanged .network file still refers to a deleted device, until networkd parses it again.
+    is_recreated = any(name in existed and name in change.after and name not in found for name in change.names)
+    # systemd 252 marks a port as failed when its master is deleted, and then ignores every request to reconfigure it.
+    states, affected = await _link_states(), topology.affected(change)
+    if is_recreated or any(states[name].get("ADMIN_STATE") == "failed" for name in affected if name in states):
         await programs.run("systemctl", "restart", "systemd-networkd.service")
         return
     emptied = (bond for bond in bonds if found[bond.name].bond_mode != _mode(bond))
