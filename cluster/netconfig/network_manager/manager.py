@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 
 import msgspec
@@ -101,8 +101,15 @@ class NetworkManager:
         await _converge(topology.reverse(change), wanted, _Record({}, set(names), set(names), guests))
         for name in found.keys() - wanted.keys():
             if not master_of(change.before, name) and change.before[name].ipv4.method != "manual":
-                # Its profile names no interface, or was an automatic one, which this command creates again.
-                await nmcli.run("--wait", "0", "device", "connect", name)
+                await _connect(name, stored.values())
+
+
+async def _connect(name: str, stored: Iterable[Profile]) -> None:
+    """Activate a NIC whose profile names no interface, or was an automatic one."""
+    if not any(profiles.fits_any_nic(each.document) for each in stored):
+        # Like the automatic profile, this one ends with the next boot. `device connect` would save one in /etc.
+        await nmcli.run("connection", "add", "save", "no", "type", "ethernet", "con-name", name, "ifname", name)
+    await nmcli.run("--wait", "0", "device", "connect", name)
 
 
 def _plan(change: Change, present: profiles.Profiles) -> plan.Plan:
