@@ -18,7 +18,8 @@ from cluster.errors import Unavailable
 from cluster.message import Message
 
 SILENT = Message("The storage is not responding.")
-IDLE_S, END_S = 2.0, 5.0  # a new machine is ten acts in a row, each shorter than the start of a process
+IDLE_S = 10.0  # a task makes several calls, seconds apart, and each is cheaper than the start of a worker
+END_S = 5.0
 LINE_BYTES_MAX = 256 << 20
 
 

@@ -29,6 +29,7 @@ from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.local_store import LocalStore
 
 SETTLE_S = 0.05  # short, because a new port is isolated only by the next pass
+IDLE_SETTLE_S = 1.0  # without VNets, one pass can cover all events of a guest's start or migration
 POLL_S = 1.0  # for the nodes' addresses and the DHCP servers
 CHECK_S, IDLE_CHECK_S = 15.0, 300.0  # for what causes no event, such as a flushed nftables table
 
@@ -77,7 +78,7 @@ class GuestNetworks(NodeService):
     async def _watch_kernel(self) -> None:
         with netlink.subscription() as events:
             while True:
-                await netlink.next_change(events, IDLE_CHECK_S, SETTLE_S)
+                await netlink.next_change(events, IDLE_CHECK_S, SETTLE_S if self._has_vnets() else IDLE_SETTLE_S)
                 self._due.set()
 
     async def _poll(self, host: VnetHost) -> None:
