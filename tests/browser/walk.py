@@ -37,6 +37,7 @@ MACHINE = [f"/machines/100{tab}" for tab in (
     "/permissions",
 )]  # fmt: skip
 FIREWALL = [*(f"/datacenter/firewall{tab}" for tab in ("", "/nodes", "/sets")), "/machines/100/firewall"]
+NETWORKS = [f"/datacenter/networks/{tab}" for tab in ("interfaces", "vnets", "port-forwards", "addresses")]
 AVAILABILITY = [*(f"/datacenter/availability{tab}" for tab in ("", "/rules", "/nodes")), "/machines/105/availability"]
 NO_ENGLISH_IN = ("/datacenter/api",)  # its descriptions are the API's own
 ARRIVED = """path => location.pathname + location.search === path && !document.querySelector('#content.htmx-request')
@@ -80,7 +81,7 @@ class Walk:
     seen: set[str] = field(default_factory=set)
 
     def pages(self, url: str) -> Iterator[str]:
-        for turn, path in enumerate([*PAGES, *MACHINE, *FIREWALL, *AVAILABILITY]):
+        for turn, path in enumerate([*PAGES, *MACHINE, *FIREWALL, *AVAILABILITY, *NETWORKS]):
             self.wide()
             self.go(url, path)
             self.look(path, turn, "#content" if turn else "html")  # what surrounds every page is looked at once
