@@ -139,15 +139,17 @@ def has_arrived(config: GuestConfig) -> bool:
 
 async def restore_run_state(hypervisor: Hypervisor, guest_id: int, run: str) -> bool:
     """Restore the VM's run state from before the migration. Returns whether the VM exists here."""
+    if run == Run.RUNNING.value:
+        # Without listing the node's VMs first, which would add to the downtime.
+        with contextlib.suppress(NotFound, TaskFailed):
+            await hypervisor.migrator.reclaim(guest_id)
+            await hypervisor.resume(guest_id)
+            return True
     now = (await hypervisor.running()).get(guest_id)
     if now is not None:
         await hypervisor.migrator.reclaim(guest_id)
     if now is Run.PAUSED and run == Run.RUNNING.value:
-        try:
-            await hypervisor.resume(guest_id)
-        except TaskFailed:  # the other node's libvirt may have given the disks to root just now
-            await hypervisor.migrator.reclaim(guest_id)
-            await hypervisor.resume(guest_id)
+        await hypervisor.resume(guest_id)  # the other node's libvirt may have given the disks to root meanwhile
     return now is not None
 
 
