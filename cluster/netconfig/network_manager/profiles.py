@@ -16,9 +16,8 @@ from cluster.network.host.model import Interface, Layout
 
 ETC, RUN = Path("/etc/NetworkManager/system-connections"), Path("/run/NetworkManager/system-connections")
 COMMENTS, VLANS = "quire.comments", "quire.vlans"  # keys in [user]
-_VIRTUAL_TYPES = ("bridge", "bond", "vlan")
 _NIC_TYPES = ("ethernet", "802-3-ethernet", "veth")
-_TYPES = (*_NIC_TYPES, *_VIRTUAL_TYPES)
+_TYPES = (*_NIC_TYPES, *topology.VIRTUAL)
 
 
 @dataclass(frozen=True)
@@ -53,7 +52,7 @@ def layout(profiles: Profiles, kernel: Layout) -> dict[str, Interface]:
 
 def is_virtual(profile: Document) -> bool:
     """Whether the interface exists only while the profile is active."""
-    return profile.get("connection", "type") in _VIRTUAL_TYPES
+    return profile.get("connection", "type") in topology.VIRTUAL
 
 
 def fits_any_nic(profile: Document) -> bool:
