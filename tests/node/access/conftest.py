@@ -15,9 +15,11 @@ def account():
     if subprocess.run(["id", "-u"], capture_output=True, text=True).stdout.strip() != "0":
         pytest.skip("making an account needs root")
     name = "qg" + uuid.uuid4().hex[:8]
-    # Not the next free id: `userdel` refuses while any process has it, such as one in another test's container.
+    # `userdel` refuses while any process has the account's ID or one of its subordinate IDs, such as a process in
+    # another test's container. So the account gets an unusual ID and no subordinate ones.
     uid = str(random.SystemRandom().randrange(40000, 60000))
-    made = subprocess.run(["useradd", "-M", "-l", "-u", uid, "-s", "/bin/sh", name], capture_output=True, text=True)
+    command = ["useradd", "-M", "-l", "-u", uid, "-K", "SUB_UID_COUNT=0", "-K", "SUB_GID_COUNT=0", "-s", "/bin/sh"]
+    made = subprocess.run([*command, name], capture_output=True, text=True)
     if made.returncode != 0:
         pytest.skip("useradd does not work here: " + made.stderr.strip())
     try:
