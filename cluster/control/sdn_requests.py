@@ -88,6 +88,7 @@ class SdnDelete(Request[None], tag="sdn.delete"):
     name: str
     vnet: str = ""
     lock_token: str = ""
+    purge: bool = False  # only for a VNet
 
 
 class SdnApply(Request[TaskStarted], tag="sdn.apply"):

@@ -84,8 +84,8 @@ def _update(kind: Kind) -> Handler:
 
 def _delete(kind: Kind) -> Handler:
     async def handler(call: Call, given: Any) -> None:
-        name = getattr(given, ID_KEYS[kind])
-        request = requests.SdnDelete(call.user, kind, name, _vnet(kind, given), given.lock_token)
+        name, purge = getattr(given, ID_KEYS[kind]), kind == "vnets" and given.purge
+        request = requests.SdnDelete(call.user, kind, name, _vnet(kind, given), given.lock_token, purge)
         await gateway.call(request, TASK_TIMEOUT_S)
 
     return handler

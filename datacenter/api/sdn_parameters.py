@@ -129,6 +129,7 @@ class VnetView(Views, kw_only=True):
 
 class VnetRemoval(Locked, kw_only=True):
     vnet: StoredName
+    purge: bool = False
 
 
 class SubnetSettings(Locked, kw_only=True):

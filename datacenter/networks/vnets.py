@@ -3,21 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import AsyncExitStack
 from typing import Any
 
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
-from datacenter.api.internal_call import ask
-from datacenter.api.sdn import SDN
 from datacenter.networks import labels, new_network, sdn
 from datacenter.networks.hosts import grouped
-from datacenter.networks.subnets import dhcp_range
 from datacenter.sheets.sheet import Column, Field, Sheet, Values
-
-FORWARD_KEYS = ("protocol", "port", "vnet", "vmid", "target-address", "target-port", "comment")
-SUBNET_KEYS = ("vnet", "gateway", "snat", "dhcp-dns-server")
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -55,27 +48,6 @@ def _status_cell(states: Sequence[Values]) -> dict[str, Any]:
             for group in grouped(ordered, lambda each: (each["status"], each.get("statusmsg")))
         ],
     }
-
-
-async def _delete(request: Any, values: dict[str, Any]) -> None:
-    """Deletes the VNet's port forwards and subnets first, and restores them if the VNet is still in use."""
-    name, forwards, subnets = values["vnet"], f"{SDN}/port-forwards", f"{SDN}/vnets/{{vnet}}/subnets"
-    async with AsyncExitStack() as undo:
-        for row in await ask(request, "GET", forwards, {"vnet": name}):
-            await ask(request, "DELETE", f"{forwards}/{{id}}", {"id": row["id"]})
-            settings = _only(row, FORWARD_KEYS)
-            undo.push_async_callback(ask, request, "POST", forwards, settings)
-        for row in await ask(request, "GET", subnets, {"vnet": name}):
-            await ask(request, "DELETE", f"{subnets}/{{subnet}}", {"vnet": name, "subnet": row["subnet"]})
-            ranges = [dhcp_range(each["start-address"], each["end-address"]) for each in row["dhcp-range"]]
-            settings = _only(row, SUBNET_KEYS) | {"subnet": row.get("cidr"), "dhcp-range": ranges}
-            undo.push_async_callback(ask, request, "POST", subnets, sdn.without_empty(settings))
-        await ask(request, "DELETE", f"{SDN}/vnets/{{vnet}}", {"vnet": name})
-        undo.pop_all()
-
-
-def _only(row: Values, keys: Sequence[str]) -> dict[str, Any]:
-    return {key: str(row[key]) for key in keys if key in row}
 
 
 VNETS = Sheet(
@@ -124,7 +96,7 @@ VNETS = Sheet(
             "DELETE /vnets/{vnet}",
             keys=("vnet",),
             lead=_("Its subnets and port forwards are deleted too."),
-            run=_delete,
+            given=lambda values: values | {"purge": "1"},
         ),
     ),
 )

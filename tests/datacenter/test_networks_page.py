@@ -158,9 +158,12 @@ async def test_a_network_is_deleted_with_its_subnets_unless_a_guest_uses_it(node
     await save(root, f"{PAGE}/actions/apply-sdn")
     await node.write("nodes/alpha/qemu-server/100.conf", "name: web\nnet0: virtio=BC:24:11:00:00:01,bridge=lab\n")
     assert "100 web" in await root.page(PAGE)
-    url = f"{PAGE}/vnets/delete?vnet=lab"
+    url, tree = f"{PAGE}/vnets/delete?vnet=lab", node.daemon.local_store.tree
+    subnets = tree.read("sdn/subnets.cfg").decode().rstrip() + "\n\tdnszoneprefix lab\n"  # no dialog sets this
+    await node.write("sdn/subnets.cfg", subnets)
     assert "still used by guests (100)" in errors(await submit(root, url))[""]
-    assert (await api(root, "/cluster/sdn/status"))["pending"] == 0
+    assert tree.read("sdn/subnets.cfg").decode() == subnets
+    assert len(await api(root, "/cluster/sdn/port-forwards")) == 1
     await node.write("nodes/alpha/qemu-server/100.conf", "name: web\n")
     await save(root, url)
     assert await api(root, "/cluster/sdn/subnets") == await api(root, "/cluster/sdn/port-forwards") == []

@@ -69,6 +69,13 @@ def delete(config: Config, kind: Kind, name: str, vnet: str = "") -> None:
     del config.of(kind)[name]
 
 
+def empty_vnet(config: Config, name: str) -> None:
+    """Deletes its subnets and port forwards."""
+    for members in (config.subnets, config.forwards):
+        for each in members.keys() & _members(config, "vnets", name):
+            del members[each]
+
+
 def refusal(problems: list[Problem], kind: Kind | None = None, name: str = "") -> QuireError:
     """InvalidInput with the fields of the named object, if it has problems itself."""
     own = [each for each in problems if (each.kind, each.name) == (kind, name)]

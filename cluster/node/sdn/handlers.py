@@ -110,6 +110,8 @@ class SdnHandlers:
     async def delete(self, request: requests.SdnDelete) -> None:
         def edit(config: Config) -> str:
             self.rights.demand(request.user, path_of(request.kind, request.name, config), ALLOCATE)
+            if request.purge:
+                edits.empty_vnet(config, request.name)
             edits.delete(config, request.kind, request.name, request.vnet)
             return request.name
 
