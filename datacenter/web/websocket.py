@@ -75,6 +75,8 @@ class LiveSocket(WebSocketProtocol):
 
     def serverSend(self, content: str | bytes, binary: bool = False) -> None:
         """What we send is bounded where it is made; autobahn would hold it to the limit for what others may send."""
+        if self.state in (self.STATE_CLOSING, self.STATE_CLOSED):
+            return  # the application is told only when the connection has ended, and autobahn would raise
         limit, self.maxMessagePayloadSize = self.maxMessagePayloadSize, 0
         try:
             super().serverSend(content, binary)

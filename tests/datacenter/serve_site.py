@@ -29,13 +29,16 @@ async def site(scope: Any, receive: Any, send: Any) -> None:
 
 
 async def echo(receive: Any, send: Any) -> None:
-    """Says what it hears; `wait` makes it stop listening."""
+    """Says what it hears; `wait` makes it stop listening, and `close` makes it close the socket first."""
     await receive()
     await send({"type": "websocket.accept"})
     while (message := await receive())["type"] == "websocket.receive":
         if message["text"] == "wait":
             await asyncio.sleep(60)
+        if message["text"] == "close":
+            await send({"type": "websocket.close"})
         await send({"type": "websocket.send", "text": message["text"]})
+    print("socket ended", flush=True)
 
 
 async def answer(scope: Any, receive: Any, send: Any) -> None:

@@ -112,3 +112,12 @@ def test_a_client_that_closes_is_answered(server: Served) -> None:
         socket = WebSocketLine(line)
         socket.send(b"\x03\xe8", kind=CLOSE)
         assert socket.closed_with() == 1000
+
+
+def test_a_message_for_a_closing_socket_is_dropped_and_the_application_ends_normally(server: Served) -> None:
+    with server.line() as line:
+        socket = WebSocketLine(line)
+        socket.send(b"close")
+        assert socket.closed_with() == 1000
+    server.terminate()
+    assert server.process.communicate(timeout=30)[0] == "socket ended\n"
