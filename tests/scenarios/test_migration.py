@@ -146,8 +146,9 @@ def test_a_target_that_dies_in_the_final_pause_leaves_the_vm_running(hosts: Visi
     before, _ = web.create(storage="shared", image=COUNTER, memory=RAM_MIB).check()
     source = qemus(hosts, web.vmid)["alpha"]
     libvirt.fill_memory(source, RAM_MIB, 4)
-    upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=1024)
-    eventually("memory", lambda: is_receiving_memory(hosts), SOON_S, pause_s=0.02)
+    with large_send_buffers(hosts):  # they must take the rest of the memory, which the target will not read
+        upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=1024)
+        eventually("memory", lambda: is_receiving_memory(hosts), SOON_S, pause_s=0.02)
     target, disk = qemus(hosts, web.vmid)["beta"], images(hosts, web.vmid)["shared"]
     processes.send(target, signal.SIGSTOP)
     is_unlocked = ["qemu-img", "info", disk]
@@ -267,6 +268,18 @@ def libvirt_started_with(hosts: Visit, setting: str) -> Iterator[None]:
     finally:
         libvirt.kill(lab, "alpha")
         libvirt.start(lab, "alpha")
+
+
+@contextlib.contextmanager
+def large_send_buffers(hosts: Visit) -> Iterator[None]:
+    """For the connections that alpha opens meanwhile."""
+    key, size = "net.ipv4.tcp_wmem", RAM_MIB << 20
+    usual = hosts.first.command("sysctl", "-n", key).stdout.strip()
+    hosts.first.command("sysctl", f"{key}=4096 {size} {size}").check_returncode()
+    try:
+        yield
+    finally:
+        hosts.first.command("sysctl", f"{key}={usual}").check_returncode()
 
 
 def sockets(hosts: Visit, state: str) -> list[list[str]]:
