@@ -244,6 +244,7 @@ def test_a_second_pass_and_a_restart_change_nothing_and_a_flushed_table_returns(
     alpha.apply(NAT, RED)
     web = nat_guest(world, alpha, 10)
     assert source_seen(web, world.outside, "192.0.2.254") == "192.0.2.1"
+    alpha.ip(*(f"link show {name}" for name in alpha.links()))  # or the kernel announces a carrier up to 1 s late
     with alpha.call(socket.socket, socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK) as events:
         events.bind((0, 0x1 | 0x10 | 0x40))  # links, and IPv4 addresses and routes
         alpha.restart()
