@@ -86,6 +86,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             return len(ORDER) + 1
         return max((place for place, name in enumerate(ORDER, 1) if item.get_closest_marker(name)), default=0)
 
+    if not os.environ.get("LAB_EVERY_KILL"):
+        left_out = [item for item in items if item.get_closest_marker("exhaustive")]
+        config.hook.pytest_deselected(items=left_out)
+        items[:] = [item for item in items if item not in left_out]
     # A shared cluster costs while it waits, too: its tests follow each other.
     items.sort(key=lambda item: (rank(item), "shared_office" not in item.fixturenames), reverse=is_worker(config))
     gc.freeze()  # thousands of tests stay until the end: no search for garbage need go through them again

@@ -7,6 +7,7 @@ the description's permissions, not the code that decides: who has not what it sa
 from __future__ import annotations
 
 import json
+import os
 import time
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass, field
@@ -179,14 +180,23 @@ def fault(case: Any, sent: requests.PreparedRequest, answer: Any) -> str:
     return ""
 
 
+def some_of(callers: list[Caller], turn: int) -> list[Caller]:
+    """For an operation's further calls: the administrator, who reaches the handler, and two others in rotation."""
+    if os.environ.get("LAB_EVERY_KILL"):
+        return callers
+    return [each for place, each in enumerate(callers) if each.name == "Administrator" or (place + turn) % 6 == 0]
+
+
 async def test_t28_nobody_reaches_more_than_their_role_and_no_answer_is_undescribed(
     node: Alone, callers: list[Caller]
 ) -> None:
     found: list[str] = []
     sent_count = 0
-    for case, permission in cases():
-        sent = prepared(case)
-        for caller in callers:
+    operations: set[str] = set()
+    for turn, (case, permission) in enumerate(cases()):
+        sent, is_first = prepared(case), case.operation.label not in operations
+        operations.add(case.operation.label)
+        for caller in callers if is_first else some_of(callers, turn):
             answer = await caller.send(sent)
             sent_count += 1
             why = wrong(caller, case, permission, answer.status_code, answer.content) or fault(case, sent, answer)

@@ -13,6 +13,16 @@ BY_AXE = """async (where) => {
   const some = (nodes) => nodes.slice(0, 3).map((node) => node.html.slice(0, 160)).join(' | ');
   return violations.map(({id, nodes}) => `${id}: ${some(nodes)}`);
 }"""
+# What axe can tell apart in a dialog: each element's kind, attribute names, parent, and whether it has a text or label.
+STRUCTURES = """(where) => {
+  const kind = (one) => [one.localName, one.type, one.role, one.getAttribute('class')].join();
+  const isDangling = (one) => ['for', 'aria-labelledby', 'aria-describedby', 'aria-controls']
+    .flatMap((name) => one.getAttribute(name)?.split(' ') ?? []).some((id) => !document.getElementById(id));
+  return [...document.querySelectorAll(`${where}, ${where} *`)].filter((one) => one.checkVisibility()).map((one) => [
+    kind(one.parentElement), kind(one), one.getAttributeNames().filter((name) => !/^(data|hx)-/.test(name)),
+    Boolean(one.textContent.trim()), one.labels?.length, isDangling(one), one.scrollHeight > one.clientHeight,
+  ].join(' '));
+}"""
 # Words that no German sentence has; names of services, paths and the texts of logs are marked as nobody's to translate.
 ENGLISH = """(where) => {
   const words = /\\b(the|is|are|of|and|with|from|this|that|has|have|it|every|until|not|yet|be)\\b/;

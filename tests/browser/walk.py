@@ -2,11 +2,13 @@
 
 The walk follows the links of the tree and the tabs, so the shell loads once. `looked.py` has the checks. They run in
 German, which has the longer texts, at every width. The theme alternates from one page or dialog to the next, because it
-changes only colours. Axe takes most of the time, so it checks one of the widths, in rotation.
+changes only colours. Axe takes most of the time, so it checks one of the widths, in rotation, and skips a
+dialog that consists only of structures that it has checked in other dialogs.
 """
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -79,6 +81,7 @@ class Walk:
     language: str = "en"
     problems: list[str] = field(default_factory=list)
     seen: set[str] = field(default_factory=set)
+    structures: set[str] = field(default_factory=set)
 
     def pages(self, url: str) -> Iterator[str]:
         for turn, path in enumerate([*PAGES, *MACHINE, *FIREWALL, *AVAILABILITY, *NETWORKS]):
@@ -122,11 +125,16 @@ class Walk:
         for width in widths:
             self.resize(width)
             found += [f"at {width} in {theme} {each}" for each in self.page.evaluate(looked.LAYOUT_AND_FOCUS, where)]
-            if width == axe_width:
+            if width == axe_width and (where != DIALOG or self.has_new_structure()):
                 found += [f"at {width} in {theme} {each}" for each in self.page.evaluate(looked.BY_AXE, where)]
         if self.language == "de" and what.split(" ")[0] not in NO_ENGLISH_IN:
             found += [f"is English: {words}" for words in self.page.evaluate(looked.ENGLISH, where)]
         self.problems += [f"{what} in {self.language} {each}" for each in found]
+
+    def has_new_structure(self) -> bool:
+        new = set(self.page.evaluate(looked.STRUCTURES, DIALOG)) - self.structures
+        self.structures |= new
+        return bool(new) or bool(os.environ.get("LAB_EVERY_KILL"))
 
     # --- dialogs ------------------------------------------------------------------------------------------------------
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import os
 import shutil
 import struct
 import subprocess
@@ -206,7 +207,10 @@ def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backu
     machine.do("snapshot/stopped/rollback")
     restored = shell.machine = Machine(machine.node, 101)
     restore(restored, back_up(machine)["volid"], unique=1)
-    restored.do("status/start")
-    shell.wait()
-    assert shell.notes() == everywhere("note-003")
-    restored.do("status/stop")
+    for disk in ("scsi0", "efidisk0", "tpmstate0"):
+        assert newest_note(restored, disk) == "note-003", disk
+    if os.environ.get("LAB_EVERY_KILL"):  # a second emulated boot takes minutes
+        restored.do("status/start")
+        shell.wait()
+        assert shell.notes() == everywhere("note-003")
+        restored.do("status/stop")

@@ -22,7 +22,7 @@ from requests.exceptions import ConnectionError, Timeout
 from demo.visitor import Visit, eventually
 from lab.hosts import Lab
 from tests.cast import ALICE
-from tests.scenarios.conftest import demo_of
+from tests.scenarios.conftest import IDLE_TURNS, demo_of, set_totem
 
 pytestmark = [
     pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(300),
@@ -89,6 +89,7 @@ def here() -> Iterator[Scripted]:
             alpha.cluster.config.join.get()
         made = Tasks.blocking_status(alpha, alpha.cluster.config.post(clustername="office"), polling_interval=0.2)
         assert (made["exitstatus"], made["type"]) == ("OK", "clustercreate")
+        set_totem(visit, IDLE_TURNS)
         for name in NAMES[1:]:
             scripted.join(name)
         eventually("all see all", lambda: all(scripted.online(name) == set(NAMES) for name in NAMES), SEEN_S)

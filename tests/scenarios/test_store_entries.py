@@ -16,7 +16,7 @@ from tests.scenarios.evidence import ask
 from tests.scenarios.healing import await_one_store
 from tests.scenarios.test_store_limits import BLOCK, refusal
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.slow, pytest.mark.exhaustive, pytest.mark.timeout(900)]
 
 
 @pytest.fixture

@@ -146,6 +146,7 @@ def test_every_socket_gives_the_same_answers_as_the_mounts(office: Office) -> No
 
 
 @pytest.mark.corosync
+@pytest.mark.exhaustive
 def test_the_tree_is_full_at_128_mib_on_every_node_and_statfs_says_so(office: Office) -> None:
     alpha, beta, gamma = office.nodes
     room = TREE_SIZE_MAX - size_of_tree(alpha)

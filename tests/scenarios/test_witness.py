@@ -25,7 +25,7 @@ from demo.visitor import Visit, Visited, eventually
 from lab import processes
 from lab.hosts import Lab
 from tests.browser.conftest import Visitor, browser, visitor
-from tests.scenarios.conftest import demo_of
+from tests.scenarios.conftest import IDLE_TURNS, demo_of, set_totem
 from tests.scenarios.evidence import ask
 
 __all__ = ["browser", "visitor"]
@@ -72,6 +72,7 @@ def shared_site() -> Iterator[Site]:
         here = Site(visit)
         links = {name: {f"link{n}": here.lab.address(name, n) for n in (0, 1)} for name in ("alpha", "beta")}
         visit.create(**links["alpha"])
+        set_totem(visit, IDLE_TURNS)
         visit.join("beta", **links["beta"])
         yield here
 
