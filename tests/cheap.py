@@ -6,6 +6,7 @@ A daemon that is started as users start it makes them as it always does, but for
 from __future__ import annotations
 
 import itertools
+import os
 from functools import cache, partial
 
 import argon2
@@ -14,6 +15,7 @@ from cryptography.hazmat.primitives import serialization
 
 from cluster.node.access import secret_hashes, tickets
 
+EXHAUSTIVE = bool(os.environ.get("LAB_EVERY_KILL"))  # run every case instead of a subset
 KEYS = 16  # no test needs more that differ
 
 

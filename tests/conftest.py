@@ -20,7 +20,7 @@ import pytest
 from demo import visitor
 from demo.nodes import CHEAP_HASH
 from tests import leaks, node_logs, preloaded
-from tests.cheap import make_secrets_cheap
+from tests.cheap import EXHAUSTIVE, make_secrets_cheap
 from tests.places import leave_the_machines_network
 
 # In this order do they run; unmarked tests come before all of these. Several processes take them from the other end, so
@@ -86,7 +86,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             return len(ORDER) + 1
         return max((place for place, name in enumerate(ORDER, 1) if item.get_closest_marker(name)), default=0)
 
-    if not os.environ.get("LAB_EVERY_KILL"):
+    if not EXHAUSTIVE:
         left_out = [item for item in items if item.get_closest_marker("exhaustive")]
         config.hook.pytest_deselected(items=left_out)
         items[:] = [item for item in items if item not in left_out]

@@ -76,7 +76,7 @@ class LiveSocket(WebSocketProtocol):
     def serverSend(self, content: str | bytes, binary: bool = False) -> None:
         """What we send is bounded where it is made; autobahn would hold it to the limit for what others may send."""
         if self.state in (self.STATE_CLOSING, self.STATE_CLOSED):
-            return  # the application is told only when the connection has ended, and autobahn would raise
+            return  # autobahn would raise, and the application has not received websocket.disconnect yet
         limit, self.maxMessagePayloadSize = self.maxMessagePayloadSize, 0
         try:
             super().serverSend(content, binary)

@@ -7,7 +7,6 @@ the description's permissions, not the code that decides: who has not what it sa
 from __future__ import annotations
 
 import json
-import os
 import time
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass, field
@@ -35,6 +34,7 @@ from datacenter.access import tickets
 from datacenter.api.openapi import document
 from datacenter.api.table import ENDPOINTS
 from tests.api.test_matrix import may
+from tests.cheap import EXHAUSTIVE
 from tests.node.alone import Alone, alone
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -182,7 +182,7 @@ def fault(case: Any, sent: requests.PreparedRequest, answer: Any) -> str:
 
 def some_of(callers: list[Caller], turn: int) -> list[Caller]:
     """For an operation's further calls: the administrator, who reaches the handler, and two others in rotation."""
-    if os.environ.get("LAB_EVERY_KILL"):
+    if EXHAUSTIVE:
         return callers
     return [each for place, each in enumerate(callers) if each.name == "Administrator" or (place + turn) % 6 == 0]
 

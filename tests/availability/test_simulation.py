@@ -1,18 +1,17 @@
 """High availability on the real store's core, through seeded faults of network, disk, clock and process."""
 
-import os
-
 import pytest
 
 from tests.availability.campaign import simulate
 from tests.availability.mutants import FOUND_BY, MUTANTS, broken
+from tests.cheap import EXHAUSTIVE
 
 pytestmark = pytest.mark.slow
 SEARCHED = 400
 
 
 def test_no_guest_runs_twice_and_every_one_runs_again(tell) -> None:
-    verdicts = {seed: simulate(seed) for seed in range(1, 601 if os.environ.get("LAB_EVERY_KILL") else 41)}
+    verdicts = {seed: simulate(seed) for seed in range(1, 601 if EXHAUSTIVE else 41)}
     assert {seed: each.finding for seed, each in verdicts.items() if each.finding} == {}
     assert sum(each.takeovers for each in verdicts.values()) > len(verdicts)
     tell(f"high availability: {len(verdicts)} seeds, {sum(each.faults for each in verdicts.values())} faults")

@@ -13,7 +13,7 @@ BY_AXE = """async (where) => {
   const some = (nodes) => nodes.slice(0, 3).map((node) => node.html.slice(0, 160)).join(' | ');
   return violations.map(({id, nodes}) => `${id}: ${some(nodes)}`);
 }"""
-# What axe can tell apart in a dialog: each element's kind, attribute names, parent, and whether it has a text or label.
+# A signature for each visible element: its type, parent and attribute names, and whether it has a text or a label.
 STRUCTURES = """(where) => {
   const kind = (one) => [one.localName, one.type, one.role, one.getAttribute('class')].join();
   const isDangling = (one) => ['for', 'aria-labelledby', 'aria-describedby', 'aria-controls']

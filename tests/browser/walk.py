@@ -8,7 +8,6 @@ dialog that consists only of structures that it has checked in other dialogs.
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -18,6 +17,7 @@ from playwright.sync_api import Locator, Page, TimeoutError, ViewportSize, expec
 from tests.browser import looked
 from tests.browser.menus import reveal
 from tests.browser.site import POLL_MS, await_live, go
+from tests.cheap import EXHAUSTIVE
 
 WIDTHS = {360: 740, 1024: 768, 1440: 900}
 DIALOG_WIDTHS = (360, 1440)  # dialogs have a maximum width, so 1024 would show nothing new
@@ -134,7 +134,7 @@ class Walk:
     def has_new_structure(self) -> bool:
         new = set(self.page.evaluate(looked.STRUCTURES, DIALOG)) - self.structures
         self.structures |= new
-        return bool(new) or bool(os.environ.get("LAB_EVERY_KILL"))
+        return bool(new) or EXHAUSTIVE
 
     # --- dialogs ------------------------------------------------------------------------------------------------------
 

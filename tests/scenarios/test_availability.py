@@ -30,6 +30,7 @@ from lab.power import Power, powered
 from tests.browser.conftest import Visitor, browser, visitor
 from tests.browser.site import go
 from tests.browser.test_real_machine import at, opened, send
+from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import demo_of, form_quietly
 from tests.scenarios.evidence import ask
 from tests.scenarios.office import quicker
@@ -39,8 +40,7 @@ __all__ = ["browser", "visitor"]
 pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 
 SOON_MS = 1000 * SOON_S
-EVERY = bool(os.environ.get("LAB_EVERY_KILL"))
-FAULTS = ["hung daemon", "hung host", *(["power cut", "network cut", "full disk"] if EVERY else [])]
+FAULTS = ["hung daemon", "hung host", *(["power cut", "network cut", "full disk"] if EXHAUSTIVE else [])]
 
 
 @pytest.fixture(scope="module")
@@ -202,7 +202,7 @@ def test_a_fence_device_switches_a_node_off_that_is_cut_off_with_a_container(sit
     assert move["cause"] == "A fence device powered off alpha."
 
 
-if EVERY:
+if EXHAUSTIVE:
 
     def test_of_two_nodes_the_one_without_the_witness_stops_and_the_other_waits_for_a_word() -> None:
         with demo_of("corosync", 4, hypervisor="libvirt") as hosts, powered(lab_of(hosts), hosts.nodes) as power:

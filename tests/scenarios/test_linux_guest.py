@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import os
 import shutil
 import struct
 import subprocess
@@ -18,6 +17,7 @@ from demo.backups import back_up, path_of, restore
 from demo.machines import LOCAL, Machine, lab_of
 from demo.visitor import eventually
 from lab.cloud_image import ROOT_MOUNTED, cloud_image
+from tests.cheap import EXHAUSTIVE
 from tests.places import on_the_machines_network
 from tests.scenarios.conftest import hosts_with_libvirt
 
@@ -209,7 +209,7 @@ def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backu
     restore(restored, back_up(machine)["volid"], unique=1)
     for disk in ("scsi0", "efidisk0", "tpmstate0"):
         assert newest_note(restored, disk) == "note-003", disk
-    if os.environ.get("LAB_EVERY_KILL"):  # a second emulated boot takes minutes
+    if EXHAUSTIVE:  # a second emulated boot takes minutes
         restored.do("status/start")
         shell.wait()
         assert shell.notes() == everywhere("note-003")

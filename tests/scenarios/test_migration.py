@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import itertools
-import os
 import re
 import signal
 import socket
@@ -28,6 +27,7 @@ from demo.machines import COUNTER, LOCAL, Machine, lab_of
 from demo.visitor import Visit, eventually
 from lab import faults, guest, libvirt, pings, processes
 from lab.kernel import enter_netns, nft
+from tests.cheap import EXHAUSTIVE
 from tests.scenarios.ansible import Ansible
 from tests.scenarios.conftest import hosts_with_libvirt
 
@@ -39,7 +39,7 @@ VICTIMS = ("alpha daemon", "beta daemon", "beta qemu", "alpha network", "alpha t
 TRANSFERS = ("memory", "disks")
 FAULTS = [(victim, moment, "local") for victim, moment in zip(VICTIMS, itertools.cycle(TRANSFERS[::-1]))]
 FINAL_FAULTS = ["qemu"]
-if os.environ.get("LAB_EVERY_KILL"):  # some minutes
+if EXHAUSTIVE:  # some minutes
     FAULTS = [*itertools.product((*VICTIMS, "beta libvirtd"), ("memory", "paused", "gone"), ("local", "shared"))]
     FAULTS += [(victim, "disks", "local") for victim in (*VICTIMS, "beta libvirtd")]
     FINAL_FAULTS += ["network"]

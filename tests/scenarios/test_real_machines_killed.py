@@ -6,7 +6,6 @@ Here it happens after some of their changes of the store; `tests/node/guests/tes
 from __future__ import annotations
 
 import itertools
-import os
 from collections.abc import Iterator
 
 import pytest
@@ -15,6 +14,7 @@ from cluster.control.blocking import BlockingClient
 from demo.machines import Machine, lab_of
 from demo.visitor import Visit, Visited, eventually
 from lab import libvirt
+from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import hosts_with_libvirt
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 IDS = itertools.count(200)
 SOON_S = 90.0
 KILLS = [("daemon", 4), ("libvirtd", 7), ("daemon and libvirtd", 8)]
-if os.environ.get("LAB_EVERY_KILL"):  # some minutes
+if EXHAUSTIVE:  # some minutes
     KILLS = [(victims, after) for victims, _ in KILLS for after in range(2, 11)]
 
 

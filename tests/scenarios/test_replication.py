@@ -6,7 +6,6 @@ With LAB_EVERY_KILL more faults strike in the middle of a run. `tests/node/repli
 from __future__ import annotations
 
 import itertools
-import os
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -20,13 +19,14 @@ from demo.containers import Container
 from demo.machines import COUNTER, LOCAL, Machine, lab_of
 from demo.visitor import Visit, eventually
 from lab import faults, guest, libvirt
+from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import hosts_with_libvirt
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 
 IDS, SOON_S, MIB = itertools.count(100), 120.0, 1 << 20
 FAULTS = ["alpha daemon", "beta full"]
-if os.environ.get("LAB_EVERY_KILL"):
+if EXHAUSTIVE:
     FAULTS += ["beta daemon", "beta network", "alpha libvirtd"]
 
 

@@ -7,7 +7,6 @@ what a node had to drop is in its journal of conflicts.
 from __future__ import annotations
 
 import itertools
-import os
 import random
 import time
 from collections.abc import Callable
@@ -18,12 +17,13 @@ from cluster.control import status_requests
 from cluster.control.link_requests import Links
 from demo.visitor import eventually
 from lab import faults
+from tests.cheap import EXHAUSTIVE
 from tests.scenarios.evidence import ask
 from tests.scenarios.healing import TOGETHER_S, await_write, epoch_of, watch_healing
 from tests.scenarios.load import FAILED, OK, PAUSE_S, UNKNOWN, Load
 from tests.scenarios.office import NAMES, Office
 
-ROUNDS, FLAPPING_S = (20, 30.0) if os.environ.get("LAB_EVERY_KILL") else (6, 15.0)
+ROUNDS, FLAPPING_S = (20, 30.0) if EXHAUSTIVE else (6, 15.0)
 SEED = 7
 CUT_S = (0.2, 4.0)  # some cuts are over before anybody has noticed, most are not
 FLAP_S = (0.5, 3.0)

@@ -5,7 +5,6 @@ The cluster's content stays what it was, and the node is brought up to date or k
 
 from __future__ import annotations
 
-import os
 import shutil
 import sqlite3
 import time
@@ -19,6 +18,7 @@ from cluster.access import sessions
 from cluster.control import status_requests
 from demo.visitor import eventually
 from lab import corosync
+from tests.cheap import EXHAUSTIVE
 from tests.scenarios.evidence import ask, tree_of
 from tests.scenarios.healing import TOGETHER_S, await_one_store, watch_healing
 from tests.scenarios.judge import judge
@@ -106,7 +106,7 @@ EDITS = {
     ),
     "the log's end removed": edited("DELETE FROM log WHERE idx = (SELECT max(idx) FROM log)"),
 }
-if os.environ.get("LAB_EVERY_KILL"):
+if EXHAUSTIVE:
     EDITS |= {
         "outcomes moved": edited("UPDATE remembered SET idx = idx + 1000000"),
         "a row removed": edited("DELETE FROM tree WHERE name = 'corosync.conf'"),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import subprocess
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -11,6 +10,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from cluster.control import store_requests
+from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
 
@@ -23,7 +23,7 @@ COUNTS = ("MEDIUM", "HIGH", "CRITICAL")
 # What depends on Quire's settings. The other vulnerabilities are bugs of old TLS libraries, or need a protocol or a
 # cipher that the first two checks report.
 CHECKS = ["--protocols", "--standard", "--server-defaults", "--header", "--renegotiation", "--crime", "--breach"]
-if os.environ.get("LAB_EVERY_KILL"):  # all default checks whose findings can have a severity
+if EXHAUSTIVE:  # all default checks whose findings can have a severity
     CHECKS += ["--pfs", "--server-preference", "--vulnerable"]
 
 

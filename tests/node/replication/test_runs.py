@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import random
 import subprocess
 from collections.abc import AsyncIterator
@@ -18,13 +17,14 @@ from cluster.node.replication.replicas import replica_times
 from cluster.replica.operations import Remove
 from cluster.replication import records
 from cluster.storage.replicas.chunks import CHUNK_BYTES
+from tests.cheap import EXHAUSTIVE
 from tests.node.migration.hall import CONTENT, ROOT
 from tests.node.replication.hall import CopyHall
 
 pytestmark = pytest.mark.slow
 
 STEPS = ["alpha asks ReceiveCopy", "alpha before propose", "alpha after propose"]
-if os.environ.get("LAB_EVERY_KILL"):
+if EXHAUSTIVE:
     STEPS += ["alpha asks PrepareCopy", "alpha asks CopyDigests", "beta asks Pull", "alpha asks SettleCopy"]
 
 
