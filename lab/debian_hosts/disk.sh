@@ -17,7 +17,8 @@ echo 'LABEL=root / ext4 defaults 0 0' >root/etc/fstab
 rm -f root/var/lib/dbus/machine-id root/etc/apt/sources.list
 mkdir -p root/var/log/journal root/etc/systemd/system-generators
 systemctl --root root --quiet enable lab-{identity,clock}.service lab-ssh.socket
-systemctl --root root --quiet disable nfs-server.service NetworkManager{,-wait-online,-dispatcher}.service
+systemctl --root root --quiet disable {nfs-server,smbd,nmbd,samba-ad-dc,smartmontools}.service
+systemctl --root root --quiet disable NetworkManager{,-wait-online,-dispatcher}.service
 # These cost an emulated host much time and have nothing to do with Quire.
 systemctl --root root --quiet mask {apt-daily,apt-daily-upgrade,fstrim,e2scrub_all,logrotate,dpkg-db-backup}.timer \
   {e2scrub_reap,grub-common,cron,getty-static,getty@tty1,serial-getty@ttyS0,nfs-blkmap,ssh,sshd-keygen}.service
