@@ -114,7 +114,8 @@ class TotemState:
 @dataclass(frozen=True, slots=True)
 class StorageState:
     """A storage as one node reaches it. `reason` is a sentence while it is not `active`; `since_s` (unix) is when that
-    last changed. Sizes are in bytes, and zero while nobody knows them."""
+    last changed. Sizes are in bytes, and zero while they are unknown. `metadata` is the used fraction of a thin pool's
+    metadata, and `health` the state of a pool that is not healthy."""
 
     name: str
     active: bool
@@ -123,6 +124,10 @@ class StorageState:
     used: int = 0
     available: int = 0
     reason: str = ""
+    shared: bool = False
+    metadata: float | None = None
+    health: str = ""
+    full_in_days: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -53,6 +53,7 @@ DATACENTER: dict[str, tuple[tuple[str, str, Permission], ...]] = {
     ),
     _("Infrastructure"): (
         (_("Storage"), "storage", SIGNED_IN),
+        ("Ceph", "ceph", AUDIT),
         (_("Networks"), "networks", SIGNED_IN),
         (_("Images"), "images", SIGNED_IN),
     ),

@@ -44,6 +44,7 @@ SITE_MAY_SEE = {
     "cluster.guests.keys",
     "cluster.guests.privileges",
     "cluster.guests.properties",
+    "cluster.storage.kinds",  # pure: what each storage type can do
     "cluster.model",
     "cluster.deadline",
     "cluster.errors",

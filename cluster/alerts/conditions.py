@@ -9,6 +9,7 @@ import msgspec
 
 from cluster.alerts.condition import Condition
 from cluster.alerts.link_conditions import link_conditions
+from cluster.alerts.storage_conditions import storage_conditions
 from cluster.health.summary import certificate_ends
 from cluster.message import Message, clipped
 from cluster.model import ClusterState
@@ -20,6 +21,8 @@ KINDS = {
     "latency": Message("High link latency"),
     "store-read-only": Message("Configuration read-only"),
     "disk": Message("Disk failing or full"),
+    "storage-full": Message("Storage filling up"),
+    "storage-health": Message("Storage degraded"),
     "certificate": Message("Certificate expiring"),
     "clock": Message("Clock skew"),
     "witness-gone": Message("QDevice offline"),
@@ -32,7 +35,7 @@ KINDS = {
     "ha-unprotected": Message("HA failover not possible"),
 }
 DISK_EASED_PERCENT = 2.0  # hysteresis: the alert ends this far below its threshold
-THRESHOLDS = {"latency": 10, "disk": 95, "certificate": 14, "clock": 10}  # ms, percent, days, s
+THRESHOLDS = {"latency": 10, "disk": 95, "storage-full": 90, "certificate": 14, "clock": 10}  # ms, %, %, days, s
 SENTENCE_CHARACTERS_MAX = 400
 WITNESS_S = 15.0  # the time that a new or returning QDevice may take to connect
 
@@ -79,6 +82,8 @@ def _own(
     elif facts.disk_percent is not None and facts.disk_percent >= full_percent:
         sentence = Message("The disk of {node} is {percent} % full.", node=me, percent=f"{facts.disk_percent:.0f}")
         yield _one("disk", me, sentence)
+    if (own := state.node(me)) is not None:
+        yield from storage_conditions(me, own.storages, thresholds["storage-full"], before)
     yield from _witness(state, facts)
     if facts.certificate_days is not None and facts.certificate_days < thresholds["certificate"]:
         yield _one("certificate", me, certificate_ends(me, facts.certificate_days))

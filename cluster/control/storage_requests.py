@@ -42,6 +42,9 @@ class StorageStatus(TypedDict):
     used: int
     avail: int
     formats: NotRequired[ImageFormats]
+    metadata: NotRequired[float]
+    full_in_days: NotRequired[int]
+    health: NotRequired[str]
 
 
 class StorageStates(Request[list[StorageStatus]], tag="storage.states"):
@@ -127,13 +130,14 @@ class VolumeRow(TypedDict):
     content: str
     format: str
     size: int
-    used: int
+    used: NotRequired[int]
     made_s: int
     guest: NotRequired[int | None]
     parent: NotRequired[str]
     notes: NotRequired[str]
     protected: NotRequired[bool]
     kind: NotRequired[str]
+    unreferenced: NotRequired[bool]
 
 
 class VolumeDetails(VolumeRow):
@@ -142,12 +146,13 @@ class VolumeDetails(VolumeRow):
 
 
 class VolumeList(Request[list[VolumeRow]], tag="volume.list"):
-    """The volumes that `user` may read, by name."""
+    """The volumes that `user` may read, by name. `check_references` marks the disks that no guest refers to."""
 
     user: str
     storage: str
     content: str = ""
     vmid: int | None = None
+    check_references: bool = False
 
 
 class VolumeShow(Request[VolumeDetails], tag="volume.show"):

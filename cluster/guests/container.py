@@ -9,14 +9,15 @@ from collections.abc import Mapping
 from cluster.errors import InvalidInput
 from cluster.guests import creation
 from cluster.guests.config import Values
-from cluster.guests.drives import GIB, DriveWish, Wish
+from cluster.guests.drives import GIB, DriveWish, Wish, is_memory
 from cluster.guests.keys import Kind, is_mount, series_name, series_of
 from cluster.guests.properties import Properties, parse_properties, render_properties
+from cluster.guests.volume_ids import on_pool
 from cluster.message import Message
 
 MEMORY_MIB, SWAP_MIB, VOLUME_MIB_MIN = 512, 512, 8
 _NUMBER = r"[0-9]{1,9}(\.[0-9]+)?"
-_MOUNTABLE = re.compile(rf"/[^=]*|[\w.-]+:({_NUMBER}|[0-9]+/(?!vm-[0-9]+-state-)[\w.-]+\.(raw|subvol))", re.ASCII)
+_MOUNTABLE = re.compile(rf"/[^=]*|[\w.-]+:({_NUMBER}|[0-9]+/[\w.-]+\.(raw|subvol))", re.ASCII)
 
 
 def checked(
@@ -91,7 +92,7 @@ def words(text: str) -> list[str]:
 
 def _mount(key: str, value: str) -> str:
     """Raises ValueError with the reason."""
-    if not _MOUNTABLE.fullmatch(volume_of(value)):
+    if is_memory(volume := volume_of(value)) or not (_MOUNTABLE.fullmatch(volume) or on_pool(volume)):
         raise ValueError("volume must be STORAGE:SIZE, a .raw or .subvol volume of a container, or a path without =")
     wish = wish_of(key, value)
     if wish.wish is Wish.NEW and wish.size < VOLUME_MIB_MIN << 20:

@@ -9,6 +9,7 @@ from xml.etree import ElementTree as ET
 from cluster.errors import InvalidInput
 from cluster.guests.disks import Controller, Disk
 from cluster.guests.elements import add, add_address
+from cluster.guests.source import Source
 
 _SCSI = {"lsi": "lsilogic", "lsi53c810": "lsilogic", "virtio-scsi-pci": "virtio-scsi", "pvscsi": "vmpvscsi",
          "megasas": "lsisas1078"}  # fmt: skip
@@ -20,16 +21,16 @@ def add_disk(devices: ET.Element, disk: Disk, order: str | None, q35: bool) -> N
     name = device_name(disk)
     if q35 and disk.bus in ("ide", "sata"):  # it has no IDE: those drives are on the board's own SATA controller
         disk = replace(disk, bus="sata", controller=0 if disk.bus == "ide" else 1)
-    is_block = disk.source is not None and disk.source.is_block
-    element = add(devices, "disk", type="block" if is_block else "file", device="cdrom" if disk.is_cdrom else "disk")
+    element = add(devices, "disk", type="file", device="cdrom" if disk.is_cdrom else "disk")
     driver = add(element, "driver", name="qemu", type=disk.source.format if disk.source else "raw")
     if disk.source is not None:
         driver.set("cache", disk.cache)
-        driver.set("io", disk.aio)
+        if disk.source.rbd is None:
+            driver.set("io", disk.aio)
         if not disk.is_cdrom:
             driver.set("discard", "unmap" if disk.discard else "ignore")
             driver.set("detect_zeroes", disk.detect_zeroes)
-        add(element, "source", **{"dev" if is_block else "file": disk.source.path})
+        add_source(element, disk.source)
     add(element, "target", dev=name, bus=disk.bus, **({"rotation_rate": "1"} if disk.ssd else {}))
     if disk.iothread and disk.bus == "virtio":
         driver.set("iothread", str(disk.iothread))
@@ -51,6 +52,19 @@ def add_disk(devices: ET.Element, disk: Disk, order: str | None, q35: bool) -> N
     else:
         add(element, "address", type="drive", controller=str(disk.controller), bus="0", target="0",
              unit=str(disk.unit))  # fmt: skip
+
+
+def add_source(disk: ET.Element, source: Source) -> None:
+    """Also sets the disk's type."""
+    disk.set("type", "network" if source.rbd else "block" if source.is_block else "file")
+    if (image := source.rbd) is None:
+        add(disk, "source", **{"dev" if source.is_block else "file": source.path})
+        return
+    element = add(disk, "source", protocol="rbd", name=f"{image.pool}/{image.image}")
+    for host, port in image.monitors:
+        add(element, "host", name=host, **({"port": str(port)} if port else {}))
+    if image.secret:
+        add(add(element, "auth", username=image.user), "secret", type="ceph", uuid=image.secret)
 
 
 def _set_error_policy(driver: ET.Element, disk: Disk) -> None:

@@ -16,12 +16,13 @@ from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.properties import Properties, parse_properties, render_properties, size_bytes, size_text
 from cluster.guests.snapshots import STATE_KEYS
+from cluster.guests.volume_ids import file_of, on_pool
 from cluster.message import Message
 
 GIB = 1 << 30
 BLOCK = 4096  # QEMU refuses an uncached disk that ends within one
 EFI_BYTES, TPM_BYTES, CLOUD_INIT_BYTES = 528 << 10, 4 << 20, 4 << 20
-_MEMORY = re.compile(r"/vm-[0-9]+-state-[^/]*\.raw")
+_MEMORY = re.compile(r"/vm-[0-9]+-state-[^/]*\.raw|^[^:/]+:vm-[0-9]+-state-")
 _SIZE = re.compile(r"[0-9]+(?:\.[0-9]+)?")
 _ONLY_ASKED = ("import-from", "format", "checksum")
 
@@ -63,21 +64,19 @@ def is_address(source: str) -> bool:
     return source.startswith(("http://", "https://"))
 
 
-def memory_volume(storage: str, guest_id: int, name: str) -> str:
-    return f"{storage}:{guest_id}/vm-{guest_id}-state-{name}.raw"
-
-
 def is_memory(volume: str) -> bool:
     return _MEMORY.search(volume) is not None
 
 
 def is_base(volume: str) -> bool:
     """Whether the volume is the read-only image of a template."""
-    return volume.rpartition("/")[2].startswith("base-")
+    return file_of(volume).startswith(("base-", "basevol-"))
 
 
 def owner_of(volume: str) -> int | None:
-    """The guest whose directory holds the image."""
+    """The guest whose directory holds the image, or whose ID is in the name of a pool volume."""
+    if found := on_pool(volume):
+        return found.guest
     if volume.startswith("/") or is_address(volume):
         return None
     parts = volume.partition(":")[2].split("/")
@@ -86,6 +85,8 @@ def owner_of(volume: str) -> int | None:
 
 def base_of(volume: str) -> str:
     """The template image that a linked clone's name starts with; empty for any other volume."""
+    if found := on_pool(volume):
+        return found.base and f"{volume.partition(':')[0]}:{found.base}"
     parts = volume.split("/")
     return "/".join(parts[:2]) if len(parts) == 4 and owner_of(volume) is not None else ""
 

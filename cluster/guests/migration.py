@@ -10,17 +10,18 @@ from dataclasses import dataclass, field
 
 from cluster.errors import InvalidInput
 from cluster.formats.transport import Transport
-from cluster.guests import adoption, cloud_init
+from cluster.guests import adoption, cloud_init, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.disks import brings_unsafe_iothreads
-from cluster.guests.drives import owner_of
+from cluster.guests.drives import base_of, is_memory, owner_of
 from cluster.guests.firmware import TPM_DISK
 from cluster.guests.keys import Kind, is_drive, is_mount, series_name
 from cluster.guests.processors import OLDEST, Processor, common_model
-from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.properties import is_true, parse_properties, size_bytes
 from cluster.guests.routes import Addresses, Hindrance, Route, routing
 from cluster.guests.snapshots import STATE_KEYS
 from cluster.guests.vlans import vlans_of
+from cluster.guests.volume_ids import file_of, format_of, on_pool
 from cluster.message import Message, joined
 
 _STORAGE = r"[A-Za-z][A-Za-z0-9_.-]*"
@@ -30,12 +31,16 @@ _DEVICES = ("hostpci", "usb", "parallel", "serial", "dev")
 
 @dataclass(frozen=True, slots=True)
 class Space:
-    """A storage on one node. `room` is the free space in bytes, or None if unknown."""
+    """A storage on one node. `room` is the free space in bytes, or None if unknown.
+
+    `pool` is its type if it holds no files, and its volumes are a multiple of `size_step` bytes."""
 
     shared: bool = False
     content: frozenset[str] = frozenset({"images", "rootdir"})
     room: int | None = None
     active: bool = True
+    pool: str = ""
+    size_step: int = 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +62,7 @@ class Host:
     loads_tpm: bool = False  # from tpmstate0; release 0.2.0 does not, and omits this field
     tags_nics: bool = False  # likewise: release 0.2.0 may put a tagged guest into the untagged network
     addresses: Addresses | None = None  # likewise
+    converts_disks: bool = False  # likewise
 
     def shares(self, volume: str) -> bool:
         return self.storages.get(storage_of(volume), Space()).shared
@@ -101,11 +107,17 @@ class Transfer:
     to: str
     image: Image
     mirrored: bool
+    by_zfs: bool = False  # both ends are on ZFS
 
     @property
     def takes(self) -> int:
         """Bytes on the target: a mirror fills the holes of a raw image."""
-        return self.image.size if self.mirrored and self.to.endswith(".raw") else self.image.used
+        return self.image.size if self.mirrored and format_of(self.to) == "raw" else self.image.used
+
+    @property
+    def involves_pool(self) -> bool:
+        """If so, it is not copied as a file."""
+        return bool(on_pool(self.volume) or on_pool(self.to))
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,12 +158,13 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
     if migrant.config.kind is Kind.CONTAINER and adoption.is_adopted(migrant.config):
         return Plan(target.name, hindrances=(Hindrance(Message("An adopted container cannot be migrated.")),))
     discs = {each: one.size for each, one in migrant.images.items() if is_iso(each) and each not in target.volumes}
-    moved = Plan(target.name, tuple(_transfers(migrant, target, storages or {})), discs)
+    moved = Plan(target.name, tuple(_transfers(migrant, source, target, storages or {})), discs)
     needed = {*moved.room(), *(storage_of(each) for each in volumes_of(migrant.config) if source.shares(each))}
     missing = tuple(sorted(name for name in needed if not target.storages.get(name, Space(active=False)).active))
     routed = routing(migrant.transport, (source.name, source.addresses), (target.name, target.addresses))
     hindrances = (
         *_of_settings(migrant, target), *_of_volumes(migrant, source, target), *_of_transfers(migrant, moved),
+        *_of_conversions(migrant, moved, target),
         *_of_storages(migrant, moved, target, missing), *_of_processor(migrant, source, target),
         *_of_memory(migrant, target), *_of_iothreads(migrant, source, target), *routed.hindrances,
     )  # fmt: skip
@@ -217,7 +230,7 @@ def _drives(config: GuestConfig) -> Iterator[tuple[dict[str, str], str]]:
                 yield values, key
 
 
-def _transfers(migrant: Migrant, target: Host, storages: Mapping[str, str]) -> Iterator[Transfer]:
+def _transfers(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, str]) -> Iterator[Transfer]:
     """The EFI disk is copied: QEMU also sends it with the RAM, and writes it on the target."""
     attached = (
         parse_properties(value, "file")
@@ -231,17 +244,41 @@ def _transfers(migrant: Migrant, target: Host, storages: Mapping[str, str]) -> I
             storage, _, name = volume.partition(":")
             if volume in files:
                 storage, name = LOCAL, f"{migrant.guest_id}/vm-{migrant.guest_id}-disk-0.{files[volume]}"
-            to = _free_name(f"{storages.get(storage) or storages.get('') or storage}:{name}", migrant.guest_id, taken)
+            there = storages.get(storage) or storages.get("") or storage
+            if is_memory(volume) and not on_pool(volume) and target.storages.get(there, Space()).pool:
+                there = storage  # saved RAM must be a file
+            pool = target.storages.get(there, Space()).pool
+            to = _free_name(_converted(migrant, f"{there}:{name}", is_pool=bool(pool)), migrant.guest_id, taken)
             taken.add(to)
-            yield Transfer(volume, to, image, migrant.running and volume in written)
+            by_zfs = pool == source.storages.get(storage, Space()).pool == "zfspool"
+            yield Transfer(volume, to, image, migrant.running and volume in written, by_zfs)
+
+
+def _converted(migrant: Migrant, volume: str, *, is_pool: bool) -> str:
+    """The name of a pool volume as a file, or the reverse. Of the image formats, only qcow2 holds snapshots."""
+    if bool(on_pool(volume)) == is_pool:
+        return volume
+    storage, guest_id, config = storage_of(volume), migrant.guest_id, migrant.config
+    if is_pool:
+        named = f"{storage}:{file_of(volume).rpartition('.')[0]}"
+        is_valid = owner_of(named) == guest_id and format_of(named) == "raw"
+        return named if is_valid else f"{storage}:vm-{guest_id}-disk-0"
+    holding = {file_of(one) for each in config.snapshots.values() for _, one in snapshots.internal_disks(config, each)}
+    return f"{storage}:{guest_id}/{file_of(volume)}.{'qcow2' if file_of(volume) in holding else 'raw'}"
 
 
 def _free_name(volume: str, guest_id: int, taken: set[str]) -> str:
     """The cloud-init drive is recognized by its name, so it replaces a leftover one."""
     if volume not in taken or cloud_init.is_disc(volume):
         return volume
-    kind, format_ = "base" if "/base-" in volume else "vm", volume.rpartition(".")[2]
-    names = (f"{storage_of(volume)}:{guest_id}/{kind}-{guest_id}-disk-{n}.{format_}" for n in itertools.count())
+    if on_pool(volume):
+        start, end = f"{storage_of(volume)}:{file_of(volume).partition('-')[0]}", ""
+    else:
+        start, end = (
+            f"{storage_of(volume)}:{guest_id}/{'base' if '/base-' in volume else 'vm'}",
+            f".{format_of(volume)}",
+        )
+    names = (f"{start}-{guest_id}-disk-{n}{end}" for n in itertools.count())
     return next(name for name in names if name not in taken)
 
 
@@ -323,12 +360,12 @@ def _of_transfers(migrant: Migrant, moved: Plan) -> Iterator[Hindrance]:
                 Message("VM {other} needs {volume} too.", other=other, volume=volume),
                 Message("Move the disk so that each VM has its own copy."),
             )
-        elif is_image(volume) and volume.count("/") > 1:
+        elif base_of(volume):
             yield Hindrance(
                 Message("{volume} is linked to a template.", volume=volume),
                 Message("Move the disk so that each VM has its own copy."),
             )
-        elif volume.endswith(".subvol"):
+        elif not on_pool(volume) and volume.endswith(".subvol"):
             yield Hindrance(Message("{volume} is not a raw image and cannot be copied.", volume=volume))
         elif paths[each.image.path] > 1:
             yield Hindrance(
@@ -341,6 +378,40 @@ def _of_transfers(migrant: Migrant, moved: Plan) -> Iterator[Hindrance]:
         elif each.to != volume and volume in with_memory:
             cause = Message("{volume} would be renamed, but a snapshot with RAM refers to it.", volume=volume)
             yield Hindrance(cause, Message("Keep the storage, or delete that snapshot."))
+
+
+def _of_conversions(migrant: Migrant, moved: Plan, target: Host) -> Iterator[Hindrance]:
+    config, same_type = migrant.config, Message("Choose a storage of the same type.")
+    for each in (each for each in moved.transfers if each.involves_pool):
+        volume, space = each.volume, target.storages.get(storage_of(each.to), Space())
+        sizes = [  # as the snapshots have recorded them
+            size_bytes(parse_properties(values[key], "file").get("size", "")) or 0
+            for values in config.snapshots.values()
+            for key, named in snapshots.volumes(config, values)
+            if named == volume
+        ]
+        if not target.converts_disks:
+            cause = Message("{name} runs a release that cannot receive {volume}.", name=target.name, volume=volume)
+            yield Hindrance(cause, Message("Update that node first."))
+        elif adoption.is_adopted(config):
+            cause = Message("The disks of an adopted VM must be files.")
+            yield Hindrance(cause, Message("Convert it to a native VM first."))
+        elif format_of(volume) == "subvol" and not each.by_zfs:
+            cause = Message("{volume} is a ZFS dataset and can migrate only to ZFS.", volume=volume)
+            yield Hindrance(cause, Message("Move the volume to another storage first."))
+        elif sizes and config.kind is Kind.CONTAINER and not (on_pool(volume) and on_pool(each.to)):
+            yield Hindrance(Message("The snapshots of {volume} cannot be converted.", volume=volume), same_type)
+        elif not each.by_zfs and max(sizes, default=0) > each.image.size:
+            cause = Message("{volume} has a snapshot that is larger than the disk.", volume=volume)
+            yield Hindrance(cause, Message("Resize the disk, or delete that snapshot."))
+        elif migrant.live and space.pool == "rbd":
+            cause = Message("A running VM cannot migrate and move to Ceph at once.")
+            yield Hindrance(cause, Message("Move the disk first, then migrate."))
+        elif migrant.live and each.mirrored and each.image.size % space.size_step:
+            cause = Message(
+                "The size of {volume} is not a multiple of {step} MiB.", volume=volume, step=space.size_step >> 20
+            )
+            yield Hindrance(cause, Message("Resize the disk, or migrate it offline."))
 
 
 def _of_storages(migrant: Migrant, moved: Plan, target: Host, missing: tuple[str, ...]) -> Iterator[Hindrance]:

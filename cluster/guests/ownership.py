@@ -1,7 +1,8 @@
 """Who owns a volume, who refers to it, and what may therefore be done with it. Pure.
 
-A disk image belongs to the guest in whose directory it is stored. Only that guest may delete, rename or roll back the
-image, and only while nothing else refers to it. `cluster/node/guests/ownership.py` finds the references.
+A disk image belongs to the guest in whose directory it is stored, or whose ID is in its name on a pool. Only that guest
+may delete, rename or roll back the image, and only while nothing else refers to it. `cluster/node/guests/ownership.py`
+finds the references.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.drives import base_of, is_address, is_base, is_memory, owner_of, volume_in
 from cluster.guests.keys import Kind, is_drive, is_mount
 from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.volume_ids import on_pool
 from cluster.message import Message, joined
 
 
@@ -95,7 +97,7 @@ def _attachment_fault(key: str, value: str, guest_id: int | None) -> str:
     if source := options.get("import-from"):
         is_image = is_disk_image(source) or _content(source) in ("import", "iso")
         return "" if is_image or source.startswith("/") or is_address(source) else f"{source} is not a disk image"
-    if volume.startswith("/") or "/" not in volume:  # a host path, an empty drive, or a request for a new disk
+    if volume.startswith("/") or not ("/" in volume or on_pool(volume)):  # a host path, no volume, or a new one
         return ""
     is_foreign = owner_of(volume) != guest_id
     if owner_of(volume) is not None and cloud_init.is_disc(volume):

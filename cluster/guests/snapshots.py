@@ -14,6 +14,7 @@ from cluster.guests.config import GuestConfig, Values, is_snapshot_name
 from cluster.guests.firmware import EFI_DISK, STATE_DISKS, TPM_DISK
 from cluster.guests.keys import DRIVES, Kind, series_name, series_of
 from cluster.guests.properties import parse_properties
+from cluster.guests.volume_ids import has_snapshots
 from cluster.message import Message
 
 NO_MEMORY = "A container's memory cannot be kept in a snapshot."
@@ -75,7 +76,7 @@ def has_feature(config: GuestConfig, feature: str, snapshot: str = "") -> bool:
     values = find(config, snapshot) if snapshot else config.main
     if feature == "clone":
         return values.get("template") == "1"
-    return feature == "copy" or all(volume.endswith(".qcow2") for _, volume in data_disks(config, values))
+    return feature == "copy" or all(has_snapshots(volume) for _, volume in data_disks(config, values))
 
 
 def _place(kind: Kind, key: str) -> tuple[int, int] | None:

@@ -18,6 +18,7 @@ TARGET, COPIES, RUN = "unfinished-target", "unfinished-copies", "unfinished-run"
 # Backup or restore: the kind of operation, the archive's storage or directory, and the node's temporary directory.
 # RUN and PAUSE give the run state to return to.
 BACKUP, ARCHIVE, BUFFER = "unfinished-backup", "unfinished-archive", "unfinished-buffer"
+ROLLBACK = "unfinished-rollback"  # a container's config has returned to SNAPSHOT, and its pool volumes must follow
 
 
 def begin(config: GuestConfig, lock: str, images: Iterable[str] = (), task: str = "", snapshot: str = "") -> None:
@@ -47,6 +48,19 @@ def images(config: GuestConfig) -> list[str]:
     volumes = (read(config) or {}).get(IMAGES, "")
     used = [value for values in (config.main, config.pending, *config.snapshots.values()) for value in values.values()]
     return [volume for volume in volumes.split(",") if volume and not any(volume in value.split(",") for value in used)]
+
+
+def note_pause(config: GuestConfig) -> None:
+    config.special[SECTION][PAUSE] = "1"
+
+
+def decide(config: GuestConfig) -> None:
+    """Changes the config, so that an earlier change with an unknown outcome can no longer take effect."""
+    config.main["lock"] = "cleanup"
+
+
+def rolled_back(config: GuestConfig) -> None:
+    config.special[SECTION].pop(ROLLBACK, "")
 
 
 def forget_target(config: GuestConfig) -> None:

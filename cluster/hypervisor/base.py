@@ -5,6 +5,7 @@ The store, not the hypervisor, defines a guest: its domain XML is generated at e
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum
@@ -13,6 +14,7 @@ from typing import Any, Protocol
 
 from cluster.control.line import Line
 from cluster.errors import TaskFailed
+from cluster.guests.source import RbdImage, Source
 from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.migrator import Migrator
 
@@ -95,6 +97,9 @@ class Hypervisor(Protocol):
     async def running(self) -> dict[int, Run]:
         """The managed VMs that run on this node."""
 
+    async def define_secret(self, image: RbdImage) -> None:
+        """Let VMs open this image's storage, until the hypervisor restarts."""
+
     async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None: ...
 
     async def shut_down(self, guest_id: int) -> None:
@@ -133,7 +138,7 @@ class Hypervisor(Protocol):
     async def add_iothread(self, guest_id: int, thread_id: int) -> None:
         """Does nothing if the VM already has this IO thread."""
 
-    async def mirror(self, guest_id: int, device: str, path: str, format: str, limit_kib_s: int = 0) -> None:
+    async def mirror(self, guest_id: int, device: str, target: Source, limit_kib_s: int = 0) -> None:
         """Mirror a disk to an existing image of the same size. Returns once both are in sync."""
 
     async def end_mirror(self, guest_id: int, device: str, *, switch: bool) -> None:
@@ -173,9 +178,22 @@ async def nodes_of(hypervisor: Hypervisor, guest_id: int) -> dict[str, str]:
     return await _of_disks(hypervisor, guest_id, "node-name")
 
 
-async def written_to(hypervisor: Hypervisor, guest_id: int) -> dict[str, str]:
-    """The image that each disk currently writes to, by config key."""
-    return await _of_disks(hypervisor, guest_id, "file")
+async def writes_to(hypervisor: Hypervisor, guest_id: int, key: str, source: Source) -> bool:
+    """Whether this disk of a running VM currently writes to that volume."""
+    file = (await _of_disks(hypervisor, guest_id, "file")).get(key, "")
+    if source.rbd is None or not file.startswith("json:"):
+        return file == source.path
+    options, image = json.loads(file.removeprefix("json:")), source.rbd
+    options = options.get("file", options)
+    hosts = {each["host"] for each in options.get("server", ())}
+    is_same_cluster = any(host in hosts for host, _ in image.monitors)
+    return is_same_cluster and (options.get("pool"), options.get("image")) == (image.pool, image.image)
+
+
+async def disk_errors(hypervisor: Hypervisor, guest_id: int) -> dict[str, str]:
+    """`nospace` or `failed` for each disk that has paused the VM, by config key."""
+    blocks = await hypervisor.monitor(guest_id, "query-block") or []
+    return {_key_of(each): each["io-status"] for each in blocks if each.get("io-status", "ok") != "ok"}
 
 
 async def snapshot_disks(hypervisor: Hypervisor, guest_id: int, keys: list[str], name: str) -> None:

@@ -129,6 +129,9 @@ int virDomainGetAutostart(virDomainPtr, int *);
 int virDomainSetAutostart(virDomainPtr, int);
 int virDomainSetMemoryFlags(virDomainPtr, unsigned long, unsigned int);
 int virDomainAddIOThread(virDomainPtr, unsigned int, unsigned int);
+void *virSecretDefineXML(virConnectPtr, const char *, unsigned int);
+int virSecretSetValue(void *, const unsigned char *, size_t, unsigned int);
+int virSecretFree(void *);
 void free(void *);
 int pidfd_getfd(int, int, unsigned int);
 """

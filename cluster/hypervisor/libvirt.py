@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import contextlib
 import json
 import logging
@@ -17,6 +18,8 @@ from xml.etree import ElementTree as ET
 from cluster.control.line import Line, StreamLine
 from cluster.deadline import time_limit
 from cluster.errors import NotFound, QuireError, TaskFailed, Unavailable
+from cluster.guests.disk_xml import add_source
+from cluster.guests.source import RbdImage, Source
 from cluster.hypervisor import kvm
 from cluster.hypervisor import library as c
 from cluster.hypervisor.backups import MachineBackups
@@ -77,6 +80,20 @@ class LibvirtHypervisor:
 
     async def running(self) -> dict[int, Run]:
         return await self._libvirt.call(self._running)
+
+    async def define_secret(self, image: RbdImage) -> None:
+        secret, key = ET.Element("secret", ephemeral="yes", private="yes"), base64.b64decode(image.key)
+        ET.SubElement(secret, "uuid").text = image.secret
+        ET.SubElement(ET.SubElement(secret, "usage", type="ceph"), "name").text = f"quire-{image.secret}"
+
+        def define(lib: c.Libvirt, connection: Any) -> None:
+            defined = checked(lib, lib.main.virSecretDefineXML(connection, ET.tostring(secret), 0))
+            try:
+                checked(lib, lib.main.virSecretSetValue(defined, key, len(key), 0))
+            finally:
+                lib.main.virSecretFree(defined)
+
+        await self._libvirt.call(define)
 
     async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None:
         def create(lib: c.Libvirt, connection: Any) -> None:
@@ -168,10 +185,10 @@ class LibvirtHypervisor:
                 guest_id, lambda lib, domain: lib.main.virDomainAddIOThread(domain, thread_id, c.AFFECT_LIVE)
             )
 
-    async def mirror(self, guest_id: int, device: str, path: str, format: str, limit_kib_s: int = 0) -> None:
-        disk = ET.Element("disk", type="file")
-        ET.SubElement(disk, "driver", name="qemu", type=format)
-        ET.SubElement(disk, "source", file=path)
+    async def mirror(self, guest_id: int, device: str, target: Source, limit_kib_s: int = 0) -> None:
+        disk = ET.Element("disk")
+        ET.SubElement(disk, "driver", name="qemu", type=target.format)
+        add_source(disk, target)
         xml, name = (await self._with_owned_disk(ET.tostring(disk, encoding="unicode"))).encode(), device.encode()
         bandwidth = [(b"bandwidth", c.ULLONG, {"ul": limit_kib_s << 10})]
         await self._libvirt.on(

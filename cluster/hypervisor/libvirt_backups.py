@@ -43,6 +43,10 @@ class LibvirtBackups:
         owner: str = OWNER,
     ) -> dict[str, Export]:
         disks = await self._disks(guest_id)
+        # An RBD image has no path, and two Ceph clusters may have an image of the same name.
+        paths = {
+            key: f"ua-{key}/{path.split(':')[1]}" if path.startswith("rbd:") else path for key, path in paths.items()
+        }
         if missing := [key for key, path in paths.items() if path not in disks]:
             raise TaskFailed(f"The running VM does not have {', '.join(missing)}. Stop it and try again.")
         written = {key: disks[path] for key, path in paths.items() if disks[path].find("readonly") is None}
@@ -146,7 +150,11 @@ class LibvirtBackups:
     async def _disks(self, guest_id: int) -> dict[str, ET.Element]:
         """By their paths."""
         disks = (await self._libvirt.on(guest_id, description)).iterfind("devices/disk")
-        return {one.get("file") or one.get("dev", ""): disk for disk in disks for one in disk.iterfind("source")}
+        return {
+            one.get("file") or one.get("dev") or f"{_alias(disk)}/{one.get('name')}": disk
+            for disk in disks
+            for one in disk.iterfind("source")
+        }
 
     async def _own_folder(self, guest_id: int) -> Path:
         """That of its monitor's socket, where QEMU may write however it is confined."""
@@ -175,9 +183,12 @@ def _device(disk: ET.Element) -> str:
     return next(disk.iterfind("target")).attrib["dev"]
 
 
+def _alias(disk: ET.Element) -> str:
+    return next(disk.iterfind("alias")).attrib["name"]
+
+
 def _inserted(blocks: list[Any], disk: ET.Element) -> Any:
-    alias = next(disk.iterfind("alias")).attrib["name"]
-    return next(each["inserted"] for each in blocks if alias in each.get("qdev", "").split("/"))
+    return next(each["inserted"] for each in blocks if _alias(disk) in each.get("qdev", "").split("/"))
 
 
 def _is_backing_up(owner: str, lib: c.Libvirt, domain: Any) -> bool:

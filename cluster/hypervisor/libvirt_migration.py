@@ -36,7 +36,7 @@ from cluster.hypervisor.libvirt_statistics import sampled_dirty_rate
 from cluster.hypervisor.migrating_qemu import MigratingQemu, has_backlog, pace
 from cluster.hypervisor.migration_bandwidth import initial_mib_s, shares
 from cluster.hypervisor.migration_target import Software, can_detect_zeroes, enable_discard, needs_discard, raw_disks
-from cluster.hypervisor.migration_xml import devices, exempt_shared, relocated, writable_files
+from cluster.hypervisor.migration_xml import devices, exempt_shared, relocate, writable_files
 from cluster.hypervisor.migrator import Carry, Channel, Direct, Outgoing, Progress, Sent
 from cluster.hypervisor.nfs_disks import drop_exemptions
 
@@ -239,7 +239,8 @@ def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> 
     _give(exempt, source.uid)
     exempt_shared(machine, exempt, with_variables=outgoing.target is not None)  # release 0.2.0 reads only plain nvram
     drop_exemptions(machine, mirrored)
-    wanted.append(("destination_xml", relocated(machine, outgoing.paths)))
+    relocate(machine, outgoing.paths, outgoing.converted)
+    wanted.append(("destination_xml", ET.tostring(machine, encoding="unicode")))
     values = [(key.encode(), *_typed(lib, key, value)) for key, value in wanted]
     parameters = lib.ffi.new("virTypedParameter[]", values)
     checked(lib, lib.main.virDomainMigrateToURI3(domain, uri, parameters, len(values), flags))

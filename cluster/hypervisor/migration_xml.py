@@ -6,6 +6,8 @@ from collections.abc import Collection, Mapping
 from xml.etree import ElementTree as ET
 
 from cluster.errors import TaskFailed
+from cluster.guests.disk_xml import add_source
+from cluster.guests.source import Source
 
 EXEMPTION = "seclabel[@model='dac']"
 
@@ -13,7 +15,7 @@ EXEMPTION = "seclabel[@model='dac']"
 def devices(machine: ET.Element, paths: frozenset[str]) -> list[str]:
     """Raises TaskFailed: an image that is not mirrored would arrive empty."""
     found = {
-        source.get("file"): target.attrib["dev"]
+        source.get("file") or source.get("dev"): target.attrib["dev"]
         for disk in machine.iterfind("devices/disk")
         if (source := disk.find("source")) is not None and (target := disk.find("target")) is not None
     }
@@ -46,12 +48,19 @@ def exempt_shared(machine: ET.Element, shared: Collection[str], *, with_variable
             ET.SubElement(source, "seclabel", model="dac", relabel="no")
 
 
-def relocated(machine: ET.Element, paths: Mapping[str, str]) -> str:
+def relocate(machine: ET.Element, paths: Mapping[str, str], converted: Mapping[str, Source]) -> None:
+    """`converted` overrides `paths`."""
+    sources = ((disk, source) for disk in machine.iterfind("devices/disk") for source in disk.iterfind("source"))
+    replaced = [(disk, old, converted.get(old.get("file") or old.get("dev") or "")) for disk, old in sources]
     for source in machine.iterfind(".//source[@file]"):
         source.set("file", paths.get(source.attrib["file"], source.attrib["file"]))
+    for disk, old, new in replaced:
+        if new is not None:
+            disk.remove(old)
+            add_source(disk, new)
+            next(disk.iterfind("driver")).set("type", new.format)
     for variables in machine.iterfind("os/nvram"):
         variables.text = paths.get(variables.text or "", variables.text)
-    return ET.tostring(machine, encoding="unicode")
 
 
 def _writable_disks(machine: ET.Element) -> list[ET.Element]:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal, Protocol
 
 from cluster.control.line import Line
+from cluster.guests.source import Source
 from cluster.hypervisor.migration_target import Software
 
 Channel = Literal["control", "memory", "disks"]
@@ -38,13 +39,15 @@ class Direct:
 @dataclass(frozen=True, slots=True)
 class Outgoing:
     """`paths` maps the VM's files to those on the target. `mirrored` files are copied, and `shared` ones are the same
-    on both nodes. `target` is None for a node of release 0.2.0."""
+    on both nodes. `target` is None for a node of release 0.2.0. `converted` has, by path, the disks whose format or
+    type may differ on the target."""
 
     paths: Mapping[str, str]
     mirrored: frozenset[str] = frozenset()
     shared: frozenset[str] = frozenset()
     direct: Direct | None = None
     target: Software | None = None
+    converted: Mapping[str, Source] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ from xml.etree import ElementTree as ET
 
 from cluster.control.line import Line
 from cluster.errors import NotFound, TaskFailed
+from cluster.guests.source import RbdImage, Source
 from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.base import Abilities, Adopted, Foreign, Run, RunEvent, Usage
 from cluster.hypervisor.migrator import Migrator
@@ -114,8 +115,11 @@ class SimulatedHypervisor:
     async def add_iothread(self, guest_id: int, thread_id: int) -> None:
         self._note(guest_id, "add iothread", thread_id)
 
-    async def mirror(self, guest_id: int, device: str, path: str, format: str, limit_kib_s: int = 0) -> None:
-        self._note(guest_id, "mirror", (device, path, format, limit_kib_s))
+    async def mirror(self, guest_id: int, device: str, target: Source, limit_kib_s: int = 0) -> None:
+        self._note(guest_id, "mirror", (device, target.path, target.format, limit_kib_s))
+
+    async def define_secret(self, image: RbdImage) -> None:
+        """Simulated VMs open no disks."""
 
     async def end_mirror(self, guest_id: int, device: str, *, switch: bool) -> None:
         self._note(guest_id, "end mirror", (device, switch))

@@ -45,6 +45,11 @@ class Options:
         return self.hypervisor or {"corosync": "libvirt", "simulated": "simulated"}.get(self.engine, "none")
 
     @property
+    def storage_runtime(self) -> Path:
+        """For the storages' credentials and device links."""
+        return Path("/run/quire/storage") if self.engine == "corosync" else self.state_dir / "storage"
+
+    @property
     def machines_dir(self) -> Path:
         """Where running machines have their sockets: gone after a restart of the host, as they are."""
         return Path("/run/quire/guests") if self.engine == "corosync" else self.state_dir / "guests"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 
 from cluster.errors import Conflict
@@ -12,7 +12,9 @@ from cluster.guests.drives import owner_of
 from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.migration import is_image, rename_volumes, storage_of, volumes_of
 from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.volume_ids import on_pool, without_base
 from cluster.message import Message
+from cluster.storage.definition import Storage
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,17 +53,33 @@ def copied_disks(config: GuestConfig, guest_id: int, shared: Collection[str]) ->
             )
         )
     for disk in wanted:
-        if disk.volume.endswith(".subvol") or owner_of(disk.volume) != guest_id:
+        is_directory = disk.volume.endswith(".subvol") and not on_pool(disk.volume)
+        if is_directory or owner_of(disk.volume) != guest_id:
             raise Conflict(
                 Message("{volume} is not owned by this guest. Move the disk or set replicate=0.", volume=disk.volume)
             )
     return wanted
 
 
-def alone(volume: str) -> str:
-    """Its name without the template's that it is linked to: a copy stands by itself."""
-    storage, _, name = volume.partition(":")
-    return f"{storage}:{'/'.join(name.split('/')[-2:])}"
+def zfs_storage(disks: Sequence[LocalDisk], storage: Callable[[str], Storage]) -> str:
+    """The storage of disks that ZFS replicates; empty if all are files. Raises Conflict for any other combination."""
+    storages = {storage_of(each.volume): storage(storage_of(each.volume)) for each in disks}
+    for name, each in storages.items():
+        if each.can.is_pool and not each.can.replicates:
+            raise Conflict(
+                Message(
+                    "Disks on {name} cannot be replicated. Move them to ZFS or a directory, or set replicate=0.",
+                    name=name,
+                )
+            )
+        if each.can.is_pool and len(storages) > 1:
+            raise Conflict(
+                Message(
+                    "ZFS replication needs all disks on one storage. Move the others to {name}, or set replicate=0.",
+                    name=name,
+                )
+            )
+    return next((name for name, each in storages.items() if each.can.is_pool), "")
 
 
 def recover(config: GuestConfig, shared: Collection[str]) -> list[str]:
@@ -84,5 +102,5 @@ def recover(config: GuestConfig, shared: Collection[str]) -> list[str]:
         for key in [key for key in values if is_drive(key) or is_mount(key) or key.startswith("unused")]:
             if is_lost(values[key]):
                 losses.append(f"{key} is not replicated and was removed from the guest: {values.pop(key)}")
-    rename_volumes(config, {volume: alone(volume) for volume in copied})
+    rename_volumes(config, {volume: without_base(volume) for volume in copied})
     return losses

@@ -8,16 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Any
 
 from cluster.formats.sections import Section, parse
+from cluster.storage.kinds import CONTENT, KINDS, Kind
 
 PATH = "storage.cfg"
 LOCAL, LOCAL_PATH = "local", "/var/lib/vz"
 REPOSITORY = "restic-repository"  # the setting of a storage whose backups lie there
-SECRETS = {"password": "priv/storage/{}.pw", "secret-key": "priv/storage/{}.key"}  # of such a storage, by setting
-MOUNTS = "/mnt/pve"  # where a network share is looked for, in a folder of the storage's name
+MOUNTS = "/mnt/pve"  # where a network share is mounted, in a folder of the storage's name
 
-CONTENT = ("backup", "images", "import", "iso", "rootdir", "snippets", "vztmpl")
 SHARED = ("cephfs", "cifs", "esxi", "iscsi", "iscsidirect", "nfs", "pbs", "rbd", "zfs")
 TRUTHS = frozenset({
     "create-base-path", "create-subdirs", "disable", "fuse", "krbd", "mkdir", "nocow", "nowritecache", "saferemove",
@@ -27,23 +27,10 @@ NUMBERS = frozenset({"max-protected-backups", "maxfiles", "port", "saferemove-st
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
-    """A type of storage that is used here: what it holds where nothing else is said, and the formats of its images,
-    the usual one first."""
-
-    usual: tuple[str, ...]
-    formats: tuple[str, ...]
-
-
-KINDS = {
-    "dir": Kind(("images", "rootdir"), ("raw", "qcow2", "subvol", "vmdk")),
-    "nfs": Kind(("images",), ("raw", "qcow2", "vmdk")),
-}
-
-
-@dataclass(frozen=True, slots=True)
 class Storage:
-    """`nodes` are those it is for; none named: all. `path` is empty for a type that is not used here."""
+    """`nodes` are those it is for; none named: all. `path` is empty for a pool or an unsupported type.
+
+    `runtime` is a private directory of the node for credentials and device links. It is set along with the secrets."""
 
     name: str
     kind: str
@@ -53,6 +40,7 @@ class Storage:
     shared: bool
     disabled: bool
     properties: Mapping[str, str]
+    runtime: str = ""
 
     def is_for(self, node: str) -> bool:
         return not self.nodes or node in self.nodes
@@ -63,9 +51,17 @@ class Storage:
         return self.kind in KINDS
 
     @property
+    def can(self) -> Kind:
+        """An unsupported type counts as a directory; it is refused before anything depends on that."""
+        return KINDS.get(self.kind, KINDS["dir"])
+
+    def is_on(self, flag: str) -> bool:
+        return Section(self.kind, self.name, dict(self.properties)).is_on(flag)
+
+    @property
     def must_be_mounted(self) -> str:
         """Where something has to be mounted before this is the storage and not the folder below; empty: nowhere."""
-        if self.kind == "nfs":
+        if self.can.is_mounted:
             return self.path
         said = self.properties.get("is_mountpoint")
         if said is None or said.startswith("/"):
@@ -75,7 +71,8 @@ class Storage:
     @property
     def format(self) -> str:
         """Of a new image, where nobody says."""
-        return self.properties.get("format") or (KINDS[self.kind].formats[0] if self.is_used else "raw")
+        wanted = self.properties.get("format", "")
+        return wanted if wanted and not self.can.is_pool else self.can.formats[0]
 
 
 def storages(data: bytes, local_path: str = LOCAL_PATH) -> tuple[Storage, ...]:
@@ -96,16 +93,23 @@ def _storage(section: Section, local_path: str) -> Storage:
     kind, properties = KINDS.get(section.kind), section.properties
     content = tuple(dict.fromkeys(section.listed("content")))
     if kind is not None:
-        content = tuple(each for each in content if each in CONTENT) or (() if content else kind.usual)
-    path = properties.get("path", "") if kind is not None else ""
+        content = tuple(each for each in content if each in kind.content) or (() if content else kind.usual)
+    path = properties.get("path", "") if kind is not None and not kind.is_pool else ""
     if section.name == LOCAL:
         path = local_path
-    elif section.kind == "nfs" and not path:
+    elif kind is not None and kind.is_mounted and not path:
         path = f"{MOUNTS}/{section.name}"
+    is_local_pool = kind is not None and kind.is_pool and not kind.is_shared
+    is_shared = section.kind in SHARED or (section.is_on("shared") and not is_local_pool)
     return Storage(
         section.name, section.kind, path, content, tuple(section.listed("nodes")),
-        section.kind in SHARED or section.is_on("shared"), section.is_on("disable"), properties,
+        is_shared, section.is_on("disable"), properties,
     )  # fmt: skip
+
+
+def from_wire(fields: Mapping[str, Any]) -> Storage:
+    """The inverse of `dataclasses.asdict`, in a worker process."""
+    return Storage(**{**fields, "content": tuple(fields["content"]), "nodes": tuple(fields["nodes"])})
 
 
 def api_settings(storage: Storage) -> dict[str, str | int]:

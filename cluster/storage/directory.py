@@ -1,4 +1,4 @@
-"""Volumes as files in a folder: a directory of the host, or a network share that the host has mounted.
+"""Volumes as files in a folder: a directory of the host, or a mounted network share.
 
 Images lie in `images/<guest>/`, everything else in one folder for each content (`names.py`). Blocking: it is called in
 a process of its own.
@@ -12,7 +12,6 @@ import errno
 import fcntl
 import hashlib
 import os
-import re
 import shutil
 import tempfile
 import time
@@ -20,20 +19,21 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from cluster.errors import Conflict, InvalidInput, NotFound
+from cluster.formats.pool_names import base_name
 from cluster.formats.text import read_text
+from cluster.guests.source import Source
 from cluster.message import Message
 from cluster.storage import detection, durable, images, library, names, os_errors, small_qcow2, untrusted
 from cluster.storage.definition import Storage
 from cluster.storage.file_systems import run
 from cluster.storage.headers import HEAD_BYTES, read_head
 from cluster.storage.names import Place
-from cluster.storage.volumes import Volume, check_extension, not_a_backup
+from cluster.storage.volumes import DUMP_BYTES_MAX, Volume, check_extension, not_a_backup, snapshot_exists
 
 IMAGE_MODE, BASE_MODE = 0o640, 0o440
 NO_SNAPSHOTS = Message("This disk cannot have snapshots: its format is not qcow2.")
 NOTES_BYTES_MAX = 64 << 10
 SNIPPET_BYTES_MAX = 1 << 20
-DUMP_BYTES_MAX = 16 << 20
 FICLONE = 0x40049409  # linux/fs.h
 _BESIDE_A_BACKUP = (".notes", ".protected")
 
@@ -66,6 +66,13 @@ class DirectoryVolumes:
         else:
             found = _file(name, path, status, place, notes=_notes)
         return found, str(path)
+
+    def attach(self, name: str, snapshot: str = "", device: bool = False) -> Source:
+        volume, path = self.look(name)
+        return Source(path, volume.format if volume.content in ("images", "import") else "raw")
+
+    def detach(self, name: str, snapshot: str = "") -> None:
+        """A file needs no activation."""
 
     def measure(self, path: str, format: str) -> tuple[int, int]:
         if not os.path.isfile(path):
@@ -130,7 +137,9 @@ class DirectoryVolumes:
 
     def duplicate(self, guest: int, source: str, name: str, limit_kib_s: int = 0) -> str:
         def copy(path: Path) -> None:
-            if not limit_kib_s:
+            if not os.path.isfile(source):  # cp would fill the holes
+                images.copy_locked(source, path, limit_kib_s)
+            elif not limit_kib_s:
                 run("cp", "--reflink=auto", "--", source, str(path))
             elif not _reflinked(source, path):  # which moves no data
                 images.copy_locked(source, path, limit_kib_s)
@@ -163,6 +172,8 @@ class DirectoryVolumes:
     def snapshot(self, name: str, act: str, snapshot: str) -> None:
         if names.place_of(name).format != "qcow2":
             raise InvalidInput(NO_SNAPSHOTS, fields={"disk": "convert it to qcow2 by moving it"})
+        if act == "create" and snapshot in self.snapshot_names(name):  # qemu-img would add a second one
+            raise snapshot_exists(f"{self._storage.name}:{name}", snapshot)
         images.snapshot(self._there(name), act, snapshot)
 
     def snapshot_names(self, name: str) -> Sequence[str]:
@@ -178,7 +189,7 @@ class DirectoryVolumes:
     def become_base(self, name: str) -> str:
         """A template's image, which others may be linked to and nobody writes any more; → its new name."""
         path = self._path(name)
-        base = f"{path.parent.name}/{re.sub(r'^vm-', 'base-', path.name)}"
+        base = f"{path.parent.name}/{base_name(path.name)}"
         if path.exists() or not self._path(base).exists():
             self._rename(self._there(name), base)
         self._path(base).chmod(BASE_MODE)

@@ -55,11 +55,11 @@ def write(image: BinaryIO, stream: BinaryIO, *, over: bool = False) -> None:
         image.truncate(0)
     unflushed = 0
     while True:
-        offset, length = HEAD.unpack(_exactly(stream, HEAD.size))
+        offset, length = HEAD.unpack(exactly(stream, HEAD.size))
         if not length:
             break
         image.seek(offset)
-        unflushed += image.write(_exactly(stream, length))
+        unflushed += image.write(exactly(stream, length))
         if unflushed >= FLUSH_BYTES:
             os.fsync(image.fileno())
             unflushed = 0
@@ -76,7 +76,7 @@ def _next_data(image: int, offset: int) -> int:
         return -1
 
 
-def _exactly(stream: BinaryIO, count: int) -> bytes:
+def exactly(stream: BinaryIO, count: int) -> bytes:
     data = stream.read(min(count, PIECE_BYTES))
     if len(data) != count:
         raise EOFError("The image was not received completely")

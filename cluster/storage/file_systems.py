@@ -1,4 +1,4 @@
-"""The ext4 in a container's raw image: made, grown, mounted. Blocking, and for root.
+"""Creates, grows and mounts the ext4 on a container's raw image or block device. Blocking, and for root.
 
 An image is locked for as long as it is mounted, for its loop device keeps the open file that has the lock.
 """
@@ -11,6 +11,7 @@ import os
 import stat
 import struct
 import subprocess
+import time
 from collections.abc import Iterable
 from pathlib import Path
 from typing import IO, Any
@@ -29,14 +30,20 @@ SLACK_BYTES = 16 << 20  # a last group of blocks that is too small for its own t
 
 def make(image: str, owner: tuple[int, int]) -> None:
     """Its tables are written now, or the kernel would write them while a paused container is copied."""
+    if os.path.isdir(image):  # a ZFS dataset
+        os.chown(image, *owner)
+        return
     options = f"root_owner={owner[0]}:{owner[1]},lazy_itable_init=0,lazy_journal_init=1"
     run("mkfs.ext4", "-q", "-F", "-b", "4096", "-m", "0", "-E", options, "--", image)
 
 
 def grow(image: str, holder: int) -> None:
     """To the size of the image. `holder` is a process that has it mounted, or 0."""
-    if holder and (device := run("losetup", "--noheadings", "--output", "NAME", "--associated", image).strip()):
-        run("losetup", "--set-capacity", device)
+    if os.path.isdir(image):
+        return
+    if holder and (device := mounted_device(image)):
+        if os.path.isfile(image):
+            run("losetup", "--set-capacity", device)
         run("nsenter", "--mount", "--target", str(holder), "resize2fs", device)
         return
     with locked(image):
@@ -44,26 +51,54 @@ def grow(image: str, holder: int) -> None:
         run("resize2fs", "--", image)
 
 
+def mounted_device(image: str) -> str:
+    """The block device through which the volume is mounted; empty if it is not."""
+    if os.path.isfile(image):
+        return run("losetup", "--noheadings", "--output", "NAME", "--associated", image).strip()
+    try:
+        os.close(os.open(image, os.O_RDONLY | os.O_EXCL))
+    except OSError as error:
+        if error.errno != errno.EBUSY:
+            raise
+        return os.path.realpath(image)
+    return ""
+
+
 def can_grow(image: str) -> bool:
-    if not os.path.isfile(image) or (size := os.path.getsize(image)) < SLACK_BYTES:
+    if not (os.path.isfile(image) or Path(image).is_block_device()):
         return False
     with open(image, "rb") as file:
+        if (size := file.seek(0, os.SEEK_END)) < SLACK_BYTES:
+            return False
+        file.seek(0)
         low, shift, magic, high = SUPERBLOCK.unpack(file.read(SUPERBLOCK.size))
     return bool(magic == MAGIC and size - ((high << 32 | low) << 10 + min(shift, 6)) >= SLACK_BYTES)
 
 
-def mount(source: str, place: Path, options: Iterable[str]) -> None:
-    """An image, a block device or a folder."""
+def mount(source: str, place: Path, options: Iterable[str], *, any_type: bool = False) -> None:
+    """An image, a block device or a folder. A guest may have written a volume, so its type is not detected."""
     place.mkdir(exist_ok=True)
     if not stat.S_ISREG(os.stat(source).st_mode):
-        run("mount", "-o", ",".join(["bind" if os.path.isdir(source) else "defaults", *options]), source, str(place))
+        kind, how = ((), "bind") if os.path.isdir(source) else (() if any_type else ("-t", "ext4"), "defaults")
+        run("mount", *kind, "-o", ",".join([how, *options]), source, str(place))
         return
     with locked(source) as image, _loop_device(image.fileno()) as device:
         run("mount", "-t", "ext4", "-o", ",".join(["defaults", *options]), device.name, str(place))
 
 
+def mount_again(source: str, place: Path) -> None:
+    """For reading a volume that a container may have mounted. The kernel cannot mount that one read-only."""
+    device = "" if os.path.isdir(source) else mounted_device(source)
+    mount(device or source, place, ["rw" if device else "ro", "nodev", "nosuid", "noatime"])
+
+
 def locked(image: str) -> IO[bytes]:
     """Waits until it is mounted nowhere."""
+    end_s = time.monotonic() + RELEASE_S
+    while not os.path.isfile(image) and mounted_device(image):  # a device has no lock
+        if time.monotonic() > end_s:
+            raise TaskFailed(f"{image} is still mounted.")
+        time.sleep(0.1)
     file = open(image, "r+b")  # noqa: SIM115 - the caller closes it
     try:
         run("flock", "--wait", str(RELEASE_S), "0", stdin=file)

@@ -10,6 +10,7 @@ from pathlib import Path, PurePosixPath
 from cluster.storage.subprocesses import Subprocesses
 
 FSTAB, MOUNTINFO = Path("/etc/fstab"), Path("/proc/self/mountinfo")
+UNITS = Path("/etc/systemd/system")
 ANSWER_S = 2.0
 _ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 
@@ -38,6 +39,24 @@ def entries() -> list[Entry]:
         return parse(FSTAB.read_text(errors="surrogateescape"))
     except OSError:
         return []
+
+
+def mounts_itself(mount_point: str) -> bool:
+    """Whether the host is configured to mount something there, in fstab or with a mount unit."""
+    return any(each.mount_point == mount_point for each in entries()) or unit_file(mount_point).exists()
+
+
+def unit_file(mount_point: str) -> Path:
+    return UNITS / f"{escape_path(mount_point)}.mount"
+
+
+def escape_path(path: str) -> str:
+    """As `systemd-escape --path`, for a normalized path below the root."""
+    name = "".join(
+        "-" if char == "/" else char if char.isascii() and (char.isalnum() or char in ":_.") else f"\\x{ord(char):02x}"
+        for char in map(chr, os.fsencode(path.strip("/")))
+    )
+    return f"\\x2e{name[1:]}" if name.startswith(".") else name
 
 
 def mount_points() -> set[str]:

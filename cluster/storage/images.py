@@ -6,6 +6,7 @@ Blocking: called in a process of its own, as all of this room. Names and paths o
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import tempfile
 from pathlib import Path
@@ -13,6 +14,8 @@ from pathlib import Path
 from cluster.errors import Unavailable
 
 CREATE_S, COPY_S = 3600.0, 24 * 3600.0
+# Zeros are skipped, which keeps the volume thin. Unordered writes hide the latency of a network.
+INTO_NEW_VOLUME = ("-n", "--target-is-zero", "-W", "-t", "none", "-O", "raw")
 
 
 def create(path: Path, format: str, size: int, preallocation: str = "off") -> None:
@@ -29,12 +32,44 @@ def copy(source: str, source_format: str, path: Path, format: str, snapshot: str
     """Copy a guest's own volume. The caller syncs the result. Any other source goes through `untrusted.py`."""
     then = ["--force-share", "-l", f"snapshot.name={snapshot}"] if snapshot else []  # a machine never writes to those
     formats = ("-f", source_format, "-O", format)
-    qemu_img("convert", "-q", *then, *limited(limit_kib_s), *formats, "--", source, str(path), timeout_s=COPY_S)
+    words = (*then, *limited(limit_kib_s), *_source_cache(source), *formats)
+    qemu_img("convert", "-q", *words, "--", source, str(path), timeout_s=COPY_S)
+
+
+def copy_into(source: str, source_format: str, target: str, snapshot: str = "", limit_kib_s: int = 0) -> None:
+    """Copy a guest's own volume into a new pool volume. The data is on disk when this returns."""
+    read = ["-l", f"snapshot.name={snapshot}"] if snapshot else []
+    shared = ["--force-share"] if snapshot or source_format == "raw" else []  # as in `copy` and `copy_locked`
+    words = (*shared, *read, *limited(limit_kib_s), *_source_cache(source), "-f", source_format, *INTO_NEW_VOLUME)
+    qemu_img("convert", "-q", *words, "--", source, target, timeout_s=COPY_S)
+
+
+def overwrite(target: str, data: bytes) -> None:
+    """Write to the beginning of a pool volume, which a VM may have open as a CD. It is on disk when this returns."""
+    if is_device(target):
+        with open(target, "r+b") as device:
+            device.write(data)
+            device.flush()
+            os.fsync(device.fileno())
+        return
+    with tempfile.NamedTemporaryFile() as raw:
+        raw.write(data)
+        raw.flush()
+        qemu_img("convert", "-q", "-n", "-t", "none", "-f", "raw", "-O", "raw", "--", raw.name, target)
+
+
+def is_device(path: str) -> bool:
+    return path.startswith("/") and Path(path).is_block_device()
+
+
+def _source_cache(source: str) -> list[str]:
+    """A mounted file system bypasses the cache of its device, which may therefore be stale."""
+    return ["-T", "none"] if is_device(source) else []
 
 
 def copy_locked(source: str, path: Path, limit_kib_s: int) -> None:
     """Copy a raw image that a frozen container may have locked."""
-    words = ("--force-share", *limited(limit_kib_s), "-f", "raw", "-O", "raw")
+    words = ("--force-share", *limited(limit_kib_s), *_source_cache(source), "-f", "raw", "-O", "raw")
     qemu_img("convert", "-q", *words, "--", source, str(path), timeout_s=COPY_S)
 
 
@@ -47,8 +82,9 @@ def resize(path: Path, format: str, size: int) -> None:
     qemu_img("resize", "-q", "-f", format, "--", str(path), str(size))
 
 
-def size_of(path: Path, format: str) -> int:
-    return int(json.loads(qemu_img("info", "--output=json", "-f", format, "--", str(path)))["virtual-size"])
+def size_of(path: Path | str, format: str) -> int:
+    info = qemu_img("info", "--output=json", "--force-share", "-f", format, "--", str(path))
+    return int(json.loads(info)["virtual-size"])
 
 
 def snapshot(path: Path, act: str, name: str) -> None:

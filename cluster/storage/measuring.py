@@ -6,72 +6,18 @@ folder below it. The folders that a storage needs are made the first time it is 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
-from pathlib import Path
-
 from cluster.errors import Unavailable
 from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.storage import fstab, os_errors
 from cluster.storage.definition import Storage
+from cluster.storage.mount_table import check_mounted
 from cluster.storage.names import folder_of
 from cluster.storage.subprocesses import Ran, Subprocesses
+from cluster.storage.usage import Usage
 
-MOUNTED = Path("/proc/self/mountinfo")
 ANSWER_S = 2.0
 _ENGLISH = {"LC_ALL": "C", "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
-
-
-@dataclass(frozen=True, slots=True)
-class Usage:
-    """In bytes. `available` is less than what is left where the file system keeps a reserve."""
-
-    total: int
-    used: int
-    available: int
-
-
-@dataclass(frozen=True, slots=True)
-class Mount:
-    """`source` is what the kernel says is mounted: a device, or `server:/export`."""
-
-    place: str
-    source: str
-    type: str = ""
-    options: frozenset[str] = frozenset()  # of the file system, not of the mount point
-
-
-def mounts(text: str) -> list[Mount]:
-    """Of `/proc/self/mountinfo`, proc(5)."""
-    found = []
-    for line in text.splitlines():
-        fields, _, more = line.partition(" - ")
-        words, about = fields.split(" "), more.split(" ")
-        if len(words) > 4 and len(about) > 2:
-            found.append(Mount(_plain(words[4]), _plain(about[1]), about[0], frozenset(about[2].split(","))))
-    return found
-
-
-def _plain(text: str) -> str:
-    for code, character in (("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\")):
-        text = text.replace(code, character)
-    return text
-
-
-def why_not_mounted(storage: Storage, there: Sequence[Mount]) -> str:
-    """A sentence; empty where nothing has to be mounted, or the right thing is."""
-    place = storage.must_be_mounted
-    if not place:
-        return ""
-    found = next((each for each in reversed(there) if each.place == place), None)
-    if found is None:
-        return Message("Nothing is mounted at {place}.", place=place)
-    export = storage.properties.get("export", "")
-    server, colon, exported = found.source.rpartition(":")
-    if storage.kind == "nfs" and colon and server and exported.rstrip("/") != export.rstrip("/"):
-        return Message("A different share is mounted at {place}: {source}.", place=place, source=found.source)
-    return ""
 
 
 class Measured:
@@ -107,9 +53,11 @@ class Measured:
         return await fstab.missing_mount(self.storage.path, self._apart)
 
     def _demand_mounted(self) -> None:
-        if trouble := why_not_mounted(self.storage, mounts(MOUNTED.read_text(errors="replace"))):
+        try:
+            check_mounted(self.storage)
+        except Unavailable:
             self._is_ready = False
-            raise Unavailable(trouble)
+            raise
 
     async def close(self) -> None:
         await self._apart.close()

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from cluster.errors import Conflict, InvalidInput
+from cluster.formats.pool_names import pool_name
 from cluster.message import Message
 from cluster.storage.definition import Storage
 
@@ -64,6 +65,13 @@ def folder_of(storage: Storage, content: str) -> str:
     return f"{storage.path}/{said.get(content, FOLDERS[content])}"
 
 
+def parse(name: str) -> Place:
+    """For a volume on any type of storage. Raises InvalidInput."""
+    if found := pool_name(name):
+        return Place("images", found.name, found.format, found.guest, found.base)
+    return place_of(name)
+
+
 def place_of(name: str) -> Place:
     """Where the volume of this name would lie. Raises InvalidInput."""
     parts = name.split("/")
@@ -107,14 +115,27 @@ def backed_up(file: str) -> tuple[int | None, str, str]:
     return (int(found[2]), found[1], found[3]) if found is not None else (None, "", "")
 
 
-def free_name(guest: int, format: str, taken: Iterable[str]) -> str:
-    """The lowest number that none of the guest's images has, of whatever format. Raises Conflict."""
+def free_stem(guest: int, format: str, taken: Iterable[str]) -> str:
+    """`vm-100-disk-N`, with the lowest number that none of the guest's volumes has. Raises Conflict."""
     numbered = re.compile(rf"(?:vm|base|subvol|basevol)-{guest}-disk-([0-9]{{1,4}})(?:\..*)?")
     used = {int(found[1]) for file in taken if (found := numbered.fullmatch(file))}
     number = next((each for each in range(DISKS_MAX) if each not in used), None)
     if number is None:
         raise Conflict(f"Guest {guest} already has the maximum of {DISKS_MAX} images on this storage.")
-    return f"{'subvol' if format == 'subvol' else 'vm'}-{guest}-disk-{number}.{format}"
+    return f"{'subvol' if format == 'subvol' else 'vm'}-{guest}-disk-{number}"
+
+
+def free_name(guest: int, format: str, taken: Iterable[str]) -> str:
+    """The file name of a new image. Raises Conflict."""
+    return f"{free_stem(guest, format, taken)}.{format}"
+
+
+def volume_id(storage: Storage, guest: int, stem: str, format: str, base: str = "") -> str:
+    """The ID of a guest's volume, whose name has no directory or extension on a pool. `base` is its template's ID."""
+    name = stem if storage.can.is_pool else f"{guest}/{stem}.{format}"
+    if base and storage.can.names_base:
+        name = f"{parse(base.partition(':')[2]).file}/{name}"
+    return f"{storage.name}:{name}"
 
 
 def file_name(content: str, given: str) -> str:
@@ -154,3 +175,8 @@ def namesakes(file: str) -> list[str]:
     """`a.img.xz`, `a-2.img.xz`, `a-3.img.xz` and so on."""
     at = without_compression(file).rindex(".")
     return [file, *(f"{file[:at]}-{number}{file[at:]}" for number in range(2, NAMESAKES_MAX + 1))]
+
+
+def unsupported_format(storage: Storage, format: str, field: str) -> InvalidInput:
+    reason = Message("storage '{name}' does not support the format {format}", name=storage.name, format=format)
+    return InvalidInput(Message("{reason}. Use raw.", reason=reason), fields={field: reason})

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import PurePosixPath
 
 from cluster.storage.definition import Storage
-from cluster.storage.measuring import Mount
+from cluster.storage.mount_table import Mount
 
 
 def on_nfs3(storages: Iterable[Storage], mounted: Sequence[Mount]) -> list[Storage]:

@@ -121,10 +121,6 @@ class ResticVolumes(DirectoryVolumes):
         self._restic.run("tag", "--quiet", "--set", ",".join(tags), found["id"])
 
 
-def volumes_of(storage: Storage) -> DirectoryVolumes:
-    return ResticVolumes(storage) if REPOSITORY in storage.properties else DirectoryVolumes(storage)
-
-
 def _volume(name: str, tags: dict[str, Any], *, whole: bool) -> Volume:
     place, notes, made_s = names.place_of(name), "", 0
     guest, kind, when = names.backed_up(place.file)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import builtins
 import dataclasses
 import hashlib
 from collections.abc import Sequence
@@ -10,6 +11,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from cluster.errors import Conflict, NotFound
+from cluster.formats.pool_names import base_name
+from cluster.guests.source import Source
 from cluster.storage import names
 from cluster.storage.definition import Storage
 from cluster.storage.volumes import Volume, check_extension, not_a_backup
@@ -21,7 +24,7 @@ MADE_S = 1_700_000_000
 class SimulatedVolumes:
     storage: Storage
     kept: dict[str, Volume] = field(default_factory=dict)
-    snapshots: dict[str, set[str]] = field(default_factory=dict)
+    snapshots: dict[str, builtins.list[str]] = field(default_factory=dict)
     texts: dict[str, str] = field(default_factory=dict)
 
     def list(self, content: str = "", guest: int | None = None) -> list[Volume]:
@@ -29,18 +32,34 @@ class SimulatedVolumes:
         return sorted(shown, key=lambda one: one.name)
 
     def look(self, name: str) -> tuple[Volume, str]:
-        place = names.place_of(name)
+        place = names.parse(name)
         if name not in self.kept:
             raise NotFound(f"volume '{self.storage.name}:{name}' does not exist")
-        return self.kept[name], f"{names.folder_of(self.storage, place.content)}/{place.file}"
+        folder = (
+            f"/dev/{self.storage.name}" if self.storage.can.is_pool else names.folder_of(self.storage, place.content)
+        )
+        return self.kept[name], f"{folder}/{place.file}"
+
+    def attach(self, name: str, snapshot: str = "", device: bool = False) -> Source:
+        volume, path = self.look(name)
+        return Source(path, volume.format if volume.content in ("images", "import") else "raw")
+
+    def detach(self, name: str, snapshot: str = "") -> None:
+        """Nothing was attached."""
+
+    def drop_snapshots(self, name: str, prefix: str) -> None:
+        self.snapshots[name] = [each for each in self.snapshot_names(name) if not each.startswith(prefix)]
 
     def measure(self, path: str, format: str) -> tuple[int, int]:
         raise NotFound(f"{path} is not a file.")
 
     def allocate(self, guest: int, size: int, format: str, name: str = "") -> str:
-        file = name or names.free_name(guest, format, (one.rpartition("/")[2] for one in self.kept))
-        check_extension(file, format)
-        made = f"{guest}/{file}"
+        taken = (one.rpartition("/")[2] for one in self.kept)
+        if self.storage.can.is_pool:
+            made = name or names.free_stem(guest, format, taken)
+        else:
+            check_extension(file := name or names.free_name(guest, format, taken), format)
+            made = f"{guest}/{file}"
         if made in self.kept:
             raise Conflict(f"volume '{self.storage.name}:{made}' already exists")
         self.kept[made] = Volume(made, "images", format, size, 0, MADE_S, guest)
@@ -68,8 +87,8 @@ class SimulatedVolumes:
 
     def link(self, guest: int, base: str, name: str = "") -> str:
         known = self.look(base)[0]
-        made = self.allocate(guest, known.size, "qcow2", name)
-        name = f"{base}/{made}"
+        made = self.allocate(guest, known.size, known.format if self.storage.can.is_pool else "qcow2", name)
+        name = f"{base}/{made}" if self.storage.can.names_base else made
         self.kept[name] = dataclasses.replace(self.kept.pop(made), name=name, parent=f"../{base}")
         return name
 
@@ -77,26 +96,27 @@ class SimulatedVolumes:
         self.kept[name] = dataclasses.replace(self.look(name)[0], size=size)
 
     def snapshot(self, name: str, act: str, snapshot: str) -> None:
-        kept = self.snapshots.setdefault(name, set())
+        kept = self.snapshots.setdefault(name, [])
         if act != "create" and snapshot not in kept:
             raise NotFound(f"volume '{self.storage.name}:{name}' has no snapshot {snapshot}")
         if act == "delete":
             kept.remove(snapshot)
-        elif act == "create":
-            kept.add(snapshot)
+        elif act == "create" and snapshot not in kept:
+            kept.append(snapshot)
 
     def snapshot_names(self, name: str) -> Sequence[str]:
         self.look(name)
-        return sorted(self.snapshots.get(name, ()))
+        return list(self.snapshots.get(name, ()))
 
     def hand_over(self, name: str, guest: int, file: str = "") -> str:
-        known, base = self.look(name)[0], names.place_of(name).base
+        known, base = self.look(name)[0], names.parse(name).base
         made = self.allocate(guest, known.size, known.format, file)
         del self.kept[made]
         return self._rename(name, f"{base}/{made}" if base else made)
 
     def become_base(self, name: str) -> str:
-        made = name.replace("/vm-", "/base-")
+        folder, slash, file = name.rpartition("/")
+        made = f"{folder}{slash}{base_name(file)}"
         if made not in self.kept:
             return self._rename(name, made)
         if made != name and name in self.kept:
@@ -104,7 +124,7 @@ class SimulatedVolumes:
         return made
 
     def _rename(self, name: str, new: str) -> str:
-        self.kept[new] = dataclasses.replace(self.look(name)[0], name=new, guest=names.place_of(new).guest)
+        self.kept[new] = dataclasses.replace(self.look(name)[0], name=new, guest=names.parse(new).guest)
         del self.kept[name]
         if name in self.snapshots:
             self.snapshots[new] = self.snapshots.pop(name)

@@ -1,4 +1,4 @@
-"""Reads images into sockets and writes them from sockets. `extents.py` does so in a process, which may hang."""
+"""Reads volumes into sockets and writes them from sockets, each in a process, which may hang."""
 
 from __future__ import annotations
 
@@ -7,35 +7,62 @@ import contextlib
 import socket
 import sys
 from asyncio.subprocess import DEVNULL, PIPE
+from collections.abc import Mapping, Sequence
 
 from cluster.deadline import within
 from cluster.errors import TaskFailed
-from cluster.storage import extents
+from cluster.guests.source import Source
+from cluster.storage import extents, programs, worker_calls
 from cluster.storage.subprocesses import END_S
+
+_EXTENTS = (sys.executable, "-I", "-S", extents.__file__)
+_CONTENTS = worker_calls.command("cluster.storage.contents")
 
 
 async def read(path: str, sink: socket.socket, digests: str = "") -> None:
     """With `digests`, a file that records what was read, only the changes since then. Raises TaskFailed."""
-    await _run("changes" if digests else "read", path, digests, sink=sink)
+    await _run((*_EXTENTS, "changes" if digests else "read", path, digests), path, sink=sink)
 
 
 async def write(path: str, stream: socket.socket, *, over: bool = False) -> None:
     """Returns when the whole image is on disk. Raises TaskFailed."""
-    await _run("patch" if over else "write", path, stream=stream)
+    await _run((*_EXTENTS, "patch" if over else "write", path), path, stream=stream)
+
+
+async def read_content(source: Source, sink: socket.socket, digests: str, snapshot: str = "") -> None:
+    """As `read`, of the disk that a guest sees. `snapshot` is one inside a qcow2 image."""
+    command = (*_CONTENTS, "send", source.path, source.format, digests, snapshot)
+    await _run(command, source.path, worker_calls.environment(), sink=sink)
+
+
+async def write_content(target: Source, stream: socket.socket) -> None:
+    await _run(
+        (*_CONTENTS, "receive", target.path, target.format), target.path, worker_calls.environment(), stream=stream
+    )
+
+
+async def send_dataset(snapshot: str, since: str, sink: socket.socket) -> None:
+    """`snapshot` is a full name, and `since` is `@SNAPSHOT`, `#BOOKMARK` or empty."""
+    command = ("zfs", "send", "--large-block", "--compressed", *(("-i", since) if since else ()), snapshot)
+    await _run(command, snapshot, programs.ENVIRONMENT, sink=sink)
+
+
+async def receive_dataset(dataset: str, stream: socket.socket, *, is_incremental: bool) -> None:
+    """A full stream never replaces an existing dataset."""
+    command = ("zfs", "receive", "-u", *(("-F",) if is_incremental else ()), dataset)
+    await _run(command, dataset, programs.ENVIRONMENT, stream=stream)
 
 
 async def _run(
-    way: str,
+    command: Sequence[str],
     path: str,
-    digests: str = "",
+    environment: Mapping[str, str] | None = None,
     *,
     stream: socket.socket | int = DEVNULL,
     sink: socket.socket | int = DEVNULL,
 ) -> None:
     stdin, stdout = (each if isinstance(each, int) else each.fileno() for each in (stream, sink))
-    process = await asyncio.create_subprocess_exec(
-        sys.executable, "-I", "-S", extents.__file__, way, path, digests, stdin=stdin, stdout=stdout, stderr=PIPE
-    )
+    process = await asyncio.create_subprocess_exec(*command, stdin=stdin, stdout=stdout, stderr=PIPE, env=environment)
     try:
         trouble = (await process.communicate())[1]
     finally:

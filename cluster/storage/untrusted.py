@@ -8,22 +8,25 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import json
 import os
+import socket
 import stat
 import subprocess
 import tempfile
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
-from cluster.errors import InvalidInput, NotFound, Unavailable
+from cluster.errors import InvalidInput, NotFound, QuireError, Unavailable
 from cluster.storage import compression, detection, names
 from cluster.storage.confinement import confined
 from cluster.storage.detection import DESCRIPTOR, START_BYTES, Extent
 from cluster.storage.headers import SECTOR
-from cluster.storage.images import COPY_S, limited
+from cluster.storage.images import COPY_S, is_device, limited
 
+SCRATCH = Path("/var/tmp")
 _CORRUPT = 2  # exit status of qemu-img check; 3 means leaked clusters, which are harmless
 
 
@@ -61,12 +64,67 @@ def check_standalone(path: Path, format: str) -> None:
 def copy(source: Path, target: Path, format: str, limit_kib_s: int = 0) -> None:
     """Convert an image into the existing file `target`. Raises InvalidInput, NotFound, Unavailable."""
     with _opened(source, target.parent) as image:
-        if image.format == "qcow2" and _qemu_img(image, "check").returncode == _CORRUPT:
-            raise InvalidInput(
-                f"{image.name} is truncated or corrupt. Copy it again, or repair it with qemu-img check -r all."
-            )
+        _check_intact(image)
         convert(image, target, format, limit_kib_s)
     check_standalone(target, format)  # it was written by a process that had parsed the source
+
+
+@contextlib.contextmanager
+def served_file(source: Path) -> Iterator[str]:
+    """As `served`, for an image of unknown format. Raises InvalidInput, NotFound, Unavailable."""
+    is_writable = source.is_file() and os.access(source.parent, os.W_OK)
+    with _opened(source, source.parent if is_writable else SCRATCH) as image:
+        _check_intact(image)
+        paths = [_path(file) for file in image.files]
+        options = {"driver": image.format, "file": {"driver": _file_driver(paths[0]), "filename": paths[0]}}
+        with served(options, paths, [file.fileno() for file in image.files]) as name:
+            yield name
+
+
+@contextlib.contextmanager
+def served(options: Mapping[str, object], reads: Iterable[object], descriptors: Sequence[int] = ()) -> Iterator[str]:
+    """Yields a name under which qemu-img reads the image's content as a raw disk.
+
+    For targets that the sandbox cannot reach: only a confined server parses the image. Raises Unavailable."""
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        tempfile.TemporaryFile() as errors,
+        socket.socket(socket.AF_UNIX) as listener,
+    ):
+        listener.bind(address := f"{folder}/nbd")
+        listener.listen()
+        words = (
+            *("--blockdev", json.dumps({**options, "node-name": "disk", "read-only": True})),
+            *("--nbd-server", f"addr.type=fd,addr.str={listener.fileno()}"),
+            *("--export", "type=nbd,id=disk,node-name=disk"),
+        )
+        with subprocess.Popen(
+            command("qemu-storage-daemon", *words, reads=reads),
+            pass_fds=[listener.fileno(), *descriptors],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=errors,
+        ) as server:
+            listener.close()  # if the server fails, its client must not wait
+            try:
+                yield f"nbd+unix:///disk?socket={address}"
+            except QuireError:
+                if reason := os.pread(errors.fileno(), 500, 0).decode(errors="replace").strip():
+                    raise Unavailable(f"Cannot read the image: {reason.rpartition('}: ')[2]}") from None
+                raise
+            finally:
+                server.kill()
+
+
+def _file_driver(path: str) -> str:
+    return "host_device" if is_device(path) else "file"
+
+
+def _check_intact(image: Image) -> None:
+    if image.format == "qcow2" and _qemu_img(image, "check").returncode == _CORRUPT:
+        raise InvalidInput(
+            f"{image.name} is truncated or corrupt. Copy it again, or repair it with qemu-img check -r all."
+        )
 
 
 def convert(image: Image, target: Path, format: str, limit_kib_s: int = 0) -> None:

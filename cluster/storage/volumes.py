@@ -1,17 +1,22 @@
 """What can be done with the volumes of a storage, of whatever type: the one interface, and how it is called by name.
 
 Every method may take as long as the storage does, so the daemon calls none of them itself: `worker.py` does, in a
-process of its own. Makers: `directory.py`, and `simulated.py` where nothing on this host is to be touched.
+process of its own. Implemented by `directory.py` for files, `pools/volumes.py` for pools, and `simulated.py`.
+`kinds.py` says what each type can do, and `tests/storage/contract.py` checks every implementation.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, is_dataclass
 from typing import Any, Protocol
 
-from cluster.errors import InvalidInput
+from cluster.errors import Conflict, InvalidInput
+from cluster.guests.source import Source
 from cluster.storage.names import format_of_image
+
+DUMP_BYTES_MAX = 16 << 20
+UNKNOWN = -1  # the `used` of a listed volume, if it would take long to find out
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +48,14 @@ class Volumes(Protocol):
 
     def look(self, name: str) -> tuple[Volume, str]:
         """With all of its notes, and its path. Raises NotFound."""
+
+    def attach(self, name: str, snapshot: str = "", device: bool = False) -> Source:
+        """Make a volume usable on this node. With `device`, the path is one that the kernel can mount. Idempotent.
+
+        `snapshot` attaches a temporary copy of that snapshot of a pool volume. Raises NotFound."""
+
+    def detach(self, name: str, snapshot: str = "") -> None:
+        """Release what `attach` has set up, unless it is in use."""
 
     def measure(self, path: str, format: str) -> tuple[int, int]:
         """`size` and `used` of an image anywhere on the host. Raises InvalidInput for one that needs another file."""
@@ -78,10 +91,11 @@ class Volumes(Protocol):
         """Of an image that no machine has open. Raises NotFound."""
 
     def snapshot(self, name: str, act: str, snapshot: str) -> None:
-        """`act`: create, apply or delete. Of an image that no machine has open. Raises NotFound, InvalidInput."""
+        """`act`: create, apply or delete. No VM may have a file open, or a pool volume that is rolled back. Raises
+        NotFound, InvalidInput, Conflict."""
 
     def snapshot_names(self, name: str) -> Sequence[str]:
-        """The snapshots stored in an image. Raises NotFound."""
+        """The snapshots of a volume, oldest first. Raises NotFound."""
 
     def hand_over(self, name: str, guest: int, file: str = "") -> str:
         """Give an image that no VM has open to another guest, as `file` or under a free name; → its new name. Raises
@@ -138,6 +152,10 @@ def not_a_backup() -> InvalidInput:
     return InvalidInput("Only backups can have notes or protection.", fields={"volume": "must be a backup"})
 
 
+def snapshot_exists(volume: str, snapshot: str) -> Conflict:
+    return Conflict(f"volume '{volume}' already has a snapshot '{snapshot}'")
+
+
 def check_extension(file: str, format: str) -> None:
     if format_of_image(file) != format:
         raise InvalidInput("The file name does not match the format.", fields={"filename": f"must end in .{format}"})
@@ -146,14 +164,20 @@ def check_extension(file: str, format: str) -> None:
 ACTS = (
     "list", "look", "allocate", "copy", "link", "resize", "snapshot", "hand_over", "become_base", "read", "fill",
     "free", "describe", "take", "measure", "duplicate", "shares_blocks", "snapshot_names", "dump",
-    "digest", "extents",
+    "digest", "extents", "attach", "detach",
+)  # fmt: skip
+POOL_ACTS = (  # of the classes in `pools/`
+    "usage", "release_idle", "note_clients", "fence", "finish_receiving", "drop_snapshots", "begin_replication",
+    "settle_replicas", "activate_replica", "replica_guests", "set_aside",
 )  # fmt: skip
 
 
 def act(volumes: Volumes, name: str, given: Mapping[str, Any]) -> Any:
     """One of `ACTS`, by its name; the answer as plain values."""
-    assert name in ACTS
+    assert name in ACTS or name in POOL_ACTS
     answer = getattr(volumes, name)(**given)
     if name == "look":
         return {**asdict(answer[0]), "path": answer[1]}
-    return [asdict(each) for each in answer] if name == "list" else answer
+    if name == "list":
+        return [asdict(each) for each in answer]
+    return asdict(answer) if is_dataclass(answer) and not isinstance(answer, type) else answer

@@ -24,7 +24,8 @@ KINDS = (
     ("witness-gone", _("QDevice offline"), ""), ("configuration", _("Invalid corosync.conf"), ""),
     ("backup-failed", _("Backup job failed"), ""), ("backup-unproven", _("Guests without a verified backup"), ""),
     ("replication-failed", _("Replication failed"), ""), ("ha-failed", _("HA guest not running"), ""),
-    ("ha-unprotected", _("HA failover not possible"), ""),
+    ("ha-unprotected", _("HA failover not possible"), ""), ("storage-full", _("Storage filling up"), "90"),
+    ("storage-health", _("Storage degraded"), ""),
 )  # fmt: skip
 TYPES = {"smtp": _("SMTP"), "webhook": _("Webhook"), "ntfy": _("ntfy"), "gotify": _("Gotify")}
 LABELS = {name: label for name, label, _threshold in KINDS}
@@ -32,6 +33,7 @@ LABELS = {name: label for name, label, _threshold in KINDS}
 THRESHOLDS = {
     "latency": ("ms", _("Latency threshold (ms)")),
     "disk": ("%", _("Disk usage threshold (percent)")),
+    "storage-full": ("%", _("Storage usage threshold (percent)")),
     "certificate": ("d", _("Days before expiry")),
     "clock": ("s", _("Clock skew threshold (s)")),
 }

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 GUESTS = "Quire does not support this guest operation yet"
 STORAGE = "Quire does not support this storage operation yet"
-DISKS = "Quire does not manage disks"
+DISKS = "Quire does not support this disk operation"
 PACKAGES = "Quire does not manage packages: use the host's package manager"
 HOST = "Quire does not manage this host setting: change it directly on the host"
 CONSOLE = "Quire does not provide a host console"
-CEPH = "Quire does not manage Ceph"
+CEPH = "Quire uses an existing Ceph cluster, and does not deploy or change it"
 SDN = "Quire supports simple, VLAN and VXLAN zones, but no controllers, fabrics, VNet firewalls, external IPAM or DNS"
 ACME = "Quire does not support ordering certificates through ACME"
 NOTIFICATIONS = "Quire does not support this notification API: use /cluster/alerts"

@@ -45,7 +45,7 @@ _TRUTHS = (
 )  # fmt: skip
 _NUMBERS = ("max-protected-backups", "maxfiles", "port")
 _LISTS = {"content": WordList, "nodes": NameList}
-_SETTINGS: dict[str, Any] = {
+SETTINGS: dict[str, Any] = {
     **dict.fromkeys(_TEXTS, Text), **dict.fromkeys(_TRUTHS, bool), **dict.fromkeys(_NUMBERS, int), **_LISTS,
 }  # fmt: skip
 
@@ -62,8 +62,8 @@ class RemovedStorage(StorageParameters, kw_only=True):
     digest: Digest | None = None
 
 
-NewStorage = parameters("NewStorage", StorageParameters, {"type*": Filter, **_SETTINGS})
-ChangedStorage = parameters("ChangedStorage", StorageParameters, {"delete": WordList, "digest": Digest, **_SETTINGS})
+NewStorage = parameters("NewStorage", StorageParameters, {"type*": Filter, **SETTINGS})
+ChangedStorage = parameters("ChangedStorage", StorageParameters, {"delete": WordList, "digest": Digest, **SETTINGS})
 
 
 class NodeStorageParameters(Parameters, kw_only=True):
@@ -94,7 +94,8 @@ class MadeStorage(Row):
 
 class StorageStatus(Row, kw_only=True):
     """The storage status. Sizes are in bytes. While the storage is inactive, sizes are 0, `reason` contains the cause
-    and `since` the time it became inactive."""
+    and `since` the time it became inactive. `metadata_used_fraction` is that of a thin pool, `health` the state of a
+    pool that is not healthy, and `full_in_days` a forecast from the last week."""
 
     type: str
     content: str
@@ -106,6 +107,9 @@ class StorageStatus(Row, kw_only=True):
     avail: int
     reason: str | UnsetType = UNSET
     since: float | UnsetType = UNSET
+    metadata_used_fraction: float | UnsetType = UNSET
+    health: str | UnsetType = UNSET
+    full_in_days: int | UnsetType = UNSET
 
 
 class NodeStorage(StorageStatus, kw_only=True):
@@ -127,6 +131,9 @@ class ResourceStorage(Row, kw_only=True):
     maxdisk: int | UnsetType = UNSET
     reason: str | UnsetType = UNSET
     since: float | UnsetType = UNSET
+    metadata_used_fraction: float | UnsetType = UNSET
+    health: str | UnsetType = UNSET
+    full_in_days: int | UnsetType = UNSET
 
 
 async def storages(call: Call, asked: StorageListParameters) -> list[StorageConfig]:
@@ -134,19 +141,19 @@ async def storages(call: Call, asked: StorageListParameters) -> list[StorageConf
 
 
 async def add(call: Call, asked: Any) -> MadeStorage:
-    await gateway.call(StorageAdd(call.user, asked.storage, asked.type, _settings(asked)))
+    await gateway.call(StorageAdd(call.user, asked.storage, asked.type, settings_in(asked)))
     return MadeStorage(storage=asked.storage, type=asked.type)
 
 
 async def change(call: Call, asked: Any) -> MadeStorage:
     delete = listed(asked.delete or "")
-    response = await gateway.call(StorageChange(call.user, asked.storage, _settings(asked), delete, asked.digest))
+    response = await gateway.call(StorageChange(call.user, asked.storage, settings_in(asked), delete, asked.digest))
     return MadeStorage(storage=asked.storage, type=response["type"])
 
 
-def _settings(asked: Any) -> dict[str, str]:
+def settings_in(asked: Any) -> dict[str, str]:
     """As they stand in the file. An empty list is none."""
-    given = texts(asked, _SETTINGS)
+    given = texts(asked, SETTINGS)
     given |= {key: ",".join(listed(given[key])) for key in _LISTS if key in given}
     return {key: text for key, text in given.items() if text or key not in _LISTS}
 
@@ -212,7 +219,8 @@ def _figures(state: requests.StorageStatus) -> dict[str, Any]:
 def _trouble(state: requests.StorageStatus) -> dict[str, Any]:
     """Quire's own, beside the fields that clients know."""
     if state["active"]:
-        return {}
+        names = {"metadata": "metadata_used_fraction", "health": "health", "full_in_days": "full_in_days"}
+        return {names[key]: value for key, value in state.items() if key in names}
     return {"reason": state["reason"], **({"since": state["since_s"]} if state["since_s"] else {})}
 
 
@@ -225,7 +233,7 @@ ENDPOINTS: tuple[Endpoint, ...] = (
         "GET", "/storage", "List the storage definitions.", storages, SIGNED_IN, StorageListParameters,
         list[StorageRow],
     ),
-    Endpoint("POST", "/storage", "Add a storage of type `dir` or `nfs`.", add, ALLOCATE, NewStorage, MadeStorage),
+    Endpoint("POST", "/storage", "Add a storage.", add, ALLOCATE, NewStorage, MadeStorage),
     Endpoint(
         "GET", _ONE, "Get the configuration of a storage.", asks(StorageShow), perm(_ONE, "Datastore.Allocate"),
         StorageParameters, StorageRow,

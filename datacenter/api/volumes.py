@@ -32,6 +32,7 @@ Delay = Annotated[int, Meta(ge=1, le=30, description="a number of seconds from 1
 class ContentParameters(OneNodeStorage, kw_only=True):
     content: Content | None = None
     vmid: GuestId | None = None
+    references: bool = False
 
 
 class NewImage(OneNodeStorage, kw_only=True):
@@ -55,19 +56,21 @@ class RemovedVolume(OneVolume, kw_only=True):
 
 
 class VolumeRow(Row, kw_only=True):
-    """A volume. `size` is the virtual size visible to the guest; `used` is the space used on the storage."""
+    """A volume. `size` is the virtual size visible to the guest; `used` is the space used on the storage, which
+    RBD and inactive LVM volumes do not list. With `references=1`, a disk that no guest refers to is `unreferenced`."""
 
     volid: str
     content: str
     format: str
     size: int
-    used: int
+    used: int | UnsetType = UNSET
     ctime: int
     vmid: int | UnsetType = UNSET
     parent: str | UnsetType = UNSET
     notes: str | UnsetType = UNSET
     protected: Flag | UnsetType = UNSET
     subtype: str | UnsetType = UNSET
+    unreferenced: Flag | UnsetType = UNSET
 
 
 class VolumeFacts(Row, kw_only=True):
@@ -80,10 +83,12 @@ class VolumeFacts(Row, kw_only=True):
 
 
 async def content(call: Call, asked: ContentParameters) -> list[VolumeRow]:
-    found = await gateway.call(VolumeList(call.user, asked.storage, asked.content or "", asked.vmid), LOOK_S)
+    request = VolumeList(call.user, asked.storage, asked.content or "", asked.vmid, asked.references)
+    found = await gateway.call(request, LOOK_S)
     return [
         VolumeRow(
-            volid=each["volid"], content=each["content"], format=each["format"], size=each["size"], used=each["used"],
+            volid=each["volid"], content=each["content"], format=each["format"], size=each["size"],
+            used=each.get("used", UNSET), unreferenced=1 if "unreferenced" in each else UNSET,
             ctime=each["made_s"], vmid=each.get("guest") or UNSET,
             parent=each.get("parent", UNSET), notes=each.get("notes", UNSET),
             protected=1 if "protected" in each else UNSET,
@@ -104,7 +109,7 @@ async def show(call: Call, asked: OneVolume) -> VolumeFacts:
     found = await gateway.call(VolumeShow(call.user, asked.storage, name_of(asked)), LOOK_S)
     is_backup = found["content"] == "backup"
     return VolumeFacts(
-        path=found["path"], size=found["size"], used=found["used"],
+        path=found["path"], size=found["size"], used=found.get("used", 0),
         format=found["format"] if found["content"] in ("images", "rootdir", "import") else "raw",
         notes=found["notes"] if is_backup else UNSET,
         protected=UNSET if not is_backup else 1 if found["protected"] else 0,

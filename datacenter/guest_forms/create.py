@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from django.http import HttpResponse
@@ -27,7 +29,9 @@ def may_create(own: Own) -> bool:
 @require_http_methods(["GET", "POST"])
 @page
 async def vm(request: Any) -> HttpResponse:
-    return await _dialog(request, create_vm.CREATE)
+    is_pool = await lookups.storage_types(request) if request.method == "POST" else {}
+    given = partial(create_vm.settings, pools={name for name in is_pool if is_pool[name]})
+    return await _dialog(request, replace(create_vm.CREATE, given=given))
 
 
 @require_http_methods(["GET", "POST"])

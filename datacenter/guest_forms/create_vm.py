@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import replace
 from typing import Any
 
@@ -51,8 +52,8 @@ def choices(storages: Choices, bridges: Choices, iso_images: Choices, disk_image
     }
 
 
-def settings(values: dict[str, Any]) -> dict[str, Any]:
-    """The dialog's input as parameters of the API."""
+def settings(values: dict[str, Any], pools: Container[str] = ()) -> dict[str, Any]:
+    """The dialog's input as parameters of the API. `pools` are the storages that hold only raw disks."""
     ostype, storage, size = values["ostype"], chosen_storage(values), gib(values)
     sources = [values.pop(name, "") for name in ("url", "installer-url", "system", "installer")]
     source, drivers, network = next(filter(None, sources), ""), values.pop("drivers", ""), values.pop("net0")
@@ -67,7 +68,7 @@ def settings(values: dict[str, Any]) -> dict[str, Any]:
         disk = f"{storage}:0,import-from={_quoted(source)},size={size}G{checksum}"
     model = "virtio" if has_virtio else "e1000e"
     config = {
-        disk_key: f"{disk},format=qcow2,discard=on",
+        disk_key: f"{disk},format={'raw' if storage in pools else 'qcow2'},discard=on",
         "net0": model if network == NAT else f"{model},bridge={network},firewall=1",
         "boot": "order=" + ";".join((disk_key, *["ide2"] * is_iso, "net0")),
         **_hardware(ostype, storage, has_virtio),

@@ -198,6 +198,12 @@ def _guarded(act: Act, guest: Guest, keys: Sequence[str], run: Run) -> Act:
 
 
 async def _new_device(request: Any, act: Act, addition: Addition, guest: Guest) -> Act:
+    if any(each.name == "format" for each in addition.fields) and any(
+        (is_pool := await lookups.storage_types(request)).values()
+    ):
+        on_files = ("storage", *(name for name in is_pool if not is_pool[name]))
+        own = (replace(each, when=on_files) if each.name == "format" else each for each in addition.fields)
+        addition = replace(addition, fields=tuple(own))
     form, buses = addition.form, addition.buses
     by_bus = {bus: {each.name: each for each in form.bind(guest.kind, f"{bus}0", {})} for bus in buses}
     found: dict[str, Bound] = {name: each for inputs in by_bus.values() for name, each in inputs.items()}

@@ -11,6 +11,7 @@ from django.utils.translation import gettext
 
 from cluster import codec
 from cluster.errors import QuireError
+from cluster.storage.kinds import KINDS
 from datacenter.api import internal_call
 from datacenter.guest_forms import boot
 from datacenter.guest_forms.config import Guest
@@ -58,6 +59,12 @@ def storage_choices(free_bytes: dict[str, int]) -> Choices:
         (name, gettext("%(storage)s (%(free)s GiB free)") % {"storage": name, "free": free // GIB})
         for name, free in sorted(free_bytes.items(), key=lambda each: (-each[1], each[0]))
     )
+
+
+async def storage_types(request: Any) -> dict[str, bool]:
+    """By name, whether each storage is a pool, which has no image formats."""
+    rows = await _rows(request, "/cluster/resources", type="storage")
+    return {row["storage"]: row["plugintype"] in KINDS and KINDS[row["plugintype"]].is_pool for row in rows}
 
 
 async def _lookup(request: Any, guest: Guest, name: str) -> Choices:

@@ -165,7 +165,7 @@ TPM = Form("tpmstate", _("TPM state"), _STATE_DISK, "shield", ("tpmstate",), hea
 _STORAGE = storage_field("images")
 NEW_DISK = Addition(
     DISK,
-    lambda values: f"{values['storage']}:{gib(values)},format={values['format']}",
+    lambda values: f"{values['storage']}:{gib(values)},format={values.get('format', 'raw')}",
     (_STORAGE, size_field("32"), FORMAT),
     initial={"discard": "1"},
 )

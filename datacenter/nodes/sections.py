@@ -8,7 +8,8 @@ from typing import Any, Literal
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.storage.sheets import KINDS, content_cell
+from datacenter.storage.sheets import content_cell
+from datacenter.storage.types import LABELS
 from datacenter.tasks.listing import task_of
 
 JOURNAL_LINES = 200
@@ -160,4 +161,4 @@ def content(section: NodeSection, result: Any, version: str) -> dict[str, Any]:
 
 
 def _storage_row(row: dict[str, Any]) -> dict[str, Any]:
-    return {**row, "type": KINDS.get(row["type"], row["type"]), "content": content_cell(row.get("content", ""))}
+    return {**row, "type": LABELS.get(row["type"], row["type"]), "content": content_cell(row.get("content", ""))}

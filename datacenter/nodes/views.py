@@ -9,19 +9,22 @@ from django.http import HttpResponse
 from django.urls import reverse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
-from django.views.decorators.http import require_GET
+from django.views.decorators.http import require_GET, require_http_methods
 
 from cluster import codec
 from cluster.errors import Busy, NotFound, PeerError, QuireError
 from cluster.model import ClusterState, NodeState
 from datacenter.api import internal_call
+from datacenter.api.permission import AUDIT
 from datacenter.guest_forms.create import may_create
 from datacenter.machines import inventory, table
 from datacenter.nodes import actions, sections
 from datacenter.nodes.actions import NODE_AUDIT
+from datacenter.nodes.disks import DISKS
 from datacenter.pages import compressible, fragment, load_picture, needs, show
 from datacenter.sections import Section, SectionMenu
 from datacenter.session.page import page
+from datacenter.sheets import views as sheet_views
 from datacenter.sheets.own import Own
 
 
@@ -46,6 +49,26 @@ async def node_section(request: Any, name: str, tab: str) -> HttpResponse:
     context = await head_context(request, picture.cluster, name)
     context |= await section_context(request, section, context["node"])
     return await show(request, "nodes/section.html", picture, section_menu=_menu(name), **context)
+
+
+@require_GET
+@page
+@needs(AUDIT)
+async def disks_page(request: Any, name: str) -> HttpResponse:
+    """Responds with 204 if the page is already up to date."""
+    picture = await load_picture()
+    context = await head_context(request, picture.cluster, name)
+    disks = await sheet_views.shown(request, DISKS, await Own.of(request), reverse("node-disks", args=[name]))
+    if request.GET.get("mark") == disks["mark"]:
+        return HttpResponse(status=204)
+    return await show(request, "nodes/disks.html", picture, section_menu=_menu(name), disks=disks, **context)
+
+
+@require_http_methods(["GET", "POST"])
+@page
+@needs(AUDIT)
+async def disk_dialog(request: Any, name: str, act: str) -> HttpResponse:
+    return await sheet_views.dialog(request, DISKS, act, reverse("node-disks", args=[name]), {"node": name})
 
 
 @require_GET
@@ -108,4 +131,6 @@ def _menu(name: str) -> SectionMenu:
     others = [
         Section(each.label, reverse("node-tab", args=[name, each.name]), each.group) for each in sections.SECTIONS
     ]
+    after_storage = 1 + [each.name for each in sections.SECTIONS].index("storage")
+    others.insert(after_storage, Section(DISKS.title, reverse("node-disks", args=[name]), sections.SYSTEM))
     return SectionMenu(name, [Section(_("Summary"), reverse("node", args=[name])), *others])

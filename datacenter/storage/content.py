@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from django.http import HttpResponse
@@ -12,6 +13,7 @@ from django.views.decorators.http import require_GET, require_http_methods
 
 from cluster import codec
 from cluster.errors import NotFound, QuireError
+from cluster.storage.kinds import DISKS
 from datacenter.api import internal_call
 from datacenter.pages import load_picture, show
 from datacenter.session.page import page
@@ -20,7 +22,7 @@ from datacenter.sheets.forms import mark_of
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Column, Sheet
 from datacenter.storage import library
-from datacenter.storage.sheets import KINDS
+from datacenter.storage.types import LABELS
 from datacenter.storage.usage import usage
 
 ROWS_MAX = 500
@@ -51,7 +53,8 @@ async def _listing(request: Any) -> tuple[list[dict[str, Any]], str]:
         if status["status"] == "available":
             place = {key: status[key] for key in ("node", "storage")}
             try:
-                volumes = codec.to_builtins(await internal_call.ask(request, "GET", library.CONTENT, place))
+                given = {**place, "references": "1"}
+                volumes = codec.to_builtins(await internal_call.ask(request, "GET", library.CONTENT, given))
                 request.storage_listing = [{**place, **volume} for volume in volumes], ""
             except QuireError as error:
                 request.storage_listing = [], error.message
@@ -61,16 +64,23 @@ async def _listing(request: Any) -> tuple[list[dict[str, Any]], str]:
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
     volumes, _error = await _listing(request)
-    newest = sorted(volumes, key=lambda volume: -volume["ctime"])[:ROWS_MAX]
+    newest = sorted(volumes, key=lambda volume: ("unreferenced" not in volume, -volume["ctime"]))[:ROWS_MAX]
     return [
         {
+            "used": None,
             **volume,
             "volume": volume["volid"],
             "name": volume["volid"].partition(":")[2].rpartition("/")[2],
             "type": TYPES.get(volume["content"], volume["content"]),
-            "guest": {"template": "storage/_guest.html", "vmid": volume.get("vmid")},
+            "guest": {
+                "template": "storage/_guest.html",
+                "vmid": volume.get("vmid"),
+                "unreferenced": "unreferenced" in volume,
+            },
         }
-        for volume in sorted(newest, key=lambda volume: (volume["content"], volume["volid"]))
+        for volume in sorted(
+            newest, key=lambda volume: ("unreferenced" not in volume, volume["content"], volume["volid"])
+        )
     ]
 
 
@@ -82,6 +92,26 @@ async def _notes(request: Any, _own: Own) -> list[str]:
     return [error] if error else []
 
 
+def _capacity(volumes: list[dict[str, Any]], status: dict[str, Any]) -> dict[str, Any]:
+    """Of the guest disks that the user may see."""
+    disks = [each for each in volumes if each["content"] in DISKS]
+    unreferenced = [each.get("used", each["size"]) for each in disks if "unreferenced" in each]
+    provisioned = sum(each["size"] for each in disks)
+    return {
+        "provisioned": provisioned,
+        "provisioned_share": provisioned / status["maxdisk"] if status.get("maxdisk") else None,
+        "unreferenced": len(unreferenced),
+        "unreferenced_size": sum(unreferenced),
+    }
+
+
+DELETE_DISK = replace(
+    library.DELETE,
+    name="delete-disk",
+    title=_("Delete volume"),
+    lead=_("No guest refers to this volume. Its data is deleted permanently."),
+    applies=lambda row: "unreferenced" in row,
+)
 VOLUMES = Sheet(
     "volumes",
     _("Content"),
@@ -97,7 +127,7 @@ VOLUMES = Sheet(
     ),
     rows=_rows,
     empty=(_("No volumes"), _("Disks, images and backups on this storage appear here.")),
-    of_row=(library.DELETE,),
+    of_row=(library.DELETE, DELETE_DISK),
     notes=_notes,
     sortable=True,
     noted=_("This list is incomplete:"),
@@ -119,9 +149,10 @@ async def content_page(request: Any, node: str, storage: str) -> HttpResponse:
         await load_picture(),
         section_url=reverse("storage"),
         storage=status,
-        kind=KINDS.get(status["plugintype"], status["plugintype"]),
+        kind=LABELS.get(status["plugintype"], status["plugintype"]),
         usage=usage([status], shared=False),
         volumes=volumes,
+        capacity=_capacity((await _listing(request))[0], status),
         mark=mark,
     )
 

@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from cluster import codec
+from cluster.errors import wrong_field
+from cluster.storage.kinds import KINDS
 from datacenter.api import internal_call
 from datacenter.backups.fields import KEEP, retention_fields, retention_values, with_retention
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.storage.types import LABELS, TYPES, features, location
 from datacenter.storage.usage import places, usage
 
 WHY = _("Requires Datastore.Allocate on /storage.")
 LOCAL = "local"
 _ONE = "/storage/{storage}"
-KINDS = {"dir": _("Directory"), "nfs": "NFS"}
 CONTENT: Choices = (
     ("images", _("VM disks")),
     ("rootdir", _("Container volumes")),
@@ -32,27 +36,15 @@ _NAME = Field("storage", _("Name"), hint=_("Letters, digits, dots and hyphens.")
 _CONTENT = Field("content", _("Content"), "several", choices=CONTENT, value="images,rootdir")
 _NODES = Field("nodes", _("Nodes"), "several", _("Select none to use the storage on all nodes."), choices="nodes")
 _DISABLE = Field("disable", _("Disabled"), "check", advanced=True)
-_SHARED = Field("shared", _("Shared"), "check", _("All nodes mount the same file system at this path."))
-_MOUNTED = Field(
-    "is_mountpoint",
-    _("Require mount point"),
-    "check",
-    _("Keeps the storage offline while nothing is mounted, so that it cannot fill the root disk."),
-)
-_OPTIONS = Field("options", _("Mount options"), hint=_("Example: vers=4.2"), optional=True, advanced=True)
-_RETENTION = retention_fields(advanced=True)
-_FIXED = {
-    "dir": (Field("path", _("Directory"), hint=_("An absolute path, the same on every node.")),),
-    "nfs": (
-        Field("server", _("Server"), hint=_("Host name or IP address."), beside=True),
-        Field("export", _("Export"), hint=_("Example: /srv/nfs"), beside=True),
-    ),
-}
-_FIELDS = {
-    "dir": (_CONTENT, _NODES, _SHARED, _MOUNTED, _DISABLE, *_RETENTION),
-    "nfs": (_CONTENT, _NODES, _OPTIONS, _DISABLE, *_RETENTION),
-    LOCAL: (_CONTENT, _DISABLE, *_RETENTION),
-}
+_SECRETS = ("password", "keyring")
+
+
+def _editable(kind: str) -> tuple[Field, ...]:
+    if kind == LOCAL:
+        return (_CONTENT, _DISABLE, *retention_fields(advanced=True))
+    can, own = KINDS[kind], TYPES[kind]
+    content = replace(_CONTENT, choices=tuple(each for each in CONTENT if each[0] in can.content), value=own.content)
+    return (content, _NODES, *own.editable, _DISABLE, *(() if can.is_pool else retention_fields(advanced=True)))
 
 
 async def storages(request: Any) -> list[dict[str, Any]]:
@@ -74,12 +66,13 @@ def content_cell(content: str) -> dict[str, Any]:
 
 
 def _row(storage: dict[str, Any], states: list[dict[str, Any]]) -> dict[str, Any]:
-    path = f"{storage['server']}:{storage['export']}" if storage["type"] == "nfs" else storage.get("path", "")
+    label, path = LABELS.get(storage["type"], storage["type"]), location(storage)
     return {
+        "sparse": 0,  # its field is preselected only for a new storage
         **storage,
         **retention_values(storage.get("prune-backups", "")),
         "uses": content_cell(storage.get("content", "")),
-        "kind": {"template": "storage/_type.html", "label": KINDS.get(storage["type"], storage["type"]), "path": path},
+        "kind": {"template": "storage/_type.html", "label": label, "path": path},
         "use": usage(states, shared=bool(storage.get("shared"))),
         "places": places(states),
     }
@@ -96,43 +89,68 @@ def _may(own: Own, _row: Values) -> bool:
 def _given(values: dict[str, Any]) -> dict[str, Any]:
     """Omits empty and disabled settings. An empty content list is spelled "none"."""
     values = {**with_retention(values), "content": values.get("content") or "none"}
-    return {key: value for key, value in values.items() if value not in ("", "0")}
+    return {key: value for key, value in values.items() if value not in ("", "0") or (value and key in _SECRETS)}
+
+
+def new_storage(values: dict[str, Any]) -> dict[str, Any]:
+    """The parameters of the Add dialog's input. One field names both the volume group and its thin pool."""
+    if values["type"] == "lvmthin":
+        group, _slash, pool = values["thinpool"].removeprefix("/dev/").rpartition("/")
+        if not group:
+            raise wrong_field("thinpool", gettext("Enter the volume group and the pool, like pve/data."))
+        values |= {"vgname": group, "thinpool": pool}
+    return _given(values)
 
 
 def _changed(kind: str, values: dict[str, Any]) -> dict[str, Any]:
     """Deletes the settings that were cleared in this dialog."""
     kept = _given(values)
-    names = ("prune-backups", *(field.name for field in _FIELDS[kind] if field.name not in (*KEEP, "keep-all")))
+    names = ["prune-backups" if name in (*KEEP, "keep-all") else name for name in values if name not in _SECRETS]
+    names = [name for name in dict.fromkeys(names) if name != "digest"]
+    if kind == "cifs" and "username" not in kept:
+        names.append("password")
     return {**kept, "delete": ",".join(name for name in names if name not in kept)}
 
 
 _storage_act = partial(Act, may=_may, why=WHY)
 
 
-def _add(kind: str, title: str, lead: str = "") -> Act:
+def _add(kind: str) -> Act:
+    own = TYPES[kind]
+    located = (*own.connection, *own.fixed) if kind in ("rbd", "cephfs") else (*own.fixed, *own.connection)
+
+    async def fill(_request: Any, _values: Values) -> Values:
+        return {"features": features(kind), "kind": kind, "scanned": own.scanned}
+
     return _storage_act(
         f"add-{kind}",
-        KINDS[kind],
-        title,
+        own.label,
+        own.title,
         "POST",
         "/storage",
-        fields=(_NAME, *_FIXED[kind], *_FIELDS[kind]),
-        lead=lead,
+        fields=(_NAME, *located, *_editable(kind)),
+        lead=own.lead,
+        template="storage/_add.html",
+        fill=fill,
         fixed={"type": kind},
         menu=_("Add storage"),
         submit=_("Add"),
-        given=_given,
+        given=new_storage,
     )
 
 
 def _edit(kind: str) -> Act:
+    connection = TYPES[kind].connection if kind != LOCAL else ()
+    connection = tuple(
+        replace(each, placeholder=_("Unchanged")) if each.name in _SECRETS else each for each in connection
+    )
     return _storage_act(
         f"edit-{kind}",
         _("Edit"),
         _("Edit storage"),
         "PUT",
         _ONE,
-        fields=(*_FIELDS[kind], Field("digest", "", "hidden")),
+        fields=(*connection, *_editable(kind), Field("digest", "", "hidden")),
         keys=("storage",),
         given=partial(_changed, kind),
         applies=lambda row: kind == (LOCAL if row["storage"] == LOCAL else row["type"]),
@@ -162,15 +180,8 @@ STORAGES = Sheet(
         Column("uses", _("Content"), "drawn"),
     ),
     rows=storages,
-    empty=(_("No storage"), _("Add a directory or an NFS share.")),
-    acts=(
-        _add("dir", _("Add directory storage")),
-        _add(
-            "nfs",
-            _("Add NFS storage"),
-            _("Mount the share at /mnt/pve/NAME on every node, with an entry in /etc/fstab."),
-        ),
-    ),
-    of_row=(*map(_edit, _FIELDS), REMOVE),
+    empty=(_("No storage"), _("Add a directory, a network share or a pool.")),
+    acts=tuple(map(_add, TYPES)),
+    of_row=(*map(_edit, (*TYPES, LOCAL)), REMOVE),
     choices=_nodes,
 )

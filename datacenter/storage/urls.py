@@ -1,4 +1,4 @@
-"""The URLs of the Storage and Images pages."""
+"""The URLs of the Storage, Ceph and Images pages."""
 
 from __future__ import annotations
 
@@ -6,12 +6,15 @@ from django.urls import path
 
 from datacenter.session.page import moved_to
 from datacenter.sheet_urls import sheet_urls
-from datacenter.storage import content, views
+from datacenter.storage import ceph, content, probes, views
 
 urlpatterns = [
     *sheet_urls(views.IMAGES),
     path("datacenter/storage/images", moved_to("images")),
+    path("datacenter/storage/scan/<str:kind>", probes.scan, name="storage-scan"),
+    path("datacenter/storage/test/<str:kind>", probes.test, name="storage-test"),
     *sheet_urls(views.ROOM),
+    path("datacenter/ceph", ceph.ceph_page, name="ceph"),
     path("storage/<str:node>/<str:storage>", content.content_page, name="node-storage"),
     path("storage/<str:node>/<str:storage>/<str:act>", content.act),
 ]

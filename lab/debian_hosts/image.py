@@ -12,7 +12,7 @@ from lab.kernel import LabError
 
 HERE = Path(__file__).parent
 SUITES = {12: "bookworm", 13: "trixie"}
-BUILD_S = 1800
+BUILD_S = 3600
 
 
 @dataclass(frozen=True)
@@ -23,17 +23,22 @@ class Image:
 
 def debian(release: int, dependencies: str, prefix: Sequence[str] = ()) -> Image:
     """`dependencies` is as in a control file. `prefix` is a command that gives the build access to the mirror."""
-
-    def built(parent: Path, script: str, *arguments: str, inputs: Sequence[Path] = ()) -> Path:
-        def build(folder: Path) -> None:
-            command = [*prefix, "unshare", "--mount", "timeout", str(BUILD_S), str(HERE / script), *arguments]
-            done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
-            if done.returncode:
-                raise LabError(f"{script} failed with status {done.returncode}: {done.stderr[-2000:]}")
-
-        return cached(parent / f"{Path(script).stem}-{digest(HERE / script, *arguments, *inputs)}", build)
-
     parent = HOSTS / f"debian{release}"
-    template = built(HOSTS, "template.sh") / "template.tar.zst"
-    tree = built(parent, "tree.sh", SUITES[release], dependencies) / "root"
-    return Image(tree, built(parent, "disk.sh", str(tree), str(template), inputs=[HERE / "overlay"]))
+    template = _built(prefix, HOSTS, "template.sh") / "template.tar.zst"
+    tree = _built(prefix, parent, "tree.sh", SUITES[release], dependencies) / "root"
+    return Image(tree, _built(prefix, parent, "disk.sh", str(tree), str(template), inputs=[HERE / "overlay"]))
+
+
+def zfs(image: Image, prefix: Sequence[str] = ()) -> Path:
+    """The archive with OpenZFS for the image's kernel. Debian ships only its source."""
+    return _built(prefix, image.folder.parent, "zfs.sh", str(image.tree)) / "zfs.tar"
+
+
+def _built(prefix: Sequence[str], parent: Path, script: str, *arguments: str, inputs: Sequence[Path] = ()) -> Path:
+    def build(folder: Path) -> None:
+        command = [*prefix, "unshare", "--mount", "timeout", str(BUILD_S), str(HERE / script), *arguments]
+        done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise LabError(f"{script} failed with status {done.returncode}: {done.stderr[-2000:]}")
+
+    return cached(parent / f"{Path(script).stem}-{digest(HERE / script, *arguments, *inputs)}", build)

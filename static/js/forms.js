@@ -40,6 +40,14 @@ document.addEventListener("change", ({ target }) => {
   }
 });
 
+// A button can offer a value for the field that it names.
+document.addEventListener("click", ({ target }) => {
+  const field = target.form?.elements[target.dataset.fill];
+  if (!field) return;
+  field.value = target.value;
+  field.focus();
+});
+
 // The button that sends is disabled until there is an answer, and a key that pressed it would be left with nothing.
 document.addEventListener("htmx:afterRequest", (event) => {
   const form = event.detail.elt?.closest?.("dialog[open] form");

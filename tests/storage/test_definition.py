@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.storage.definition import CONTENT, LOCAL_PATH, Storage, api_settings, storages
+from cluster.storage.definition import LOCAL_PATH, Storage, api_settings, storages
+from cluster.storage.kinds import CONTENT
 
 
 def named(text: str, name: str = "nas") -> Storage:

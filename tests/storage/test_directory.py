@@ -13,8 +13,9 @@ from typing import Any
 import pytest
 
 from cluster.errors import Conflict, InvalidInput, NotFound, Unavailable
-from cluster.storage.definition import CONTENT, Storage, storages
+from cluster.storage.definition import Storage, storages
 from cluster.storage.directory import DirectoryVolumes
+from cluster.storage.kinds import CONTENT
 from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.volumes import Volumes
 

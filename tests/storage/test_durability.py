@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 
 from cluster.errors import Conflict
-from cluster.storage.definition import CONTENT, storages
+from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
+from cluster.storage.kinds import CONTENT
 from cluster.storage.simulated import SimulatedVolumes
 
 MIB = 1 << 20

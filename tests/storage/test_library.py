@@ -9,8 +9,9 @@ import msgspec
 import pytest
 
 from cluster.errors import Conflict, InvalidInput
-from cluster.storage.definition import CONTENT, storages
+from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
+from cluster.storage.kinds import CONTENT
 from cluster.storage.names import place_of
 from cluster.storage.volumes import act
 from tests.storage.test_untrusted import DISK, image, imported, qemu_img

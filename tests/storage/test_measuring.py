@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from cluster.storage.definition import storages
-from cluster.storage.measuring import Mount, mounts, why_not_mounted
+from cluster.storage.mount_table import Mount, mounts, why_not_mounted
 from cluster.storage.nfs import on_nfs3
 
 INFO = """22 1 254:0 / / rw,relatime shared:1 - ext4 /dev/vda rw

@@ -13,8 +13,9 @@ import pytest
 
 from cluster.errors import InvalidInput, NotFound, QuireError, Unavailable
 from cluster.storage import untrusted
-from cluster.storage.definition import CONTENT, storages
+from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
+from cluster.storage.kinds import CONTENT
 
 MIB = 1 << 20
 DISK = random.Random(0).randbytes(70_000).ljust(4 * MIB - 4, b"\0") + b"last"

@@ -20,8 +20,8 @@ from cluster.errors import Conflict, NotFound, TaskFailed
 from cluster.message import Message
 from cluster.storage import durable, names
 from cluster.storage.definition import Storage
+from cluster.storage.drivers import volumes_of
 from cluster.storage.durable import flush
-from cluster.storage.restic import volumes_of
 
 SETTINGS = {"config": "qemu-server.conf", "firewall": "qemu-server.fw"}
 FOLDER_MODE = 0o711  # QEMU's account passes through while a machine runs from its backup

@@ -22,7 +22,7 @@ from cluster.message import Message
 from cluster.storage import untrusted
 from cluster.storage.durable import flush
 from cluster.storage.headers import HEAD_BYTES, Head, read_head
-from cluster.storage.images import limited
+from cluster.storage.images import INTO_NEW_VOLUME, limited
 
 LAYERS_MAX = 32
 READ_BYTES, BATCH_BYTES, BATCH_READS = 8 << 20, 256 << 20, 2000
@@ -72,6 +72,8 @@ def save(folder: Path, disk: Mapping[str, Any], compress: str, limit_kib_s: int,
             _save_changes(source, target, *changed, limit_kib_s, progress)
             output("qemu-img", "rebase", "-u", "-f", "qcow2", "-F", "qcow2", "-b", below[-1].name, "--", str(target))
             return target
+    elif disk["path"].startswith("rbd:"):
+        source = disk["path"]
     else:
         driver = "host_device" if Path(disk["path"]).is_block_device() else "file"
         source = _named({"driver": disk["format"], "file": {"driver": driver, "filename": disk["path"]}})
@@ -79,14 +81,17 @@ def save(folder: Path, disk: Mapping[str, Any], compress: str, limit_kib_s: int,
     packed = ["-c", "-W", "-o", f"compression_type={'zlib' if compress == 'gzip' else 'zstd'}"] if compress else []
     cache = "writeback" if compress else _cache_for(folder)
     # Without a lock: a process that hangs at its target must not keep the machine from starting.
-    _convert(
-        [*_converting(limit_kib_s), "-U", *packed, "-t", cache, "-O", "qcow2", "--", source, str(target)], progress
-    )
+    formats = [*(("-f", "raw") if source.startswith("rbd:") else ()), "-O", "qcow2"]
+    _convert([*_converting(limit_kib_s), "-U", *packed, "-t", cache, *formats, "--", source, str(target)], progress)
     return target
 
 
 def restore(layers: list[Path], target: str, format: str, limit_kib_s: int, progress: Progress) -> None:
-    """Into an image that is there and empty."""
+    """Into an image or a pool volume that is there and empty."""
+    if not os.path.isfile(target):
+        with untrusted.served(described(layers), layers) as source:
+            _convert([*_converting(limit_kib_s), "-f", "raw", *INTO_NEW_VOLUME, "--", source, target], progress)
+        return
     words = [*_converting(limit_kib_s), "-n", "--target-is-zero", "-t", _cache_for(Path(target).parent), "-O", format]
     _convert(
         untrusted.command(*words, "--", _named(described(layers)), target, reads=layers, writes=[target]), progress

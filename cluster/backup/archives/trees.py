@@ -93,13 +93,12 @@ def _mount(paths: dict[str, str], *, is_running: bool) -> None:
     SCRATCH.mkdir(exist_ok=True)
     run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", str(SCRATCH))
     for key, path in paths.items():
-        options = ["ro"]
-        if is_running and os.path.isfile(path):  # the same file system once more, as it is mounted
-            path = run("losetup", "--noheadings", "--output", "NAME", "--associated", path).strip()
-            if not path:
-                raise TaskFailed("The container has stopped.")
-            options = ["rw"]
-        file_systems.mount(path, SCRATCH / key, [*options, "nodev", "nosuid", "noatime"])
+        if not is_running:
+            file_systems.mount(path, SCRATCH / key, ["ro", "nodev", "nosuid", "noatime"])
+        elif os.path.isdir(path) or file_systems.mounted_device(path):
+            file_systems.mount_again(path, SCRATCH / key)
+        else:
+            raise TaskFailed("The container has stopped.")
     os.chdir(SCRATCH)
 
 

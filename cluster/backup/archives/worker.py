@@ -22,17 +22,18 @@ from cluster.backup.archives.restic import ResticArchives
 from cluster.control.failures import to_wire
 from cluster.errors import QuireError, TaskFailed
 from cluster.storage import os_errors
-from cluster.storage.definition import REPOSITORY, Storage
+from cluster.storage.definition import REPOSITORY, from_wire
+from cluster.storage.mount_table import check_mounted
 
 ROOM_LOOK_S = 0.05
 
 
 def answer(request: dict[str, Any]) -> dict[str, Any]:
-    about, done = request["storage"], threading.Event()
-    storage = Storage(**{**about, "content": tuple(about["content"]), "nodes": tuple(about["nodes"])})
+    storage, done = from_wire(request["storage"]), threading.Event()
     for folder, sentence in request["filled"].items():  # one that hangs hides no other
         threading.Thread(target=_guard, args=(folder, sentence, done), daemon=True).start()
     try:
+        check_mounted(storage)
         kind = ResticArchives if REPOSITORY in storage.properties else DirectoryArchives
         archives = kind(storage, lambda share: _send({"progress": share}))
         return {"answer": getattr(archives, request["act"])(**request["given"])}

@@ -85,6 +85,7 @@ SETTINGS = {
     **internal("parent snapstate migration_target", WORD),
     **internal(
         "unfinished-images unfinished-task unfinished-snapshot unfinished-source unfinished-pause unfinished-target "
-        "unfinished-copies unfinished-run unfinished-backup unfinished-archive unfinished-buffer"
+        "unfinished-copies unfinished-run unfinished-backup unfinished-archive unfinished-buffer "
+        "unfinished-rollback"
     ),
 }

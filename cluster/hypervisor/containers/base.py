@@ -83,6 +83,9 @@ class ContainerHost(Protocol):
     async def renew_identity(self, config: GuestConfig, paths: Paths) -> None:
         """Of a clone."""
 
+    async def copy_files(self, source: str, target: str, limit_kib_s: int) -> None:
+        """Copy all files of a volume to a new one, which is formatted if it is not a directory."""
+
     async def grow(self, guest_id: int, image: str) -> None:
         """Its file system, to the size of the image."""
 

@@ -33,6 +33,7 @@ from cluster.hypervisor.containers.base import ForeignContainer, Paths, Seed
 from cluster.hypervisor.terminal import run_at_terminal
 from cluster.message import Message
 from cluster.storage.file_systems import RELEASE_S
+from cluster.storage.images import COPY_S
 from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.worker_calls import ROOT
 
@@ -169,6 +170,8 @@ class LxcContainers:
         for key, path in paths.items():
             if running:
                 await self._run("sync", "--file-system", _mounted(guest_id, running, key), timeout_s=START_S)
+            elif path.startswith(("/dev/", "/run/")) and Path(path).is_block_device():  # noqa: ASYNC240 - in memory
+                await self._work("release", START_S, image=path)
             else:
                 await self._run("flock", "--verbose", "--shared", "-w", str(RELEASE_S), path, "true", timeout_s=START_S)
 
@@ -180,6 +183,9 @@ class LxcContainers:
 
     async def renew_identity(self, config: GuestConfig, paths: Paths) -> None:
         await self._work("renew", START_S, config=config, paths=paths)
+
+    async def copy_files(self, source: str, target: str, limit_kib_s: int) -> None:
+        await self._work("copy", COPY_S, source=source, target=target, limit_kib_s=limit_kib_s)
 
     async def grow(self, guest_id: int, image: str) -> None:
         running = (await self._all()).get(guest_id)

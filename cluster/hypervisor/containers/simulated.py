@@ -81,7 +81,7 @@ class SimulatedContainers:
     async def _nothing(self, *_given: Any, **_named: Any) -> None:
         return
 
-    flush = format = renew_identity = grow = close = _nothing
+    flush = format = renew_identity = copy_files = grow = close = _nothing
 
 
 def _nic(guest_id: int, number: int, options: Mapping[str, str]) -> Interface:

@@ -19,7 +19,7 @@ from typing import Any
 from cluster import message_table
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests.config import GuestConfig, Values, parse
-from cluster.guests.container import series
+from cluster.guests.container import series, volume_of
 from cluster.guests.id_maps import IdRange, id_map, on_host
 from cluster.guests.keys import Kind
 from cluster.guests.lxc_file import LXCFS, MARK, Surroundings, lxc_file, restricts_mounts
@@ -47,12 +47,13 @@ def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
     place.mkdir(parents=True, exist_ok=True)
     own_mounts()
     for key, path in paths.items():
-        if file_systems.can_grow(path):
+        is_of_host = volume_of(config.main[key]).startswith("/")
+        if (os.path.isfile(path) or not is_of_host) and file_systems.can_grow(path):
             try:
                 file_systems.grow(path, 0)
             except TaskFailed as error:
                 warnings.append(f"{key} keeps its previous size: {error.message}")
-        file_systems.mount(path, place / key, _options(config.main[key]))
+        file_systems.mount(path, place / key, _options(config.main[key]), any_type=is_of_host)
     sets_addresses, unset = _set_up({"hostname": f"CT{place.name}"} | config.main, ranges, place / "rootfs")
     host = Surroundings(
         folder, cgroups.is_unified(), cgroups.counts_swap(),
@@ -109,6 +110,25 @@ def unpack(
 def renew_identity(config: GuestConfig, paths: dict[str, str]) -> None:
     _renew_identity(mount_together(config, paths))
     run("umount", "--recursive", str(SCRATCH))
+
+
+def copy_files(source: str, target: str, limit_kib_s: int) -> None:
+    """Between a ZFS dataset and another volume. No container writes to either meanwhile."""
+    own_mounts()
+    SCRATCH.mkdir(exist_ok=True)
+    run("mount", "-t", "tmpfs", "-o", "mode=700", "tmpfs", str(SCRATCH))
+    if not os.path.isdir(target):
+        file_systems.make(target, (0, 0))
+    file_systems.mount_again(source, SCRATCH / "from")
+    file_systems.mount(target, SCRATCH / "to", ["nodev", "nosuid"])
+    exactly = ("-aHAXS", "--numeric-ids", "--one-file-system", "--exclude=/lost+found")
+    run("rsync", *exactly, f"--bwlimit={limit_kib_s}", f"{SCRATCH}/from/", f"{SCRATCH}/to/")
+    run("sync", "--file-system", str(SCRATCH / "to"))
+    run("umount", "--recursive", str(SCRATCH))
+
+
+def await_release(image: str) -> None:
+    file_systems.locked(image).close()
 
 
 def format_image(config: GuestConfig, image: str) -> None:
@@ -224,7 +244,7 @@ def _text(path: str) -> str:
 
 ACTS: dict[str, Callable[..., Any]] = {
     "start": start, "launch": launch, "unpack": unpack, "renew": renew_identity, "format": format_image,
-    "grow": file_systems.grow,
+    "grow": file_systems.grow, "copy": copy_files, "release": await_release,
 }  # fmt: skip
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from cluster.errors import Forbidden
 from cluster.message import Message
 from cluster.node.access.rights import Rights
-from cluster.storage.names import Place, place_of
+from cluster.storage.names import Place, parse
 
 READABLE = ("iso", "vztmpl", "import")  # by whoever may see the storage
 
@@ -27,5 +27,5 @@ def may_read(rights: Rights, user: str, storage: str, place: Place) -> bool:
 def demand_read(rights: Rights, user: str, volume: str) -> None:
     """`volume` is its id. Raises Forbidden, InvalidInput for what is no volume."""
     storage, _, name = volume.partition(":")
-    if not may_read(rights, user, storage, place_of(name)):
+    if not may_read(rights, user, storage, parse(name)):
         raise Forbidden(Message("Permission check failed (/storage/{storage}, Datastore.Allocate)", storage=storage))

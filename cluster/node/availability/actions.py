@@ -16,6 +16,7 @@ from cluster.guests.keys import Kind, is_drive
 from cluster.guests.migration import is_iso
 from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Run
+from cluster.node.availability.disk_fence import DiskFence
 from cluster.node.availability.survey import kind_of
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.assembly import Guests
@@ -31,8 +32,8 @@ TakeOver = Callable[[int, Callable[[str], None]], Awaitable[None]]
 class Actions:
     """`take_over` activates this node's replica of a guest's disks."""
 
-    def __init__(self, guests: Guests, tasks: TaskRunner, take_over: TakeOver) -> None:
-        self._guests, self._runner, self._take_over = guests, tasks, take_over
+    def __init__(self, guests: Guests, tasks: TaskRunner, take_over: TakeOver, disk_fence: DiskFence) -> None:
+        self._guests, self._runner, self._take_over, self._disk_fence = guests, tasks, take_over, disk_fence
 
     async def do(self, work: Work) -> None:
         """Raises QuireError."""
@@ -88,6 +89,8 @@ class Actions:
             if (await guests.hypervisor.running()).get(guest_id) is not Run.PAUSED:
                 return
             await guests.power.power_off(guest_id)  # an interrupted incoming migration
+        if not await self._is_up(sid):
+            await self._disk_fence.fence(task, guest_id)
         await self._take_over(guest_id, task.log)
         for key, value in guests.files.here(guest_id).config.main.items():
             if is_drive(key) and is_iso(volume := parse_properties(value, "file").get("file", "")):

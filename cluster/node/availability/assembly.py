@@ -12,6 +12,7 @@ from cluster.availability.files import Files
 from cluster.model import AvailabilityState, ClusterState
 from cluster.node.availability.actions import Actions, TakeOver
 from cluster.node.availability.changes import Changes
+from cluster.node.availability.disk_fence import DiskFence
 from cluster.node.availability.driver import Driver
 from cluster.node.availability.membership import Membership
 from cluster.node.availability.protected_guests import ProtectedGuests
@@ -48,7 +49,8 @@ class Availability(NodeService):
         show: Callable[[], None],
     ) -> None:
         self._name, self._store, self._show, self.files = options.name, store, show, files
-        membership, actions = Membership(options.name, store, view), Actions(guests, tasks, take_over)
+        self._disk_fence = DiskFence(guests, lambda guest_id: files.is_managed(files.sid(guest_id)))
+        membership, actions = Membership(options.name, store, view), Actions(guests, tasks, take_over, self._disk_fence)
         self.driver = Driver(options, store, state, cluster_log, guests, files, membership, actions, self._stepped)
         self.report = Report(options.name, files, guests.files, self.driver, membership)
         self.changes = Changes(files, ApiDoor(store), guests.files, self.nodes, self.report.situation)
@@ -71,6 +73,7 @@ class Availability(NodeService):
     async def watch(self) -> None:
         async with asyncio.TaskGroup() as group:
             group.create_task(self.driver.watch())
+            group.create_task(self._disk_fence.watch())
             while True:
                 await asyncio.sleep(CONDITIONS_S)  # at first until nodes have told of their storages
                 self._conditions = () if self.driver.is_idle else (*[each async for each in self.report.conditions()],)

@@ -142,7 +142,7 @@ class Archives:
         if "backup" not in found.content:
             reason = Message("Storage {name} does not allow backups.", name=name)
             raise InvalidInput(reason, fields={"storage": reason})
-        return self._volumes.with_secrets(found)
+        return self._storages.with_secrets(found)
 
     def locate(self, volume: str) -> tuple[str, str]:
         """Splits a backup's volume ID or path into its storage or directory and its name. Raises InvalidInput."""

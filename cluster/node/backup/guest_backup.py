@@ -15,11 +15,13 @@ from cluster.guests.agent import may_freeze
 from cluster.guests.config import GuestConfig
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.properties import parse_properties
+from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.backups import Export
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.backup.archives import Archive
 from cluster.node.backup.locks import RUNNING, BackupLocks
+from cluster.node.containers.volumes import TEMPORARY
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.disks import Volumes
 from cluster.node.guests.tasks import Task
@@ -139,10 +141,7 @@ class GuestBackup:
             await self._resumed()
             return written
         if self.options.mode == "snapshot" and await self._have_snapshots(volumes, paths):
-            copies = await own.volumes.planned(guest_id, volumes.values())
-            await self._note({unfinished.IMAGES: ",".join(copies.values())})
-            await self._paused(paths, lambda: own.volumes.copy(self.task, copies))
-            return await self._write_tree(await self.guests.disks.paths({key: copies[volumes[key]] for key in paths}))
+            return await self._write_snapshot(volumes, paths)
 
         async def stage() -> None:
             if self.guests.hypervisor.opens_disks:
@@ -154,9 +153,29 @@ class GuestBackup:
         await self._paused(paths, stage)
         return await self._write_tree(paths, self.buffer)
 
+    async def _write_snapshot(self, volumes: dict[str, str], paths: dict[str, str]) -> Any:
+        """Pool volumes get a temporary snapshot, and image files a copy that shares their blocks."""
+        own, disks, in_pools = self.guests.containers.volumes, self.guests.disks, [*filter(on_pool, volumes.values())]
+        copies = await own.planned(self.guest_id, (each for each in volumes.values() if each not in in_pools))
+        await self._note({unfinished.IMAGES: ",".join(copies.values())} if copies else {})
+        async with own.temporary_snapshot(in_pools) as take_snapshot, contextlib.AsyncExitStack() as afterwards:
+
+            async def capture() -> None:
+                await take_snapshot()
+                await own.copy(self.task, copies)
+
+            await self._paused(paths, capture)
+            captured = {}
+            for key, volume in volumes.items():
+                reading = disks.reading(copies.get(volume, volume), TEMPORARY, device=True)
+                captured[key] = (await afterwards.enter_async_context(reading))[0].path
+            return await self._write_tree(captured)
+
     async def _have_snapshots(self, volumes: dict[str, str], paths: dict[str, str]) -> bool:
         for key, volume in volumes.items():
             storage = volume.partition(":")[0]
+            if on_pool(volume):
+                continue
             if not volume.endswith(".raw") or not await self.volumes.look(storage, "shares_blocks", source=paths[key]):
                 return False
         return True

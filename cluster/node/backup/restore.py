@@ -252,6 +252,7 @@ class Restores:
         snapshots.check_unlocked(found.config)
         storage_for = partial(self._restore_volumes.storage_for, Kind.MACHINE, request.storage)
         wish = contents.disk_wish(key, backup.config.main[key], backup.sizes[key], storage_for)
+        wish = self._guests.disks.inheriting(wish)
         self._rights.demand(request.user, f"/storage/{wish.storage}", "Datastore.AllocateSpace")
         if request.replace:
             await self._check_stopped(guest_id)

@@ -25,7 +25,8 @@ from cluster.control.backup_requests import RunRestoreTest, Screenshot
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NotFound, QuireError, TaskFailed
 from cluster.guests.domain import domain_xml
-from cluster.guests.keys import Kind
+from cluster.guests.drives import DriveWish
+from cluster.guests.keys import Kind, is_mount
 from cluster.guests.machine import Machine, Node, describe
 from cluster.guests.source import Source
 from cluster.message import Message
@@ -96,8 +97,7 @@ class RestoreTests:
             backup = backup_of(storage, name, await archive.do("settings", name=name))
             plan = contents.isolated(self._restore_volumes.plan(backup, request.storage, {}, {}))
             self._check(task, request.vmid, backup, plan)
-            node = self._guests.files.node
-            volumes = {one.key: f"{one.storage}:{TEST_ID}/drill-{node}-{one.key}.{one.format}" for one in plan.wishes}
+            volumes = {each.key: self._volume_for(each) for each in plan.wishes}
             self._folder.mkdir(mode=0o700, exist_ok=True)
             self._pending.write_text(json.dumps([*volumes.values()]))
             await self._restore_volumes.make(TEST_ID, plan, volumes)
@@ -106,13 +106,19 @@ class RestoreTests:
         if plan.config.kind is Kind.CONTAINER:
             await self._guests.containers.host.start(TEST_ID, plan.config, await self._guests.disks.paths(volumes))
             return await self._watch_container(request)
-        sources = {each: await self._guests.disks.source(each) for each in volumes.values()}
+        sources = {each: await self._guests.disks.for_vm(each) for each in volumes.values()}
         abilities = await self._guests.hypervisor.abilities()
         machine = describe(plan.config, TEST_ID, this_node(self._guests.files, abilities, lambda each: sources[each]))
         firmware = await self._guests.power.firmware.load_variables(task, TEST_ID, plan.config.main, machine.firmware)
         machine = replace(machine, firmware=firmware)
         await self._guests.hypervisor.start(TEST_ID, _strict(machine, self._guests.power.make_folder(TEST_ID)))
         return await self._watch_machine(request, request.still_s * (AGENT_PATIENCE if machine.agent else 1))
+
+    def _volume_for(self, wish: DriveWish) -> str:
+        """Nodes may test on the same shared storage at once. A pool takes the owner and the format from the name."""
+        can, stem = self._storages.one(wish.storage).can, f"drill-{self._guests.files.node}-{wish.key}"
+        prefix = "subvol" if is_mount(wish.key) and can.container_format == "subvol" else "vm"
+        return self._guests.disks.named(TEST_ID, wish, f"{prefix}-{TEST_ID}-{stem}" if can.is_pool else stem)
 
     def _check(self, task: Task, guest_id: int, backup: Backup, plan: Restored) -> None:
         """A test may use at most half of a storage's free space."""

@@ -14,6 +14,7 @@ from cluster.errors import InvalidInput
 from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.drives import Wish
 from cluster.guests.keys import Kind
+from cluster.guests.volume_ids import on_pool
 from cluster.message import Message
 from cluster.node.backup.archives import Archive
 from cluster.node.guests.assembly import Guests
@@ -51,6 +52,7 @@ class RestoreVolumes:
         )
         for wish in plan.wishes:
             self.storage_for(backup.config.kind, wish.storage, "")
+        plan.wishes = [self._guests.disks.inheriting(each) for each in plan.wishes]
         return plan
 
     def storage_for(self, kind: Kind, wanted: str, former: str) -> str:
@@ -87,12 +89,16 @@ class RestoreVolumes:
         ignore_errors: bool = False,
     ) -> None:
         wishes = [each for each in plan.wishes if each.wish is Wish.NEW]
-        paths = await self._guests.disks.paths({each.key: volumes[each.key] for each in wishes})
+        is_container = plan.config.kind is Kind.CONTAINER
+        sources = {each.key: await self._guests.disks.source(volumes[each.key], device=is_container) for each in wishes}
+        paths = {key: source.path for key, source in sources.items()}
         limit = self._guests.disks.limit(task, "restore", (backup.storage, *volumes.values()), limit_kib_s)
         filled = {
-            os.path.dirname(paths[each.key]): Message("{storage} is full.", storage=each.storage) for each in wishes
+            os.path.dirname(paths[each.key]): Message("{storage} is full.", storage=each.storage)
+            for each in wishes
+            if not on_pool(volumes[each.key])
         }
-        if plan.config.kind is Kind.CONTAINER:
+        if is_container:
             task.step(Message("Extracting"), 0.2)
             real = paths if self._guests.hypervisor.opens_disks else {}
             config = render(plan.config).decode()
@@ -118,7 +124,7 @@ class RestoreVolumes:
                 name=backup.name,
                 key=wish.key,
                 target=paths[wish.key],
-                format=wish.format,
+                format=sources[wish.key].format,
                 limit_kib_s=limit,
             )
             task.log(f"{wish.key}: {volumes[wish.key]}")

@@ -200,6 +200,11 @@ class Runs:
         before: list[dict[str, Any]],
     ) -> Any:
         directory = options.tmpdir or self._storages.one(options.buffer_storage).path
+        if not directory:
+            reason = Message(
+                "Storage {name} cannot hold the backup's buffer. Choose a directory.", name=options.buffer_storage
+            )
+            raise TaskFailed(reason)
         buffer, record = f"{directory}/{BUFFERS}/{guest_id}", self._records.of(guest_id)
         is_suspect = (
             record.drill and record.drill.outcome == FAILED and record.good and record.drill.time >= record.good.time

@@ -26,7 +26,7 @@ from cluster.node.host.clock import synchronised
 from cluster.node.host.facts import read_facts
 from cluster.node.options import Options
 from cluster.storage.definition import Storage
-from cluster.storage.measuring import MOUNTED, Mount, mounts
+from cluster.storage.mount_table import MOUNTED, Mount, mounts
 from cluster.storage.nfs import on_nfs3
 from cluster.storage.subprocesses import Subprocesses
 

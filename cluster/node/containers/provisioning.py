@@ -132,7 +132,7 @@ class ContainerProvisioning:
                 with self.tasks.expect(source_id):
                     async with self.volumes.locked(task, source_id, digest, "disk"):
                         if snapshot:
-                            await self.volumes.copy(task, copies, limit)
+                            await self.volumes.copy(task, copies, limit, snapshot)
                         else:
                             await self.volumes.copy_moment(task, source_id, copies, limit)
                 config.main = with_volumes(values, copies)

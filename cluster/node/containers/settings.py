@@ -11,6 +11,7 @@ from weakref import WeakValueDictionary
 from cluster.errors import InvalidInput, QuireError
 from cluster.guests import changes, container, snapshots
 from cluster.guests.config import GuestConfig
+from cluster.guests.volume_ids import on_pool
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of
@@ -99,7 +100,7 @@ def _check(config: GuestConfig, values: dict[str, str], delete: tuple[str, ...])
         faults["rootfs"] = Message("cannot be replaced: resize or move the volume instead")
     kept = {volume for each in config.snapshots.values() for volume in images_of(each).values()}
     for key, volume in images_of(values).items():
-        if volume in kept and volume != images_of(config.main).get(key):
+        if volume in kept and not on_pool(volume) and volume != images_of(config.main).get(key):
             faults[key] = Message("is the volume of a snapshot")
     if faults:
         raise InvalidInput("Parameter verification failed.", fields=faults)

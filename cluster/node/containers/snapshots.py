@@ -1,20 +1,24 @@
-"""Container snapshots: copies of the volumes, which share blocks where the storage supports it.
+"""Container snapshots. A pool volume holds its own, and the snapshot's section names that same volume.
 
-A snapshot's section names its copies, so they are listed, migrated and deleted like any other volume.
+An image file is copied instead, sharing blocks where the storage supports it. The section then names the copy, which is
+listed, migrated and deleted like any other volume.
 """
 
 from __future__ import annotations
 
 import time
 
-from cluster.guests import snapshots
+from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
+from cluster.guests.container import volume_of
 from cluster.guests.drives import owner_of
+from cluster.guests.volume_ids import on_pool
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.ownership import of_guest
+from cluster.node.guests.snapshot_checks import SnapshotChecks, check_owner
 from cluster.node.guests.tasks import Task, Tasks
 
 
@@ -23,6 +27,7 @@ class ContainerSnapshots:
         self, files: GuestFiles, tasks: Tasks, power: ContainerPower, volumes: ContainerVolumes, disks: Disks
     ) -> None:
         self._files, self._tasks, self._power, self._volumes, self._disks = files, tasks, power, volumes, disks
+        self._checks = SnapshotChecks(disks)
 
     def take(self, guest_id: int, name: str, user: str, description: str = "") -> str:
         snapshots.prepare(self._files.here(guest_id).config, name, 0)  # validate before the task starts
@@ -31,14 +36,21 @@ class ContainerSnapshots:
             found = self._files.here(guest_id)
             snapshots.prepare(found.config, name, int(time.time()), description)
             snapshots.commit(found.config, name)
-            copies = await self._volumes.planned(guest_id, images_of(found.config.main).values())
+            in_pools, files = _by_type(found.config.main)
+            check_owner(guest_id, in_pools, f"Cannot create snapshot '{name}'", "Detach the volume first.")
+            await self._checks.check_unused(name, in_pools)
+            copies = await self._volumes.planned(guest_id, files)
+            noted = [*copies.values(), *(volume for _, volume in in_pools)]
 
             def finish(config: GuestConfig) -> None:
                 config.snapshots[name], config.main["parent"] = with_volumes(found.config.snapshots[name], copies), name
                 config.raw[name] = config.raw.get("", [])
 
-            async with self._volumes.locked(task, guest_id, found.digest, "snapshot", copies.values()):
-                await self._volumes.copy_moment(task, guest_id, copies)
+            async with self._volumes.locked(task, guest_id, found.digest, "snapshot", noted, name if in_pools else ""):
+                async with self._volumes.frozen(task, guest_id):
+                    for _, volume in in_pools:
+                        await self._disks.act(volume, "snapshot", act="create", snapshot=name)
+                    await self._volumes.copy(task, copies)
                 await self._files.change(guest_id, finish, user)
 
         return self._tasks.start("vzsnapshot", str(guest_id), user, self._disks.in_turn(guest_id, work))
@@ -53,33 +65,43 @@ class ContainerSnapshots:
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)
             copies = _own(snapshots.find(found.config, name), guest_id).values()
-            async with self._volumes.locked(task, guest_id, found.digest, "snapshot-delete", copies):
+            in_pools = name if any(map(on_pool, copies)) else ""
+            async with self._volumes.locked(task, guest_id, found.digest, "snapshot-delete", copies, in_pools):
                 await self._files.change(guest_id, finish, user)
 
         return self._tasks.start("vzdelsnapshot", str(guest_id), user, self._disks.in_turn(guest_id, work))
 
     def roll_back(self, guest_id: int, name: str, user: str, start: bool = False) -> str:
-        """Replaces the root volume. Other volumes are kept as unused ones, because a key may by now name a volume that
-        is not in the snapshot."""
+        """Replaces a root image file. Other volumes are kept as unused ones, because a key may by now name a volume
+        that is not in the snapshot."""
         self._files.here(guest_id)
 
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)
             snapshots.begin_rollback(found.config, name)
-            copies = await self._volumes.planned(guest_id, images_of(found.config.snapshots[name]).values())
+            in_pools, files = _by_type(found.config.snapshots[name])
+            for _, volume in in_pools:
+                self._disks.ownership.check("roll back", guest_id, volume, ignoring=of_guest(guest_id))
+            await self._checks.check_reachable(name, in_pools)
+            copies = await self._volumes.planned(guest_id, files)
             replaced = [volume for key, volume in _own(found.config.main, guest_id).items() if key == "rootfs"]
+            replaced = [volume for volume in replaced if not on_pool(volume)]  # it may hold other snapshots
             for volume in replaced:
                 self._disks.ownership.check("replace", guest_id, volume, ignoring=of_guest(guest_id))
 
             def finish(config: GuestConfig) -> None:
-                config.main.pop("rootfs", None)
+                if not on_pool(volume_of(config.main.get("rootfs", ""))):
+                    config.main.pop("rootfs", None)
                 for volume in images_of(config.pending).values():
                     config.main[snapshots.free_unused(config.main)] = volume
                 snapshots.finish_rollback(config, name)
                 config.main = with_volumes(config.main, copies) | {"lock": "rollback"}
                 config.raw[""] = config.raw.get(name, [])
+                if in_pools:  # `settle` rolls them back
+                    config.special[unfinished.SECTION][unfinished.ROLLBACK] = "1"
 
-            async with self._volumes.locked(task, guest_id, found.digest, "rollback", [*replaced, *copies.values()]):
+            noted = [*replaced, *copies.values()]
+            async with self._volumes.locked(task, guest_id, found.digest, "rollback", noted, name if in_pools else ""):
                 await self._volumes.copy(task, copies)
                 await self._power.power_off(guest_id)
                 await self._files.change(guest_id, finish, user)
@@ -91,3 +113,9 @@ class ContainerSnapshots:
 
 def _own(values: Values, guest_id: int) -> dict[str, str]:
     return {key: volume for key, volume in images_of(values).items() if owner_of(volume) == guest_id}
+
+
+def _by_type(values: Values) -> tuple[list[tuple[str, str]], list[str]]:
+    """The pool volumes with their keys, and the other volumes."""
+    volumes = images_of(values).items()
+    return [each for each in volumes if on_pool(each[1])], [volume for _, volume in volumes if not on_pool(volume)]

@@ -7,14 +7,15 @@ Every operation locks the config and records the volumes that may be left over. 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Mapping
 
-from cluster.errors import Conflict, InvalidInput, TaskFailed
+from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, TaskFailed
 from cluster.guests import container, snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import DriveWish, Wish, grown, owner_of
 from cluster.guests.migration import storage_of
 from cluster.guests.properties import parse_properties, render_properties, size_text
+from cluster.guests.volume_ids import format_of, on_pool
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
@@ -22,6 +23,8 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.ownership import only
 from cluster.node.guests.tasks import Task, Tasks
+
+TEMPORARY = "__copy__"  # the snapshot from which a running container is cloned or backed up
 
 
 class ContainerVolumes:
@@ -34,12 +37,13 @@ class ContainerVolumes:
         async def work(task: Task) -> None:
             volume = _volume(found := self._files.here(guest_id), disk)
             wanted = grown(await self._disks.size(volume), size)
-            value = parse_properties(found.config.main[disk], "volume") | {"size": size_text(wanted)}
             async with self.locked(task, guest_id, digest or found.digest, "disk"):
                 await self._disks.act(volume, "resize", size=wanted)
+                size_now = size_text(await self._disks.size(volume)) if on_pool(volume) else size_text(wanted)
+                value = parse_properties(found.config.main[disk], "volume") | {"size": size_now}
                 await self.commit(task, guest_id, {disk: render_properties(value, "volume")})
                 try:
-                    await self._host.grow(guest_id, (await self._disks.source(volume)).path)
+                    await self._host.grow(guest_id, (await self._disks.source(volume, device=True)).path)
                 except TaskFailed as error:
                     task.warn(f"The file system will be resized at the next start. {error.message}")
 
@@ -75,13 +79,13 @@ class ContainerVolumes:
 
     @contextlib.asynccontextmanager
     async def locked(
-        self, task: Task, guest_id: int, digest: str, lock: str, images: Iterable[str] = ()
+        self, task: Task, guest_id: int, digest: str, lock: str, images: Iterable[str] = (), snapshot: str = ""
     ) -> AsyncIterator[None]:
         """Raises Changed unless the config has this digest."""
 
         def begin(config: GuestConfig) -> None:
             snapshots.check_unlocked(config)
-            unfinished.begin(config, lock, images, task.upid)
+            unfinished.begin(config, lock, images, task.upid, snapshot)
 
         await self._files.change(guest_id, begin, task.user, digest)
         try:
@@ -97,44 +101,101 @@ class ContainerVolumes:
         follow."""
         if unfinished.get(self._files.here(guest_id).config, unfinished.PAUSE):
             await self._thaw(guest_id)
+        await self._settle_snapshot(task, guest_id)
         if images := await self._files.change(guest_id, unfinished.close, task.user):
             await self._disks.free(guest_id, images, task.log)
         await self._files.change(guest_id, unfinished.end, task.user)
+
+    async def _settle_snapshot(self, task: Task, guest_id: int) -> None:
+        """Pool volumes follow the config: they lose a snapshot that it lacks, and return to one that it has."""
+        if not unfinished.get(self._files.here(guest_id).config, unfinished.SNAPSHOT):
+            return
+        await self._files.change(guest_id, unfinished.decide, task.user)
+        config = self._files.here(guest_id).config
+        name, noted = (unfinished.get(config, key) for key in (unfinished.SNAPSHOT, unfinished.IMAGES))
+        if name not in config.snapshots:
+            for volume in filter(on_pool, noted.split(",")):
+                with contextlib.suppress(NotFound):
+                    await self._disks.act(volume, "snapshot", act="delete", snapshot=name)
+        elif unfinished.get(config, unfinished.ROLLBACK):
+            for volume in filter(on_pool, images_of(config.snapshots[name]).values()):
+                await self._disks.act(volume, "snapshot", act="apply", snapshot=name)
+            await self._files.change(guest_id, unfinished.rolled_back, task.user)
 
     async def make(self, guest_id: int, config: GuestConfig, wish: DriveWish, volume: str) -> str:
         """Returns the config value."""
         value = await self._disks.make(guest_id, wish, [], volume)
         if wish.wish is Wish.NEW:
-            await self._host.format(config, (await self._disks.source(volume)).path)
+            await self._host.format(config, (await self._disks.source(volume, device=True)).path)
         return value
 
     async def planned(self, guest_id: int, volumes: Iterable[str], storage: str = "") -> dict[str, str]:
         """The name of this guest's copy of each volume."""
-        wishes = [DriveWish(each, Wish.COPY, storage or storage_of(each), format="raw") for each in volumes]
-        if folder := next((each.key for each in wishes if not each.key.endswith(".raw")), None):
-            raise Conflict(Message("{folder} is not a raw image and cannot be copied.", folder=folder))
+        wishes = []
+        for volume in volumes:
+            target = storage or storage_of(volume)
+            format_ = self._disks.storage(target).can.container_format
+            if not on_pool(volume) and format_of(volume) != "raw":
+                raise Conflict(Message("{folder} is not a raw image and cannot be copied.", folder=volume))
+            if format_of(volume) == "subvol" != format_ and not await self._disks.size(volume):
+                raise Conflict(Message("{volume} has no size limit. Resize it first.", volume=volume))
+            wishes.append(DriveWish(volume, Wish.COPY, target, format=format_))
         return await self._disks.planned(guest_id, wishes)
 
-    async def copy(self, task: Task, copies: Mapping[str, str], limit_kib_s: int = 0) -> None:
+    async def copy(self, task: Task, copies: Mapping[str, str], limit_kib_s: int = 0, snapshot: str = "") -> None:
+        """`snapshot` applies to pool volumes. Any other volume of a snapshot is a copy already."""
         for number, (volume, copy) in enumerate(copies.items()):
             task.step(f"copying to {copy}", number / len(copies))
-            await self._disks.duplicate(volume, copy, limit_kib_s)
+            if format_of(volume) == format_of(copy) == "raw":
+                await self._disks.duplicate(volume, copy, limit_kib_s, snapshot)
+                continue
+            await self._disks.empty(owner_of(copy) or 0, copy, await self._disks.size(volume))
+            async with self._disks.reading(volume, snapshot, device=True) as (source, _):
+                target = await self._disks.source(copy, device=True)
+                await self._host.copy_files(source.path, target.path, limit_kib_s)
 
     async def copy_moment(self, task: Task, guest_id: int, copies: Mapping[str, str], limit_kib_s: int = 0) -> None:
-        """Copy a locked container's volumes consistently, by freezing it."""
+        """Copy a locked container's volumes consistently. It is frozen while volumes without snapshots are copied."""
+        is_up = await self._power.is_up(guest_id)
+        later = {volume: copy for volume, copy in copies.items() if is_up and on_pool(volume)}
+        async with self.temporary_snapshot(later) as take_snapshot:
+            async with self.frozen(task, guest_id):
+                await take_snapshot()
+                await self.copy(task, {each: copies[each] for each in copies if each not in later}, limit_kib_s)
+            await self.copy(task, later, limit_kib_s, TEMPORARY)
 
-        def note(config: GuestConfig) -> None:
-            config.special[unfinished.SECTION][unfinished.PAUSE] = "1"
+    @contextlib.asynccontextmanager
+    async def temporary_snapshot(self, volumes: Collection[str]) -> AsyncIterator[Callable[[], Awaitable[None]]]:
+        """Yields a function that creates the snapshot `TEMPORARY` of these pool volumes."""
+
+        async def drop() -> None:
+            for volume in volumes:
+                await self._disks.act(volume, "drop_snapshots", prefix=TEMPORARY)
+
+        async def take() -> None:
+            for volume in volumes:
+                await self._disks.act(volume, "snapshot", act="create", snapshot=TEMPORARY)
+
+        await drop()  # left by a crash
+        try:
+            yield take
+        finally:
+            with contextlib.suppress(QuireError):  # it is deleted the next time
+                await drop()
+
+    @contextlib.asynccontextmanager
+    async def frozen(self, task: Task, guest_id: int) -> AsyncIterator[None]:
+        """A locked container writes nothing meanwhile, and all that it has written is on its volumes."""
 
         paths = await self._disks.paths(images_of(self._files.here(guest_id).config.main))
         async with contextlib.AsyncExitStack() as afterwards:
             if await self._power.is_up(guest_id) and (await self._host.running()).get(guest_id) is not Run.PAUSED:
                 await self._host.flush(guest_id, paths)  # most of it, while it still runs
-                await self._files.change(guest_id, note, task.user)
+                await self._files.change(guest_id, unfinished.note_pause, task.user)
                 afterwards.push_async_callback(self._thaw, guest_id)
                 await self._host.pause(guest_id)
             await self._host.flush(guest_id, paths)
-            await self.copy(task, copies, limit_kib_s)
+            yield
 
     async def _thaw(self, guest_id: int) -> None:
         if guest_id in await self._host.running():

@@ -85,6 +85,7 @@ class Adoption:
         async def work(task: Task) -> None:
             files = adoption.own_files(self._files.here(guest_id).config)
             wishes = [DriveWish(path, Wish.COPY, storage, format=format) for path, format in files.items()]
+            wishes = [self._disks.inheriting(each) for each in wishes]
             copies = await self._disks.planned(guest_id, wishes)
 
             def begin(config: GuestConfig) -> None:

@@ -34,6 +34,7 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.images import Images
 from cluster.node.guests.live_copies import LiveCopies
+from cluster.node.guests.out_of_space import OutOfSpace
 from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.power import Guard, PowerControl
 from cluster.node.guests.provisioning import Provisioning
@@ -105,13 +106,16 @@ class Guests(NodeService):
         self._publish = say
         self._is_ready = lambda: local_store.is_open and local_store.replica.writable
         limits = BandwidthLimits(lambda path: store.tree.read(path), may_on_path)
-        self.disks = disks = Disks(volumes, storages.one, Ownership(files, store, storages.all), limits)
+        self.disks = disks = Disks(
+            volumes, storages.one, Ownership(files, store, storages.all), limits, hypervisor.define_secret
+        )
         is_real = isinstance(hypervisor, LibvirtHypervisor)
         room = Room(lambda: int(psutil.virtual_memory().available) if is_real else None, storages.size)
         self.images = Images(
             downloads, volumes, lambda: (one for one in storages.all() if storages.room(one.name)), peer_images
         )
         live_copies = LiveCopies(files, hypervisor, disks)
+        self._out_of_space = OutOfSpace(files, hypervisor, storages, self.watcher.states, self._is_ready)
         self.vlans = vlans
         self.power = PowerControl(files, guest_tasks, hypervisor, disks, folder, room, guard, self.vlans)
         self.settings = Settings(files, hypervisor, disks, os.urandom, self.vlans)
@@ -182,6 +186,10 @@ class Guests(NodeService):
             self.containers.volumes.settle,
         )
 
+    def busy(self) -> set[int]:
+        """The guests that run here, or that a task works on."""
+        return {*self.watcher.running(), *self.tasks.held()}
+
     async def watch(self) -> None:
         async with asyncio.TaskGroup() as group:
             group.create_task(self.recovery.watch())
@@ -195,6 +203,7 @@ class Guests(NodeService):
             group.create_task(self.power.firmware.watch())
             group.create_task(Ballooning(self.files, self.hypervisor).watch())
             group.create_task(self.boot.begin())
+            group.create_task(self._out_of_space.watch())
 
     def _publish_states(self, states: Machines) -> None:
         self.usage.hear(states.machines)

@@ -10,6 +10,7 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.guests import snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
+from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
 from cluster.node.access import require
@@ -71,7 +72,7 @@ class DiskHandlers:
     async def has_feature(self, request: requests.GuestFeature) -> requests.FeatureSupport:
         config = self.files.here(request.vmid).config
         if config.kind is Kind.CONTAINER:
-            supported = all(each.endswith(".raw") for each in images_of(config.main).values())
+            supported = all(on_pool(each) or each.endswith(".raw") for each in images_of(config.main).values())
         else:
             supported = snapshots.has_feature(config, request.feature, request.snapshot)
         return {"has": supported, "nodes": [self.files.node]}

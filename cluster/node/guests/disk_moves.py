@@ -15,8 +15,9 @@ from cluster.guests.drives import is_base, owner_of, volume_in
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.keys import series_name
 from cluster.guests.ownership import is_disk_image
-from cluster.guests.properties import parse_properties, render_properties
-from cluster.hypervisor.base import Hypervisor, written_to
+from cluster.guests.properties import parse_properties, render_properties, size_text
+from cluster.guests.volume_ids import file_of, format_of, on_pool
+from cluster.hypervisor.base import Hypervisor, writes_to
 from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
@@ -54,8 +55,8 @@ class DiskMoves:
         limit_kib_s: int | None = None,
     ) -> str:
         found, volume = self._found(guest_id, disk, digest)
-        format = format or self._disks.format_of(storage)
-        if volume.startswith(f"{storage}:") and volume.endswith(f".{format}"):
+        format = self._disks.format_on(storage, format)
+        if volume.startswith(f"{storage}:") and format_of(volume) == format:
             raise Conflict(Message("you can't move to the same storage with same format"))
         if delete and _is_in_snapshots(found.config, volume):
             raise Conflict(Message("you can't move a disk with snapshots and delete the source"))
@@ -88,7 +89,7 @@ class DiskMoves:
                 else:
                     await self._firmware.save(guest_id)
                     await self._disks.copy(guest_id, volume, copy, limit_kib_s=limit)
-                    await self._files.change(guest_id, lambda config: _exchange(config, disk, volume, copy), user)
+                    await self._switch(guest_id, disk, volume, copy, user)
             except BaseException:
                 await self.settle(task, guest_id)
                 raise
@@ -104,17 +105,20 @@ class DiskMoves:
     ) -> None:
         """Move a running VM's disk. After a failure, both QEMU and the config use the old volume."""
         await self._disks.empty(guest_id, copy, await self._disks.size(volume))
-        target = await self._disks.source(copy)
-        await self._hypervisor.mirror(guest_id, device, target.path, target.format, limit_kib_s)
-        await self._files.change(guest_id, lambda config: _exchange(config, disk, volume, copy), user)
+        target = await self._live_copies.start_mirror(guest_id, device, copy, limit_kib_s)
+        await self._switch(guest_id, disk, volume, copy, user)
         try:
             await self._hypervisor.end_mirror(guest_id, device, switch=True)
         except QuireError:
-            if (await written_to(self._hypervisor, guest_id)).get(disk) == target.path:
+            if await writes_to(self._hypervisor, guest_id, disk, target):
                 return  # the switch succeeded, and only the response was lost
             await self._files.change(guest_id, lambda config: _exchange_back(config, disk, volume, copy), user)
             await self._hypervisor.end_mirror(guest_id, device, switch=False)
             raise
+
+    async def _switch(self, guest_id: int, disk: str, volume: str, copy: str, user: str) -> None:
+        size = await self._disks.size(copy) if on_pool(copy) else 0  # a pool rounds it up
+        await self._files.change(guest_id, lambda config: _exchange(config, disk, volume, copy, size), user)
 
     async def settle(self, task: Task, guest_id: int) -> None:
         """Recover an interrupted move: afterwards QEMU writes only to the volume that the config names."""
@@ -132,7 +136,7 @@ class DiskMoves:
         snapshots.check_unlocked(self._files.here(guest_id).config)
 
         async def work(task: Task) -> None:
-            copy = await self._disks.free_name(guest_id, storage, format or self._disks.format_of(storage))
+            copy = await self._disks.free_name(guest_id, storage, self._disks.format_on(storage, format))
 
             def begin(config: GuestConfig) -> None:
                 snapshots.check_unlocked(config)
@@ -176,7 +180,7 @@ class DiskMoves:
 
         async def work(task: Task) -> None:
             storage, _, name = volume.partition(":")
-            place = names.place_of(name)
+            place = names.parse(name)
             free = (await self._disks.free_name(other, storage, place.format)).partition(":")[2]
             renamed = f"{storage}:{place.base}/{free}" if place.base else f"{storage}:{free}"
 
@@ -208,7 +212,7 @@ class DiskMoves:
                         Message("VM {guest_id} is using {disk}. Detach the disk first.", guest_id=guest_id, disk=disk)
                     )
                 await self._firmware.save(guest_id)
-                await self._disks.act(volume, "hand_over", guest=other, file=free.rpartition("/")[2])
+                await self._disks.act(volume, "hand_over", guest=other, file=file_of(renamed))
                 await self._files.change_two((guest_id, other), move, user)
             except BaseException:
                 await self.settle(task, guest_id)
@@ -222,11 +226,11 @@ class DiskMoves:
     async def _undo_reassignment(self, guest_id: int, volume: str, renamed: str) -> None:
         """The config still has the old name, so a volume that was already renamed gets that name back."""
         try:
-            await self._disks.source(volume)
+            await self._disks.size(volume)
         except NotFound:
             with contextlib.suppress(NotFound):  # it was missing from the start
                 if not self._disks.ownership.references(renamed):
-                    await self._disks.act(renamed, "hand_over", guest=guest_id, file=volume.rpartition("/")[2])
+                    await self._disks.act(renamed, "hand_over", guest=guest_id, file=file_of(volume))
 
     def _found(self, guest_id: int, disk: str, digest: str) -> tuple[Found, str]:
         """The guest, and the volume of its disk."""
@@ -263,12 +267,14 @@ def _is_in_snapshots(config: GuestConfig, volume: str) -> bool:
     return any(volume == each for values in config.snapshots.values() for _, each in snapshots.volumes(config, values))
 
 
-def _exchange(config: GuestConfig, disk: str, old: str, new: str) -> None:
+def _exchange(config: GuestConfig, disk: str, old: str, new: str, size: int = 0) -> None:
     """The copy becomes the disk, and the old volume an unused disk."""
     if _volume_of(config, disk) != old:
         raise Changed(f"{disk} was changed during the copy and was not moved.")
     options = parse_properties(config.main[disk], "file")
     options.pop("format", None)
+    if size and not disk.startswith("unused"):
+        options["size"] = size_text(size)
     config.main[disk] = render_properties(options | {"file": new}, "file")
     config.main[snapshots.free_unused(config.main)] = old
     unfinished.begin(config, LOCK)

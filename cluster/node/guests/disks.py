@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+import contextlib
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Protocol
 from weakref import WeakValueDictionary
 
+import msgspec
+
 from cluster.errors import InvalidInput, NotFound, QuireError
 from cluster.guests.drives import DriveWish, Wish, owner_of
-from cluster.guests.source import Source
+from cluster.guests.keys import is_mount
+from cluster.guests.source import RbdImage, Source
+from cluster.guests.volume_ids import file_of, format_of, on_pool
 from cluster.message import Message
 from cluster.node.guests.ownership import Ignored, Ownership, nothing
 from cluster.node.guests.tasks import Task
@@ -30,8 +35,12 @@ class Volumes(Protocol):
     async def work(self, storage: str, name: str, /, **given: Any) -> Any: ...
 
 
+async def _no_secrets(image: RbdImage) -> None:
+    return
+
+
 class Disks:
-    """`storage` returns a storage's definition."""
+    """`storage` returns a storage's definition. `define_secret` gives the hypervisor an image's key."""
 
     def __init__(
         self,
@@ -39,12 +48,39 @@ class Disks:
         storage: Callable[[str], Storage],
         ownership: Ownership,
         limits: BandwidthLimits = NO_LIMITS,
+        define_secret: Callable[[RbdImage], Awaitable[None]] = _no_secrets,
     ) -> None:
-        self._volumes, self._storage, self.ownership, self.limits = volumes, storage, ownership, limits
+        self._volumes, self.storage, self.ownership, self.limits = volumes, storage, ownership, limits
+        self._define_secret = define_secret
         self._turns: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
-    def format_of(self, storage: str) -> str:
-        return self._storage(storage).format
+    def format_on(self, storage: str, requested: str, field: str = "format") -> str:
+        """The format of a new disk. Raises InvalidInput for one that a pool cannot hold."""
+        found = self.storage(storage)
+        if found.can.is_pool and requested and requested not in found.can.formats:
+            raise names.unsupported_format(found, requested, field)
+        return requested or found.format
+
+    def inheriting(self, wish: DriveWish) -> DriveWish:
+        """For a wish whose format is only that of its source: a pool uses its own instead."""
+        with contextlib.suppress(NotFound):  # reported when the disk is created
+            if wish.wish is not Wish.THERE and self.storage(wish.storage).can.is_pool:
+                return replace(wish, format="")
+        return wish
+
+    def check_formats(self, wishes: Iterable[DriveWish]) -> None:
+        for wish in (each for each in wishes if each.wish is not Wish.THERE):
+            with contextlib.suppress(NotFound):  # reported when the disk is created
+                self._format(wish)
+
+    def state_volume(self, storage: str, guest_id: int, name: str) -> str:
+        """The ID of a volume for saved RAM, or for a snapshot's copy of the EFI disk or TPM state."""
+        return names.volume_id(self.storage(storage), guest_id, f"vm-{guest_id}-state-{name}", "raw")
+
+    def named(self, guest_id: int, wish: DriveWish, stem: str) -> str:
+        """The ID of the wish's new volume, if it is called `stem`."""
+        base = wish.source if wish.wish is Wish.LINK else ""
+        return names.volume_id(self.storage(wish.storage), guest_id, stem, self._format(wish), base)
 
     def limit(self, task: Task, operation: Operation, volumes: Iterable[str], requested: int | None = None) -> int:
         """The bandwidth limit in KiB/s for copying between these volumes or storages, which is logged; 0 for none."""
@@ -54,7 +90,7 @@ class Disks:
 
     def _check_holds_disks(self, storage: str, field: str) -> None:
         """Any other storage does not list its images, so a name that is taken would look free."""
-        if not {"images", "rootdir"} & set(self._storage(storage).content):
+        if not {"images", "rootdir"} & set(self.storage(storage).content):
             reason = Message("storage '{storage}' does not support disk images", storage=storage)
             raise InvalidInput(f"{reason}: add that content type, or choose another storage.", fields={field: reason})
 
@@ -79,12 +115,14 @@ class Disks:
                 continue
             if wish.storage not in taken:
                 taken[wish.storage] = await self._files_of(guest_id, wish.storage)
-            file = self._file(guest_id, wish) or names.free_name(guest_id, self._format(wish), taken[wish.storage])
-            taken[wish.storage].add(file)
-            base = f"{wish.storage}:"
-            if wish.wish is Wish.LINK:
-                base += f"{names.place_of(wish.source.partition(':')[2]).file}/"
-            found[wish.key] = f"{base}{guest_id}/{file}"
+            is_disc = wish.wish is Wish.CLOUD_INIT  # only it has a fixed name
+            stem = (
+                f"vm-{guest_id}-cloudinit"
+                if is_disc
+                else names.free_stem(guest_id, self._format(wish), taken[wish.storage])
+            )
+            taken[wish.storage].add(stem)
+            found[wish.key] = self.named(guest_id, wish, stem)
         return found
 
     async def make(
@@ -97,14 +135,16 @@ class Disks:
             found = await self._volumes.look(wish.storage, "look", name=wish.source.partition(":")[2])
             return wish.value(wish.source, found["size"])
         self._check_holds_disks(wish.storage, wish.key)
-        format_, file = self._format(wish), volume.rpartition("/")[2] or self._file(guest_id, wish)
+        if wish.wish is Wish.CLOUD_INIT and not volume:
+            volume = self.named(guest_id, wish, f"vm-{guest_id}-cloudinit")
+        format_, file = self._format(wish), file_of(volume)
         if wish.wish is Wish.COPY:
             name = await self._copy(guest_id, replace(wish, format=format_), file, limit_kib_s)
         elif wish.wish is Wish.LINK:
             base = wish.source.partition(":")[2]
             name = await self._volumes.work(wish.storage, "link", guest=guest_id, name=file, base=base)
         elif wish.wish is Wish.CLOUD_INIT and file in await self._files_of(guest_id, wish.storage):
-            return wish.value(f"{wish.storage}:{guest_id}/{file}", wish.size)  # of a deleted guest with this id
+            return wish.value(volume, wish.size)  # of a deleted guest with this id
         else:
             name = await self._volumes.work(
                 wish.storage, "allocate", guest=guest_id, size=wish.size, format=format_, name=file
@@ -114,31 +154,51 @@ class Disks:
         return wish.value(f"{wish.storage}:{name}", size)
 
     def _format(self, wish: DriveWish) -> str:
-        return "qcow2" if wish.wish is Wish.LINK else wish.format or self.format_of(wish.storage)
+        can = self.storage(wish.storage).can
+        if wish.wish is Wish.LINK:
+            return format_of(wish.source) if can.is_pool else "qcow2"
+        return can.container_format if is_mount(wish.key) else self.format_on(wish.storage, wish.format, wish.key)
 
-    def _file(self, guest_id: int, wish: DriveWish) -> str:
-        """Only the cloud-init drive has a fixed name."""
-        return f"vm-{guest_id}-cloudinit.{self._format(wish)}" if wish.wish is Wish.CLOUD_INIT else ""
-
-    async def source(self, volume: str) -> Source:
-        """A volume's path and format. Raises NotFound, Unavailable."""
+    async def source(self, volume: str, *, device: bool = False, snapshot: str = "") -> Source:
+        """Attach a volume to this node, as in `cluster/storage/volumes.py`. Raises NotFound, Unavailable."""
         if volume.startswith("/"):
             return Source(volume, is_block=volume.startswith("/dev/"))
         storage, is_volume, name = volume.partition(":")
         if not is_volume:
             raise InvalidInput(f"{volume} is not a volume ID.", fields={"volume": "must be like local:iso/debian.iso"})
-        found = await self._volumes.look(storage, "look", name=name)
-        has_format = found["content"] in ("images", "import")
-        return Source(found["path"], found["format"] if has_format else "raw")
+        found = await self._volumes.look(storage, "attach", name=name, snapshot=snapshot, device=device)
+        return msgspec.convert(found, Source)
+
+    async def for_vm(self, volume: str) -> Source:
+        """For a volume that QEMU is about to open. libvirt forgets keys when it restarts."""
+        source = await self.source(volume)
+        if source.rbd is not None and source.rbd.secret:
+            await self._define_secret(source.rbd)
+        return source
+
+    @contextlib.asynccontextmanager
+    async def reading(
+        self, volume: str, snapshot: str = "", *, device: bool = False
+    ) -> AsyncIterator[tuple[Source, str]]:
+        """Yields where the volume or its snapshot is, and the snapshot to select inside a qcow2 image, if any."""
+        if not snapshot or not on_pool(volume):
+            yield await self.source(volume, device=device), snapshot
+            return
+        try:
+            yield await self.source(volume, device=device, snapshot=snapshot), ""
+        finally:
+            with contextlib.suppress(QuireError):  # otherwise it is deleted with the snapshot
+                await self.act(volume, "detach", snapshot=snapshot)
 
     async def paths(self, volumes: Mapping[str, str]) -> dict[str, str]:
-        return {key: (await self.source(volume)).path for key, volume in volumes.items()}
+        """Files, directories and block devices, as containers need them."""
+        return {key: (await self.source(volume, device=True)).path for key, volume in volumes.items()}
 
-    async def duplicate(self, volume: str, copy: str, limit_kib_s: int = 0) -> None:
-        """Copy a raw image to the new volume `copy`."""
-        source = (await self.source(volume)).path
-        name = copy.rpartition("/")[2]
-        await self.act(copy, "duplicate", guest=owner_of(copy), source=source, name=name, limit_kib_s=limit_kib_s)
+    async def duplicate(self, volume: str, copy: str, limit_kib_s: int = 0, snapshot: str = "") -> None:
+        """Copy a raw volume, or a snapshot of a pool volume, to the new volume `copy`."""
+        async with self.reading(volume, snapshot) as (source, _):
+            given = {"guest": owner_of(copy), "source": source.path, "limit_kib_s": limit_kib_s}
+            await self.act(copy, "duplicate", name=file_of(copy), **given)
 
     async def free(
         self, guest_id: int, volumes: Iterable[str], report: Callable[[str], None], ignoring: Ignored = nothing
@@ -161,12 +221,15 @@ class Disks:
     async def act(self, volume: str, name: str, /, **given: Any) -> Any:
         """Run an operation of `cluster/storage/volumes.py` on one volume."""
         storage, _, file = volume.partition(":")
-        return await self._volumes.work(storage, name, **{"name": file, **given})
+        return await self.on_storage(storage, name, **{"name": file, **given})
+
+    async def on_storage(self, storage: str, name: str, /, **given: Any) -> Any:
+        return await self._volumes.work(storage, name, **given)
 
     async def free_name(self, guest_id: int, storage: str, format: str) -> str:
         """The name of the guest's next volume on a storage."""
-        file = names.free_name(guest_id, format, await self._files_of(guest_id, storage))
-        return f"{storage}:{guest_id}/{file}"
+        stem = names.free_stem(guest_id, format, await self._files_of(guest_id, storage))
+        return names.volume_id(self.storage(storage), guest_id, stem, format)
 
     async def _files_of(self, guest_id: int, storage: str) -> set[str]:
         self._check_holds_disks(storage, "storage")
@@ -177,36 +240,33 @@ class Disks:
         self, guest_id: int, volume: str, copy: str, source_format: str = "", limit_kib_s: int | None = None
     ) -> None:
         """Copy to the new volume `copy`. `source_format` is as in `DriveWish`."""
-        storage, _, name = copy.partition(":")
-        format_ = names.place_of(name).format
+        storage, format_ = copy.partition(":")[0], format_of(copy)
         wish = DriveWish("", Wish.COPY, storage, source=volume, format=format_, source_format=source_format)
-        await self._copy(guest_id, wish, name.rpartition("/")[2], limit_kib_s)
+        await self._copy(guest_id, wish, file_of(copy), limit_kib_s)
 
     async def _copy(self, guest_id: int, wish: DriveWish, file: str, limit_kib_s: int | None) -> str:
         """Returns the new volume's name on its storage. With an empty `file`, the storage chooses it."""
         if limit_kib_s is None:  # an import
             limit_kib_s = self.limits.kib_s("clone", _storages_of((wish.source, wish.storage)))
-        source = await self.source(wish.source)
-        # A guest controls the content of its disks, so they are never probed. Any other file is untrusted.
-        source_format = source.format if owner_of(wish.source) is not None else wish.source_format
-        made: str = await self._volumes.work(
-            wish.storage,
-            "copy",
-            guest=guest_id,
-            source=source.path,
-            source_format=source_format,
-            format=wish.format,
-            size=wish.size,
-            name=file,
-            snapshot=wish.snapshot,
-            limit_kib_s=limit_kib_s,
-        )
+        async with self.reading(wish.source, wish.snapshot) as (source, snapshot):
+            # A guest controls the content of its disks, so they are never probed. Any other file is untrusted.
+            source_format = source.format if owner_of(wish.source) is not None else wish.source_format
+            made: str = await self._volumes.work(
+                wish.storage,
+                "copy",
+                guest=guest_id,
+                source=source.path,
+                source_format=source_format,
+                format=wish.format,
+                size=wish.size,
+                name=file,
+                snapshot=snapshot,
+                limit_kib_s=limit_kib_s,
+            )
         return made
 
     async def empty(self, guest_id: int, volume: str, size: int) -> None:
-        storage, _, name = volume.partition(":")
-        format_, file = names.place_of(name).format, name.rpartition("/")[2]
-        await self._volumes.work(storage, "allocate", guest=guest_id, size=size, format=format_, name=file)
+        await self.act(volume, "allocate", guest=guest_id, size=size, format=format_of(volume), name=file_of(volume))
 
     async def used(self, volume: str) -> int:
         """Bytes in use on the storage; 0 if the volume is missing or unavailable."""

@@ -212,7 +212,8 @@ class FirmwareState:
             content = await asyncio.to_thread(Path(ovmf.template).read_bytes)
             await write_state(self._disks, volume, content)
         source = await self._disks.source(volume)
-        if source.format != "raw" or await self._disks.size(volume) != ovmf.store_size:  # QEMU maps the whole file
+        is_raw_file = source.is_file and source.format == "raw"
+        if not is_raw_file or await self._disks.size(volume) != ovmf.store_size:  # QEMU maps the whole file
             path, state = self._local.efi_path(guest_id), content[: ovmf.store_size].ljust(ovmf.store_size, b"\0")
             await self._copies.check_out(guest_id, EFI_DISK, volume, path, state)
             source = Source(str(path))

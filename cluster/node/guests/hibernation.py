@@ -9,7 +9,6 @@ from __future__ import annotations
 from cluster.errors import InvalidInput, NotFound, TaskFailed
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig
-from cluster.guests.drives import memory_volume
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
 from cluster.node.guests.disks import Disks
@@ -31,8 +30,8 @@ class Hibernation:
     async def enter(self, task: Task, guest_id: int, storage: str) -> None:
         if guest_id not in await self._hypervisor.running():
             raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id))
-        storage = storage or storage_for_memory(self._files.here(guest_id).config)
-        volume = memory_volume(storage, guest_id, "suspend")
+        storage = storage_for_memory(self._disks, self._files.here(guest_id).config, self._files.node, storage)
+        volume = self._disks.state_volume(storage, guest_id, "suspend")
         await self._disks.free(guest_id, [volume], lambda line: None)  # also detects a missing storage before locking
 
         def begin(config: GuestConfig) -> None:
@@ -88,10 +87,23 @@ class Hibernation:
         return (await self._disks.source(volume)).path
 
 
-def storage_for_memory(config: GuestConfig) -> str:
-    of_disks = (volume.partition(":")[0] for _, volume in snapshots.volumes(config, config.main))
-    if storage := config.main.get("vmstatestorage") or next(of_disks, ""):
-        return storage
-    raise InvalidInput(
-        Message("The VM has no disk. Choose a storage for its RAM."), fields={"statestorage": Message("is required")}
-    )
+def storage_for_memory(disks: Disks, config: GuestConfig, node: str, requested: str = "") -> str:
+    """libvirt saves RAM to a file. For disks on a pool it goes to another storage, shared if possible and needed."""
+    of_disks = [volume.partition(":")[0] for _, volume in snapshots.volumes(config, config.main)]
+    if chosen := requested or config.main.get("vmstatestorage"):
+        if not disks.storage(chosen).can.is_pool:
+            return chosen
+        reason = Message("RAM cannot be saved on storage {name}. Choose a directory or a network share.", name=chosen)
+    elif of_disks:
+        usable = (
+            each for each in disks.ownership.storages() if each.is_used and not each.disabled and each.is_for(node)
+        )
+        others = [each for each in usable if "images" in each.content]
+        others.sort(key=lambda each: each.shared != disks.storage(of_disks[0]).shared)
+        for name in (*of_disks, *(each.name for each in others)):
+            if not disks.storage(name).can.is_pool:
+                return name
+        reason = Message("Saving RAM needs a directory or a network share that allows VM disks. Add one.")
+    else:
+        reason = Message("The VM has no disk. Choose a storage for its RAM.")
+    raise InvalidInput(reason, fields={"statestorage": reason if chosen else Message("is required")})

@@ -101,7 +101,7 @@ class Hotplug:
         for key, value in config.main.items():
             volume = parse_properties(value, "file").get("file", "none") if is_drive(key) else "none"
             if volume != "none":
-                sources[volume] = await self._disks.source("/dev/cdrom" if volume == "cdrom" else volume)
+                sources[volume] = await self._disks.for_vm("/dev/cdrom" if volume == "cdrom" else volume)
         abilities = await self._hypervisor.abilities()
         node = this_node(self._files, abilities, lambda volume: sources.get(volume, Source(volume)))
         return describe(config, guest_id, node)

@@ -1,22 +1,25 @@
 """Consistent copies of a running VM's disks.
 
-qcow2 disks get a temporary snapshot, which is copied. Other disks are mirrored by QEMU. Mirroring is the fallback,
-because libvirtd may lose track of a mirror when it is killed.
+qcow2 images and pool volumes get a temporary snapshot, which is copied. Other disks are mirrored by QEMU. Mirroring is
+the fallback, because libvirtd may lose track of a mirror when it is killed.
 """
 
 from __future__ import annotations
 
 import contextlib
 from collections.abc import Mapping
+from functools import partial
 
 from cluster.errors import NotFound, TaskFailed, Unavailable
 from cluster.guests import snapshots, unfinished
 from cluster.guests.disk_xml import device_name
 from cluster.guests.machine import Node, describe
 from cluster.guests.source import Source
-from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of, snapshot_disks
+from cluster.guests.volume_ids import on_pool
+from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.live_snapshots import snapshot_running
 from cluster.node.guests.tasks import Task
 
 SNAPSHOT = "clone.{}"  # users' snapshot names have no dot
@@ -44,9 +47,13 @@ class LiveCopies:
         if not snapshots.has_feature(config, "snapshot"):
             return ""
         await self._note(task, clone_id, unfinished.SOURCE, source_id)
-        keys = [key for key, _ in snapshots.data_disks(config, config.main)]
-        await snapshot_disks(self._hypervisor, source_id, keys, SNAPSHOT.format(clone_id))
-        return SNAPSHOT.format(clone_id)
+        volumes, name = snapshots.data_disks(config, config.main), SNAPSHOT.format(clone_id)
+        note_pause = partial(self._note, task, clone_id, unfinished.PAUSE, source_id)
+        await snapshot_running(self._hypervisor, self._disks, source_id, volumes, name, note_pause)
+        await self._files.change(
+            clone_id, lambda config: config.special[unfinished.SECTION].pop(unfinished.PAUSE, ""), task.user
+        )
+        return name
 
     async def mirror(self, task: Task, clone_id: int, source_id: int, copies: Mapping[str, tuple[str, int]]) -> None:
         """`copies` has an empty volume and a limit in KiB/s for each libvirt device.
@@ -55,13 +62,23 @@ class LiveCopies:
         await self._note(task, clone_id, unfinished.SOURCE, source_id)
         for number, (device, (volume, limit_kib_s)) in enumerate(copies.items()):
             task.step(f"copying to {volume}", number / len(copies))
-            target = await self._disks.source(volume)
-            await self._hypervisor.mirror(source_id, device, target.path, target.format, limit_kib_s)
+            await self.start_mirror(source_id, device, volume, limit_kib_s)
         if len(copies) > 1 and (await self._hypervisor.running()).get(source_id) is Run.RUNNING:
             await self._note(task, clone_id, unfinished.PAUSE, source_id)
             await self._hypervisor.pause(source_id)
         for device in copies:
             await self._hypervisor.end_mirror(source_id, device, switch=False)
+
+    async def start_mirror(self, guest_id: int, device: str, copy: str, limit_kib_s: int) -> Source:
+        """Returns when the empty volume `copy` is in sync. QEMU needs equal sizes, and a pool rounds them up."""
+        key = next(key for key, each in (await self.in_use(guest_id)).items() if each == device)
+        config = self._files.here(guest_id).config
+        volume = dict(snapshots.volumes(config, config.main)).get(key)
+        if volume and on_pool(copy) and (size := await self._disks.size(copy)) > await self._disks.size(volume):
+            await grow_running(self._hypervisor, self._disks, guest_id, key, volume, size)
+        target = await self._disks.for_vm(copy)
+        await self._hypervisor.mirror(guest_id, device, target, limit_kib_s)
+        return target
 
     async def release_source(self, clone_id: int) -> None:
         """Resume the source VM and remove the clone's snapshot or mirrors, however far the clone got."""
@@ -77,10 +94,10 @@ class LiveCopies:
             return
         nodes = await nodes_of(self._hypervisor, source_id) if run is not None else {}
         for key, volume in snapshots.data_disks(config, config.main):
-            with contextlib.suppress(
-                TaskFailed if key in nodes else Unavailable
-            ):  # this disk does not have the snapshot
-                if key in nodes:
+            in_qemu = key in nodes and not on_pool(volume)
+            missing = NotFound if on_pool(volume) else TaskFailed if in_qemu else Unavailable
+            with contextlib.suppress(missing):  # this disk does not have the snapshot
+                if in_qemu:
                     await delete_snapshot(self._hypervisor, source_id, nodes[key], SNAPSHOT.format(clone_id))
                 else:
                     await self._disks.act(volume, "snapshot", act="delete", snapshot=SNAPSHOT.format(clone_id))
@@ -88,3 +105,13 @@ class LiveCopies:
     async def _note(self, task: Task, clone_id: int, key: str, source_id: int) -> None:
         entry = {key: str(source_id)}
         await self._files.change(clone_id, lambda config: config.special[unfinished.SECTION].update(entry), task.user)
+
+
+async def grow_running(hypervisor: Hypervisor, disks: Disks, guest_id: int, key: str, volume: str, size: int) -> int:
+    """Grow a disk that QEMU has open, and return its size. QEMU grows files and RBD images itself, but no device."""
+    if on_pool(volume) and (await disks.source(volume)).is_block:
+        await disks.act(volume, "resize", size=size)
+        size = await disks.size(volume)
+    nodes = await nodes_of(hypervisor, guest_id)
+    await hypervisor.monitor(guest_id, "block_resize", {"node-name": nodes[key], "size": size})
+    return size

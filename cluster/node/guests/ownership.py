@@ -11,7 +11,8 @@ import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from cluster.errors import Conflict, InvalidInput
-from cluster.guests import ownership
+from cluster.formats.pool_names import pool_name
+from cluster.guests import ownership, unfinished
 from cluster.guests.config import parse
 from cluster.guests.drives import owner_of, volume_in
 from cluster.guests.keys import Kind
@@ -50,11 +51,11 @@ def of_guest(guest_id: int) -> Ignored:
 
 class Ownership:
     def __init__(self, files: GuestFiles, store: Store, storages: Callable[[], Iterable[Storage]]) -> None:
-        self._files, self.store, self._storages = files, store, storages
+        self._files, self.store, self.storages = files, store, storages
 
     def references(self, volume: str, *, everywhere: bool = False) -> list[Reference]:
         """Every use of this node's volume. With `everywhere`, also guests elsewhere that use the same name."""
-        storages = {each.name: each for each in self._storages()}
+        storages = {each.name: each for each in self.storages()}
         path, is_shared = _locate(volume, storages)
         file = os.path.basename(path).encode(errors="replace")
         found = []
@@ -68,6 +69,18 @@ class Ownership:
                 if its_path == path and (is_here or its_shared):
                     found.append(reference)
         return found
+
+    def unreferenced(self, volumes: Iterable[str]) -> set[str]:
+        """Those of this node's volumes that no guest, trash entry or running operation refers to."""
+        storages, used = {each.name: each for each in self.storages()}, set()
+        for node, kind, guest_id, entry in self._configs():
+            config = parse(self.store.tree.read(entry or path_of(node, kind, guest_id)) or b"", kind)
+            named = [(each.volume, node) for each in ownership.references(config, guest_id, entry)]
+            named += [(each, node) for each in unfinished.get(config, unfinished.IMAGES).split(",")]
+            named += [(each, self._files.node) for each in unfinished.copies(config).values()]
+            places = ((_locate(volume, storages), holder) for volume, holder in named if volume)
+            used |= {path for (path, is_shared), holder in places if is_shared or holder == self._files.node}
+        return {each for each in volumes if _locate(each, storages)[0] not in used}
 
     def obstacle(self, guest_id: int | None, volume: str, ignoring: Ignored = nothing) -> str:
         """Why the volume may not be deleted, renamed or overwritten; empty if it may.
@@ -117,8 +130,18 @@ def _locate(volume: str, storages: Mapping[str, Storage]) -> tuple[str, bool]:
         return os.path.normpath(volume), False
     name, _, rest = volume.partition(":")
     storage = storages.get(name)
+    if storage is not None and storage.can.is_pool and (found := pool_name(rest)):
+        return f"{_pool_path(storage)}/{found.name}", storage.shared
     if storage is not None and storage.path:
         with contextlib.suppress(InvalidInput):
             place = names.place_of(rest)
             return os.path.normpath(f"{names.folder_of(storage, place.content)}/{place.file}"), storage.shared
     return f"{name}:/{'/'.join(rest.split('/')[-2:])}", storage is not None and storage.shared
+
+
+def _pool_path(storage: Storage) -> str:
+    """Two storages may name the same pool, and a guest may name a device by its path."""
+    settings = storage.properties
+    if storage.kind == "rbd":
+        return f"rbd:{settings.get('pool', 'rbd')}/{settings.get('namespace', '')}/{settings.get('monhost', '')}"
+    return f"/dev/zvol/{settings.get('pool')}" if storage.kind == "zfspool" else f"/dev/{settings.get('vgname')}"

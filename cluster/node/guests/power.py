@@ -22,6 +22,7 @@ from cluster.guests.firmware import Firmware
 from cluster.guests.keys import is_drive
 from cluster.guests.machine import describe
 from cluster.guests.properties import parse_properties
+from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.message import Message
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
@@ -144,6 +145,8 @@ class PowerControl:
             await self.vlans.prepare(self._files.here(guest_id).config, task.warn)
             if guest_id not in await self._hypervisor.running():
                 await self.firmware.load(task, guest_id, Firmware())
+                for volume in filter(on_pool, opened_volumes(self._files.here(guest_id).config)):
+                    await self._disks.for_vm(volume)
             await self.hibernation.leave(task, guest_id)
             return
         if guest_id in await self._hypervisor.running():
@@ -170,7 +173,7 @@ class PowerControl:
         await self.vlans.prepare(config, task.warn)
         task.step("preparing the disks", 0.2)
         await write_disc(self._disks, config.main, guest_id)
-        sources = {volume: await self._disks.source(volume) for volume in opened_volumes(config)}
+        sources = {volume: await self._disks.for_vm(volume) for volume in opened_volumes(config)}
         node = this_node(self._files, abilities, lambda volume: sources[volume])
         machine = describe(config, guest_id, node)
         self._room.check_memory(machine.memory_mib)

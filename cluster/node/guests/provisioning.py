@@ -23,6 +23,7 @@ from cluster.guests.keys import Kind, is_drive, series_name
 from cluster.guests.machine import MEMORY_MIB
 from cluster.guests.migration import rename_volumes
 from cluster.guests.properties import parse_properties
+from cluster.guests.volume_ids import file_of, on_pool, renamed
 from cluster.message import Message
 from cluster.node.guests.capacity import ANY_ROOM, Room
 from cluster.node.guests.cloud_init import kept
@@ -88,6 +89,7 @@ class Provisioning:
         values = kept(creation.checked(Kind.MACHINE, given, cpu_models=self._files.cpu_models()))
         self._disks.ownership.check_attachable(guest_id, values)
         wishes = [read_wish(key, value) for key, value in values.items() if is_drive(key)]
+        self._disks.check_formats(wishes)
         self._room.check_disks(wishes)
         if start:
             memory = parse_properties(values.get("memory", ""), "current")
@@ -222,6 +224,8 @@ class Provisioning:
         unfinished.begin(config, "clone")
         linked_id = source_id if links else None
         wishes = [replace(_copied(*each, storage, format, linked_id), snapshot=snapshot) for each in drives.items()]
+        wishes = wishes if format else [self._disks.inheriting(wish) for wish in wishes]
+        self._disks.check_formats(wishes)
         if target is not None:
             target.check_shares({wish.storage for wish in wishes if wish.wish is not Wish.THERE})
         guest_id = await self.claim(config, guest_id, user, source_id)
@@ -271,8 +275,9 @@ class Provisioning:
                 task.warn(f"{volume} stays writable, so clones get a full copy of it: {reason}.")
                 continue
             file = (await self._disks.act(volume, "become_base")).rpartition("/")[2]
-            renamed = {volume: f"{volume.rpartition('/')[0]}/{file}"}
-            await self._files.change(guest_id, partial(rename_volumes, names=renamed), task.user)
+            await self._files.change(
+                guest_id, partial(rename_volumes, names={volume: renamed(volume, file)}), task.user
+            )
 
         def finish(config: GuestConfig) -> None:
             config.main["template"] = "1"
@@ -308,7 +313,7 @@ def _copied(key: str, value: str, storage: str, format: str, template_id: int | 
     given.pop("size", None)
     source_format = given.pop("format", "raw")
     links = links and key not in STATE_DISKS  # the firmware reads these two as plain files
-    format = format or names.format_of_image(volume.rpartition("/")[2])
+    format = format or ("raw" if on_pool(volume) else names.format_of_image(file_of(volume)))
     if links:
         return DriveWish(key, Wish.LINK, volume.partition(":")[0], source=volume, options=given)
     return DriveWish(

@@ -15,7 +15,7 @@ from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import Wish, grown, read_wish, volume_in
 from cluster.guests.keys import is_drive, series_of
 from cluster.guests.properties import parse_properties, render_properties, size_bytes, size_text
-from cluster.hypervisor.base import Hypervisor, has_disks_open, nodes_of
+from cluster.hypervisor.base import Hypervisor, has_disks_open
 from cluster.message import Message
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests import removal
@@ -23,6 +23,7 @@ from cluster.node.guests.cloud_init import kept
 from cluster.node.guests.disks import Disks, Undo
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.hotplug import Hotplug
+from cluster.node.guests.live_copies import grow_running
 from cluster.node.guests.power import undo_all
 
 
@@ -115,10 +116,10 @@ class Settings:
             )
         wanted = grown(await self._disks.size(volume), size)  # the config may understate it, and QEMU would truncate
         if await has_disks_open(self._hypervisor, guest_id):
-            nodes = await nodes_of(self._hypervisor, guest_id)
-            await self._hypervisor.monitor(guest_id, "block_resize", {"node-name": nodes[disk], "size": wanted})
+            wanted = await grow_running(self._hypervisor, self._disks, guest_id, disk, volume, wanted)
         else:
             await self._disks.act(volume, "resize", size=wanted)
+            wanted = await self._disks.size(volume)  # a pool rounds it up
 
         def note(config: GuestConfig) -> None:
             value = parse_properties(config.main[disk], "file") | {"size": size_text(wanted)}
@@ -133,13 +134,14 @@ class Settings:
         values = kept(creation.checked(config.kind, changed, cpu_models=self._files.cpu_models()))
         self._disks.ownership.check_attachable(guest_id, values)
         wishes = [read_wish(key, value) for key, value in values.items() if is_drive(key)]
+        self._disks.check_formats(wishes)
         for key, value in values.items():
             series = series_of(key)
             if series and series[0] == "net":
                 known = creation.with_known_mac(value, stored.get(key, ""))
                 values[key] = creation.with_mac(known, self._random, self._files.mac_prefix())
             elif key.startswith("unused"):
-                await self._disks.source(volume_in(key, value))  # it must exist
+                await self._disks.size(volume_in(key, value))  # it must exist
         for wish in wishes:
             old = parse_properties(stored.get(wish.key, ""), "file")
             if wish.wish is Wish.THERE and wish.source == old.get("file"):

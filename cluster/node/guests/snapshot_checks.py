@@ -8,6 +8,8 @@ from cluster.errors import Conflict, InvalidInput, NotFound, QuireError
 from cluster.guests import snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import owner_of
+from cluster.guests.volume_ids import has_snapshots
+from cluster.message import Message, listed
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.ownership import of_guest
 
@@ -26,10 +28,14 @@ class SnapshotChecks:
         if config.main.get("template") == "1":
             raise Conflict("you can't take a snapshot if it's a template")
         disks, refusal = snapshots.data_disks(config, config.main), f"Cannot create snapshot '{name}'"
-        _check_owner(guest_id, snapshots.kept_volumes(config, config.main), refusal, "Detach the disk first.")
-        if wrong := [key for key, volume in disks if not volume.endswith(".qcow2")]:
+        check_owner(guest_id, snapshots.kept_volumes(config, config.main), refusal, "Detach the disk first.")
+        if wrong := [key for key, volume in disks if not has_snapshots(volume)]:
             raise InvalidInput(f"snapshot feature is not available: {', '.join(wrong)} is not in the format qcow2")
         await self._check_exist(snapshots.kept_volumes(config, config.main), refusal, "Detach the disk first.")
+        await self.check_unused(name, disks)
+
+    async def check_unused(self, name: str, disks: DiskList) -> None:
+        refusal = f"Cannot create snapshot '{name}'"
         for key, volume in disks:
             if name in await self._disks.act(volume, "snapshot_names"):
                 raise Conflict(f"{refusal}: {key} ({volume}) already contains a snapshot '{name}'. Use another name.")
@@ -39,11 +45,29 @@ class SnapshotChecks:
         volumes = snapshots.kept_volumes(config, snapshot)
         volumes += [(key, snapshot[key]) for key in snapshots.STATE_KEYS if key in snapshot]
         fix = "Choose another snapshot, or restore a backup."
-        _check_owner(guest_id, volumes, refusal, fix)
+        check_owner(guest_id, volumes, refusal, fix)
         for _, volume in volumes:
             self._disks.ownership.check("roll back", guest_id, volume, ignoring=of_guest(guest_id))
         await self._check_exist(volumes, refusal, fix)
-        await self._check_contain(name, snapshots.internal_disks(config, snapshot), refusal, fix)
+        await self.check_reachable(name, snapshots.internal_disks(config, snapshot))
+
+    async def check_reachable(self, name: str, disks: DiskList) -> None:
+        """These disks contain the snapshot, and lose no other snapshot by a rollback."""
+        refusal = f"Cannot roll back to snapshot '{name}'"
+        await self._check_contain(name, disks, refusal, "Choose another snapshot, or restore a backup.")
+        for key, volume in disks:
+            if not self._disks.storage(volume.partition(":")[0]).can.rolls_back_to_any:
+                known = await self._disks.act(volume, "snapshot_names")
+                if newer := known[known.index(name) + 1 :]:
+                    raise Conflict(
+                        Message(
+                            "Cannot roll back to snapshot '{name}': {key} is on ZFS, which returns only to the newest "
+                            "snapshot. Delete {newer} first, or clone the snapshot.",
+                            name=name,
+                            key=key,
+                            newer=listed(newer, 5),
+                        )
+                    )
 
     async def before_delete(self, name: str, disks: DiskList) -> None:
         refusal, fix = f"Cannot delete snapshot '{name}'", "Delete it with force=1 to skip this disk."
@@ -71,7 +95,7 @@ class SnapshotChecks:
                 raise Conflict(f"{refusal}: {key} ({volume}) does not contain the snapshot. {fix}")
 
 
-def _check_owner(guest_id: int, disks: DiskList, refusal: str, fix: str) -> None:
+def check_owner(guest_id: int, disks: DiskList, refusal: str, fix: str) -> None:
     for key, volume in disks:
         if not is_own(volume, guest_id):
             raise Conflict(f"{refusal}: {key} ({volume}) belongs to guest {owner_of(volume)}. {fix}")

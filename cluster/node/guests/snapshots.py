@@ -1,6 +1,6 @@
 """Create, delete and roll back to VM snapshots, with or without RAM.
 
-QEMU snapshots the disks of a running VM, and the storage those of a stopped one. The RAM is a separate volume. The
+QEMU snapshots the qcow2 images of a running VM, and the storage all other disks. The RAM is a separate volume. The
 config records each step (`cluster/guests/snapshots.py`), so that any node can clean up.
 """
 
@@ -15,12 +15,13 @@ from cluster.control.guest_requests import Snapshot
 from cluster.errors import Changed, InvalidInput, NotFound, QuireError, TaskFailed
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig
-from cluster.guests.drives import memory_volume
 from cluster.guests.keys import Kind
-from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of, snapshot_disks
+from cluster.guests.volume_ids import on_pool
+from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.hibernation import storage_for_memory
+from cluster.node.guests.live_snapshots import snapshot_running
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.snapshot_checks import SnapshotChecks, is_own
 from cluster.node.guests.state_volumes import copy_state
@@ -61,12 +62,13 @@ class GuestSnapshots:
             states = snapshots.state_disks(found.config, found.config.main)
             unique = f"{name}-{int(self._now_s())}"  # a deleted guest with this ID may have a snapshot of this name
             copies = {
-                key: memory_volume(volume.partition(":")[0], guest_id, f"{unique}-{key}")
+                key: self._disks.state_volume(volume.partition(":")[0], guest_id, f"{unique}-{key}")
                 for key, volume in states.items()
             }
             kept = {snapshots.COPY_KEYS[key]: copy for key, copy in copies.items()}
             if memory and disks and (await self._hypervisor.running()).get(guest_id) is Run.RUNNING:
-                kept["vmstate"] = memory_volume(storage_for_memory(found.config), guest_id, unique)
+                storage = storage_for_memory(self._disks, found.config, found.node)
+                kept["vmstate"] = self._disks.state_volume(storage, guest_id, unique)
                 kept["runningmachine"] = found.config.main.get("machine", "pc")
             elif memory:
                 task.log("RAM is only saved for a running VM that has a disk.")
@@ -110,7 +112,8 @@ class GuestSnapshots:
                 await self._disks.act(volume, "snapshot", act="create", snapshot=name)
             return
         task.step("disks", 0.1)
-        await snapshot_disks(self._hypervisor, guest_id, [key for key, _ in disks], name)
+        note_pause = partial(self._files.change, guest_id, unfinished.note_pause, task.user)
+        await snapshot_running(self._hypervisor, self._disks, guest_id, disks, name, note_pause)
 
     def delete(self, guest_id: int, name: str, user: str, force: bool = False) -> str:
         self._files.here(guest_id)
@@ -129,7 +132,9 @@ class GuestSnapshots:
         if not force:
             snapshots.begin_deletion(config.copy(), name)
             await self._checks.before_delete(name, disks)
-        was_paused_for_it = snapshot.get("snapstate") == "prepare" and "vmstate" in snapshot
+        was_paused_for_it = snapshot.get("snapstate") == "prepare" and (
+            "vmstate" in snapshot or unfinished.get(config, unfinished.PAUSE)
+        )
         if was_paused_for_it and (await self._hypervisor.running()).get(guest_id) is Run.PAUSED:
             await self._hypervisor.resume(guest_id)
 
@@ -149,7 +154,7 @@ class GuestSnapshots:
         for volume in unfinished.images(config):
             await self._forget(task, self._disks.free(guest_id, [volume], task.log), force)
         for key, volume in disks:
-            if volume in in_use:
+            if volume in in_use and not on_pool(volume):
                 deleting = delete_snapshot(self._hypervisor, guest_id, in_use[volume], name)
             else:
                 deleting = self._disks.act(volume, "snapshot", act="delete", snapshot=name)

@@ -87,6 +87,9 @@ class GuestTasks:
                 self._expected.remove, guest_id
             )  # after the caller has started its task
 
+    def held(self) -> set[int]:
+        return {*self._expected, *self._on.values()}
+
     def is_held(self, guest_id: int) -> bool:
         return guest_id in self._expected or bool(self.holders(guest_id))
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+from functools import partial
 
 from cluster.control.line import join
 from cluster.deadline import time_limit
@@ -20,9 +21,19 @@ from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.power import PowerControl, opened_volumes
 from cluster.node.guests.tagged_nics import move_to_vlans
 from cluster.node.guests.tasks import Account, Task
+from cluster.node.migration import pool_copies
 from cluster.node.migration.discs import BringDisc
 from cluster.node.migration.leftovers import Leftovers
-from cluster.node.migration.messages import Connect, Expect, Fetch, Holds, OfMigration, Prepare
+from cluster.node.migration.messages import (
+    Connect,
+    Expect,
+    Fetch,
+    FetchState,
+    FinishVolume,
+    Holds,
+    OfMigration,
+    Prepare,
+)
 from cluster.node.migration.restart import run_again
 from cluster.node.migration.transfers import Transfers
 from cluster.storage import streams
@@ -80,7 +91,7 @@ class Arrival:
             self._power.make_folder(guest_id)
             await self._hypervisor.migrator.expect(guest_id)
             rename_volumes(config, unfinished.copies(config))
-            return {volume: (await self._disks.source(volume)).path for volume in opened_volumes(config)}
+            return {volume: (await self._disks.for_vm(volume)).path for volume in opened_volumes(config)}
 
     async def fetch(self, request: Fetch) -> None:
         async with self._leftovers.turn(request.guest_id):
@@ -95,6 +106,17 @@ class Arrival:
             )
             if "/base-" in request.volume:
                 await self._disks.act(request.volume, "become_base")
+
+    async def fetch_state(self, request: FetchState) -> None:
+        async with self._leftovers.turn(request.guest_id):
+            source = (await self._coming(request)).node
+            receive = partial(self._transfers.receive, source, request.ticket, request.pickup)
+            await pool_copies.receive_state(self._disks, request, receive)
+
+    async def finish_volume(self, request: FinishVolume) -> None:
+        async with self._leftovers.turn(request.guest_id):
+            await self._coming(request)
+            await pool_copies.finish_volume(self._disks, request)
 
     async def connect(self, request: Connect) -> None:
         source = (await self._coming(request)).node

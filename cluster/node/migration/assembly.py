@@ -90,6 +90,8 @@ class Migration:
             messages.Expect: self.arrival.expect,
             messages.Prepare: self.arrival.prepare,
             messages.Fetch: self.arrival.fetch,
+            messages.FetchState: self.arrival.fetch_state,
+            messages.FinishVolume: self.arrival.finish_volume,
             messages.Connect: self.arrival.connect,
             messages.Holds: self.arrival.holds,
             messages.SendBack: lambda request: self.maintenance.move(

@@ -145,7 +145,7 @@ class Departure:
     async def _decide(self, task: Task, guest_id: int, sending: Sending, run: Run | None, shutdown_s: int) -> None:
         """Returns when the target owns the guest."""
         try:
-            async with contextlib.aclosing(sending.tunnel):
+            async with contextlib.aclosing(sending):
                 if sending.found.kind is Kind.CONTAINER:
                     await self._restart.send(sending, run, shutdown_s)
                     await self._hand_over(task, guest_id)

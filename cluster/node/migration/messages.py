@@ -104,6 +104,28 @@ class Fetch(OfMigration, frozen=True, tag="fetch"):
     pickup: Pickup | None = None
 
 
+class FetchState(OfMigration, frozen=True, tag="fetch-state"):
+    """Pulls one state of a volume that is on a pool on either node. The first one creates it with `size` bytes.
+
+    It is kept as `snapshot`, if that is given. With `by_zfs` the stream is ZFS's own, and names the snapshot itself."""
+
+    ticket: str
+    volume: str
+    size: int
+    is_first: bool
+    snapshot: str
+    by_zfs: bool
+    pickup: Pickup | None = None
+
+
+class FinishVolume(OfMigration, frozen=True, tag="finish-volume"):
+    """Follows the last `FetchState` of a volume."""
+
+    volume: str
+    size: int
+    by_zfs: bool
+
+
 class Connect(OfMigration, frozen=True, tag="connect"):
     """Connects a pulled stream to the hypervisor, and returns when that closes it."""
 
@@ -124,5 +146,6 @@ class SendBack(msgspec.Struct, frozen=True, tag="send-back"):
     user: str
 
 
-Call = ListAddresses | Measure | FetchDisc | Survey | Listen | Expect | Prepare | Fetch | Connect | Holds | SendBack
+_Volumes = FetchDisc | Fetch | FetchState | FinishVolume
+Call = ListAddresses | Measure | Survey | Listen | Expect | Prepare | _Volumes | Connect | Holds | SendBack
 Message = Call | Probe | Pull

@@ -8,10 +8,12 @@ from __future__ import annotations
 import asyncio
 import tempfile
 import time
+from collections.abc import Iterable
 
 from cluster.errors import Changed, Conflict, NotFound, TaskFailed
 from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig
+from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Run
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import images_of
@@ -50,6 +52,7 @@ class Restart:
                     break
             reporting.cancel()
             if run is None:
+                await self._finish(sending, mounted.values())
                 return
             await self._files.change(guest_id, lambda config: _note_shutdown(config, shutdown_s), task.user)
             task.step("restarting the container", 0.9)
@@ -58,11 +61,17 @@ class Restart:
             try:
                 await asyncio.shield(ending)
                 await copy(again=True)
+                await self._finish(sending, mounted.values())
             except BaseException:
                 await asyncio.gather(ending, return_exceptions=True)  # a shutdown cannot be canceled
                 self._waited[guest_id] = task.upid
                 await run_again(self.power, task, guest_id, run.value)
                 raise
+
+    async def _finish(self, sending: Sending, volumes: Iterable[str]) -> None:
+        await sending.finish_copies()
+        for volume in filter(on_pool, volumes):  # the target may want to delete or roll back a shared one
+            await sending.disks.act(volume, "detach")
 
     async def settle(self, task: Task, guest_id: int) -> None:
         """For a container that stays. The target is cleared first, so that a pending rename can no longer succeed."""

@@ -13,6 +13,8 @@ from cluster.control.line import Line
 from cluster.errors import TaskFailed
 from cluster.guests.forecast import wanted_pause_s
 from cluster.guests.migration import Plan, Transfer, is_of_host
+from cluster.guests.source import Source
+from cluster.guests.volume_ids import format_of, on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.hypervisor.migrator import Channel, Outgoing, Sent
 from cluster.node.guests.disks import Disks
@@ -24,6 +26,7 @@ from cluster.node.migration.calls import call
 from cluster.node.migration.direct import DataPath, DirectMigration
 from cluster.node.migration.messages import Call, Connect, Fetch, Prepare
 from cluster.node.migration.outbound import Outbound
+from cluster.node.migration.pool_copies import PoolCopy
 from cluster.node.migration.steering import Steering
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.peer_lines import OpenLine
@@ -49,6 +52,7 @@ class Sending:
     outbound: Outbound
     paused_s: float = 0.0
     _paused: asyncio.Event = field(default_factory=asyncio.Event)
+    _pool_copies: dict[str, PoolCopy] = field(default_factory=dict)
 
     async def send(self, hand_over: HandOver, *, live: bool) -> None:
         """Calls `hand_over` as soon as the target has all data and the VM can no longer run on this node."""
@@ -62,6 +66,7 @@ class Sending:
                 self.task.log("This file is not on a storage. It is kept on this node and will be out of date.")
             if each not in mirrored:
                 await self.tunnel.run(self.copy(each))
+        await self.finish_copies()
         for volume, size in self.plan.discs.items() if self.plan.route else ():
             await discs.send(self.outbound, self.task, volume, (await self.disks.source(volume)).path, size)
         reporting.cancel()
@@ -80,7 +85,12 @@ class Sending:
         paths = {path: there[names.get(volume, volume)] for volume, path in here.items()}
         shared = frozenset(path for volume, path in here.items() if volume not in names)
         chosen, images = await negotiating, frozenset(each.image.path for each in mirrored)
-        await self._send_machine(Outgoing(paths, images, shared, chosen.direct, chosen.target), hand_over)
+        converted = {
+            here[each.volume]: Source(there[each.to], format_of(each.to), is_block=bool(on_pool(each.to)))
+            for each in self.plan.transfers
+            if each.involves_pool and each.volume in here
+        }
+        await self._send_machine(Outgoing(paths, images, shared, chosen.direct, chosen.target, converted), hand_over)
 
     async def _choose_path(self, disks: int) -> DataPath:
         if not self.hypervisor.opens_disks:
@@ -97,12 +107,27 @@ class Sending:
 
     async def copy(self, transfer: Transfer, digests: str = "", *, again: bool = False) -> None:
         """`digests` is as in `streams.read`."""
+        if transfer.involves_pool:
+            if not again:
+                copy = PoolCopy(transfer, self.found, self.task.upid, self.disks, self.outbound, self._call)
+                self._pool_copies[transfer.volume] = copy
+            await self._pool_copies[transfer.volume].send()
+            return
         async with self.outbound.stream() as stream:
             reading = self.tunnel.start(streams.read(transfer.image.path, stream.sink, digests))
             await self._call(
                 Fetch(self.found.guest_id, self.task.upid, stream.ticket, transfer.to, again, stream.pickup)
             )
             await reading
+
+    async def finish_copies(self) -> None:
+        for each in self._pool_copies.values():
+            await self.tunnel.run(each.finish())
+
+    async def aclose(self) -> None:
+        await self.tunnel.aclose()
+        for each in self._pool_copies.values():
+            await each.close()
 
     async def report_progress(self) -> None:
         while True:

@@ -12,9 +12,11 @@ import psutil
 
 from cluster.errors import InvalidInput, NotFound, Unavailable
 from cluster.guests import adoption
+from cluster.guests.drives import base_of
 from cluster.guests.keys import Kind
 from cluster.guests.migration import LOCAL, Host, Image, Migrant, Space, is_image, is_of_host, volumes_of
 from cluster.guests.processors import read_processor
+from cluster.guests.volume_ids import without_base
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined
@@ -37,7 +39,12 @@ async def this_host(
     abilities, memory = await hypervisor.abilities(), psutil.virtual_memory()
     spaces = {
         each.name: Space(
-            each.shared, frozenset(each.content), storages.room(each.name), _is_active(storages, each.name)
+            each.shared,
+            frozenset(each.content),
+            storages.room(each.name),
+            _is_active(storages, each.name),
+            pool=each.kind if each.can.is_pool else "",
+            size_step=each.can.size_step,
         )
         for each in storages.all()
     }
@@ -59,6 +66,7 @@ async def this_host(
         lacks=lacks,
         loads_tpm=True,
         tags_nics=True,
+        converts_disks=True,
         addresses=await endpoint.addresses(),
     )
     if not hypervisor.opens_disks:  # simulated guests use none of the real memory
@@ -98,9 +106,7 @@ class Surveyor:
         for storage in request.storages:
             if storage in host.storages and host.storages[storage].active:
                 there = await self._volumes.look(storage, "list", content="images", guest=request.guest_id)
-                volumes |= {
-                    f"{storage}:{request.guest_id}/{one['name'].rpartition('/')[2]}": one["size"] for one in there
-                }
+                volumes |= {without_base(f"{storage}:{one['name']}"): one["size"] for one in there}
         return replace(host, volumes=volumes)
 
     def machines(self) -> list[Found]:
@@ -128,7 +134,7 @@ class Surveyor:
         users: dict[str, set[int]] = {}
         for found in self.machines():
             for volume in filter(is_image, volumes_of(found.config)):
-                users.setdefault("/".join(volume.split("/")[:2]), set()).add(found.guest_id)
+                users.setdefault(base_of(volume) or volume, set()).add(found.guest_id)
         return users
 
     async def _image(self, volume: str) -> Image | None:

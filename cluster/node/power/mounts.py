@@ -56,11 +56,11 @@ class Mounts:
     async def check(self) -> None:
         paths, entries, mounted = self._paths(), fstab.entries(), fstab.mount_points()
         for mount_point in to_retry(paths, {*self._mount_points(), *(each.mount_point for each in entries)}, mounted):
-            unit = f"{systemd.escape_path(mount_point)}.mount"
+            unit = f"{fstab.escape_path(mount_point)}.mount"
             # A file system that an administrator has unmounted is inactive, not failed, and stays unmounted.
             if (await systemd.systemctl("is-failed", "--", unit, may_fail=True)).strip() == "failed":
                 await systemd.systemctl("start", "--no-block", "--", unit)
         if new := to_keep(paths, entries, mounted) - self._kept:
-            units = (f"quire-mount@{systemd.escape_path(each)}.service" for each in sorted(new))
+            units = (f"quire-mount@{fstab.escape_path(each)}.service" for each in sorted(new))
             await systemd.systemctl("start", "--no-block", "--", *units)
             self._kept |= new

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import os
 
 from cluster.corosync.service import SYSTEMD
 from cluster.errors import Unavailable
@@ -48,12 +47,3 @@ async def host_action() -> str:
 def action_of(jobs: str) -> str:
     starting = {words[1] for words in map(str.split, jobs.splitlines()) if words[2:3] == ["start"]}
     return "reboot" if starting & REBOOTS else "poweroff" if "shutdown.target" in starting else STAYS
-
-
-def escape_path(path: str) -> str:
-    """As `systemd-escape --path`, for a normalized path below the root."""
-    name = "".join(
-        "-" if char == "/" else char if char.isascii() and (char.isalnum() or char in ":_.") else f"\\x{ord(char):02x}"
-        for char in map(chr, os.fsencode(path.strip("/")))
-    )
-    return f"\\x2e{name[1:]}" if name.startswith(".") else name

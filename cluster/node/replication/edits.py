@@ -76,7 +76,9 @@ class Edits:
         if target not in self._nodes():
             raise wrong_field("target", Message("is not a node of this cluster"))
         storages = {each.name: each for each in definition.storages(tree.read(definition.PATH) or b"")}
-        for disk in volumes.copied_disks(found.config, found.guest_id, shared(tree)):
+        disks = volumes.copied_disks(found.config, found.guest_id, shared(tree))
+        for disk in disks:
             name = storage_of(disk.volume)
             if name not in storages or not storages[name].is_for(target):
                 raise Conflict(f"storage '{name}' is not available on node '{target}'")
+        volumes.zfs_storage(disks, storages.__getitem__)

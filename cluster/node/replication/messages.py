@@ -39,8 +39,23 @@ class ReceiveCopy(OfCopy, frozen=True, tag="receive-copy"):
     pickup: Pickup | None = None
 
 
+class PrepareDatasets(OfCopy, frozen=True, tag="prepare-datasets"):
+    """Returns the names of the volumes whose current generation the target has on this ZFS storage."""
+
+    storage: str
+
+
+class ReceiveDataset(OfCopy, frozen=True, tag="receive-dataset"):
+    """Returns when the `zfs send` stream of `ticket` is on the target's disks."""
+
+    volume: str
+    is_incremental: bool
+    ticket: str
+    pickup: Pickup | None = None
+
+
 class SettleCopy(OfCopy, frozen=True, tag="settle-copy"):
     """Returns when the current generation is one file for each disk."""
 
 
-CopyCall = PrepareCopy | CopyDigests | ReceiveCopy | SettleCopy
+CopyCall = PrepareCopy | CopyDigests | ReceiveCopy | PrepareDatasets | ReceiveDataset | SettleCopy

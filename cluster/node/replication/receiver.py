@@ -7,16 +7,19 @@ import contextlib
 import logging
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from functools import partial
 from typing import Any
 from weakref import WeakValueDictionary
 
 from cluster.access.names import ROOT
 from cluster.errors import Changed, Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests.migration import storage_of
+from cluster.guests.volume_ids import on_pool, without_base
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, written
+from cluster.node.migration.pool_copies import dataset_of
 from cluster.node.migration.transfers import Transfers
 from cluster.node.proposals import propose
 from cluster.node.replication import messages
@@ -26,7 +29,8 @@ from cluster.node.storage.watch import StorageWatch
 from cluster.replica.operations import AnyOperation, Remove
 from cluster.replication import moves, records, volumes
 from cluster.replication.records import Copy
-from cluster.storage import names
+from cluster.storage import names, streams
+from cluster.storage.pools.zfs_names import INCOMING, REPLICA
 from cluster.storage.replicas import process
 
 BEHIND_S, POLL_S = 10.0, 0.05  # how far this node's tree may lag behind the source's
@@ -71,6 +75,14 @@ class Receiver:
                 return await process.ask("digests", disk=disk, first=request.first, count=request.count)
             if isinstance(request, messages.ReceiveCopy):
                 return await self._receive(request)
+            if isinstance(request, messages.PrepareDatasets):
+                await self._retire(guest_id)
+                self._swept.get(request.storage, set()).add(guest_id)
+                return await self._settle_datasets(request.storage, guest_id, request.counting)
+            if isinstance(request, messages.ReceiveDataset):
+                return await self._receive_dataset(request)
+            for storage in {storage_of(volume) for volume in (copy.disks if copy else ()) if on_pool(volume)}:
+                await self._settle_datasets(storage, guest_id, request.counting)
             return await process.ask("settle", disks=held, generation=request.counting)
 
     async def _receive(self, request: messages.ReceiveCopy) -> None:
@@ -83,6 +95,15 @@ class Receiver:
                 await worker.answer()
 
         await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
+
+    async def _receive_dataset(self, request: messages.ReceiveDataset) -> None:
+        dataset = dataset_of(self._disks, request.volume, REPLICA if request.is_incremental else INCOMING)
+        consume = partial(streams.receive_dataset, dataset, is_incremental=request.is_incremental)
+        await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
+
+    async def _settle_datasets(self, storage: str, guest_id: int, generation: str) -> Any:
+        """Without a generation, the guest's replicas are deleted."""
+        return await self._disks.on_storage(storage, "settle_replicas", guest=guest_id, generation=generation)
 
     @contextlib.asynccontextmanager
     async def _validated(self, request: messages.OfCopy) -> AsyncIterator[Copy | None]:
@@ -109,7 +130,7 @@ class Receiver:
                         node=self._files.node,
                     )
                 )
-            if isinstance(request, messages.ReceiveCopy) and (task := asyncio.current_task()):
+            if isinstance(request, messages.ReceiveCopy | messages.ReceiveDataset) and (task := asyncio.current_task()):
                 self._receiving[request.guest_id] = task
             try:
                 yield self._copy(request.guest_id)
@@ -163,9 +184,12 @@ class Receiver:
         if self._is_simulated:
             for volume, size in sizes.items():
                 with contextlib.suppress(Conflict):  # it exists
-                    await self._disks.empty(guest_id, volumes.alone(volume), size)
+                    await self._disks.empty(guest_id, without_base(volume), size)
             return []
         try:
+            if any(map(on_pool, sizes)):
+                activate = partial(self._disks.act, generation=copy.generation)
+                return [*filter(None, [await activate(each, "activate_replica", size=sizes[each]) for each in sizes])]
             moved: list[str] = await process.ask(
                 "place", disks=self._disks_of(guest_id, sizes), generation=copy.generation
             )
@@ -197,22 +221,30 @@ class Receiver:
             except QuireError as error:
                 log.info("Cannot remove the stale disks of guest %d yet: %s", guest_id, error.message)
         for storage in self._storages.all():
-            if not self._is_simulated and not storage.shared and self._storages.room(storage.name) is not None:
+            holds_replicas = storage.can.replicates and not storage.shared and not self._is_simulated
+            if holds_replicas and self._storages.room(storage.name) is not None:
                 try:
                     await self._sweep(storage.name, busy)
                 except QuireError as error:
                     log.warning("Cannot remove unused replicas on %s yet: %s", storage.name, error.message)
 
     async def _sweep(self, storage: str, busy: Callable[[int], bool]) -> None:
+        is_pool = self._storages.one(storage).can.is_pool
         if storage not in self._swept:
-            found = await process.ask("guests", timeout_s=LOOK_S, images_folder=self._folder(storage))
-            self._swept[storage] = set(found)
+            self._swept[storage] = set(
+                await self._disks.on_storage(storage, "replica_guests")
+                if is_pool
+                else await process.ask("guests", timeout_s=LOOK_S, images_folder=self._folder(storage))
+            )
         for guest_id in sorted(self._swept[storage]):
             if not self._is_wanted(guest_id, storage) and not busy(guest_id):
                 self._cancel_transfer(guest_id)
                 async with self._lock(guest_id):
                     if not self._is_wanted(guest_id, storage):
-                        await process.ask("remove", images_folder=self._folder(storage), guest=guest_id)
+                        if is_pool:
+                            await self._settle_datasets(storage, guest_id, "")
+                        else:
+                            await process.ask("remove", images_folder=self._folder(storage), guest=guest_id)
                         self._swept[storage].remove(guest_id)
 
     def _is_wanted(self, guest_id: int, storage: str) -> bool:
@@ -232,7 +264,9 @@ class Receiver:
                     Message("Guest {guest_id} still runs on {node}. Stop it there.", guest_id=guest_id, node=node)
                 )
             reuse = self._is_target(guest_id) and self._copy(guest_id) is None
-            for moved in await process.ask("retire", disks=self._disks_of(guest_id, left), reuse=reuse):
+            kept = [await self._disks.act(volume, "set_aside") for volume in left if on_pool(volume)]
+            kept += await process.ask("retire", disks=self._disks_of(guest_id, left), reuse=reuse)
+            for moved in filter(None, kept):
                 log.info("A stale disk of guest %d is kept as %s.", guest_id, moved)
             for volume in left:
                 self._swept.get(storage_of(volume), set()).add(guest_id)
@@ -267,6 +301,7 @@ class Receiver:
                 "base": (bases or {}).get(volume, ""),
             }
             for volume, size in sizes.items()
+            if not on_pool(volume)
         ]
 
     def _folder(self, storage: str) -> str:

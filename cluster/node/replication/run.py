@@ -26,6 +26,7 @@ from cluster.node.migration.transfers import Transfers
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.proposals import propose
 from cluster.node.replication import messages
+from cluster.node.replication.datasets import Datasets
 from cluster.node.replication.replicas import shared
 from cluster.node.replication.snapshots import Snapshots
 from cluster.replica.operations import AnyOperation, Expect
@@ -78,11 +79,18 @@ class Run:
                 )
             )
         wanted = volumes.copied_disks(self._found.config, job.guest_id, shared(source.store.tree))
-        disks = {}
+        is_zfs, disks = bool(volumes.zfs_storage(wanted, source.disks.storage)), {}
         for each in wanted:
             where = await source.disks.source(each.volume)
             disks[each.volume] = SourceDisk(where.path, where.format, await source.disks.size(each.volume))
-        stamps = [""] * len(disks) if source.is_simulated else await self._transfer(disks, wanted)
+        stamps = [""] * len(disks)
+        if is_zfs and not source.is_simulated:
+            outbound = await self._outbound()
+            await Datasets(
+                source.disks, outbound, self._call, self._header, job.name, self._generation, self._log
+            ).send([*disks])
+        elif not source.is_simulated:
+            stamps = await self._transfer(disks, wanted)
         copied = {volume: Copied(disk.size, stamp) for (volume, disk), stamp in zip(disks.items(), stamps, strict=True)}
         copy = Copy(self._generation, int(self._time_s), source.files.node, copied)
         await propose(source.store, lambda: self._committing(copy, outcome()))

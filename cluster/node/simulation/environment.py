@@ -16,6 +16,8 @@ from cluster.node.simulation.world import World
 from cluster.node.storage.watch import Looks
 from cluster.storage.definition import Storage
 from cluster.storage.measuring import Measured
+from cluster.storage.pools.measuring import MeasuredPool
+from cluster.storage.shares.mounting import Share
 
 
 class Environment(NodeService):
@@ -40,7 +42,11 @@ class Environment(NodeService):
         name, seed = self._options.name, self._options.seed
         if self.world:
             return SimulatedLook(storage, name, seed, time.time)
-        return SimulatedSize(storage, name, seed) if self.server else Measured(storage)
+        if self.server:
+            return SimulatedSize(storage, name, seed)
+        if storage.can.is_pool:
+            return MeasuredPool(storage)
+        return Share(storage) if storage.can.is_mounted and self._options.engine == "corosync" else Measured(storage)
 
     def sampler(self, guest_states: Callable[[], Sequence[MachineState]]) -> Callable[[float], Sample] | None:
         """None if the host is real."""

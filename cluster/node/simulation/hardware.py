@@ -12,7 +12,8 @@ from cluster.model import MachineState, Sample
 from cluster.node.simulation.figures import GIB, Host
 from cluster.node.simulation.storages import usage
 from cluster.storage.definition import Storage
-from cluster.storage.measuring import Measured, Usage
+from cluster.storage.measuring import Measured
+from cluster.storage.usage import Usage
 
 CORES, MEMORY = 16, 64 * GIB
 IDLE_CORES, IDLE_MEMORY = 0.3, 3 * GIB
@@ -37,7 +38,7 @@ class SimulatedSize:
 
     def __init__(self, storage: Storage, node: str, seed: int) -> None:
         self._storage, self._node, self._seed = storage, node, seed
-        self._real, self._is_ready = Measured(storage), False
+        self._real, self._is_ready = Measured(storage), storage.can.is_pool
 
     async def usage(self) -> Usage:
         if not self._is_ready:

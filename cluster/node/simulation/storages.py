@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterable
 from cluster.errors import Unavailable
 from cluster.model import StorageState
 from cluster.storage.definition import Storage
-from cluster.storage.measuring import Usage
 from cluster.storage.subprocesses import SILENT
+from cluster.storage.usage import Usage
 
 TIB = 1 << 40
 DAY_S = 86400.0
@@ -24,7 +24,7 @@ def usage(storage: Storage, node: str, seed: int, now_s: float) -> Usage:
         raise Unavailable(SILENT)
     dice = random.Random(f"{seed}/{'' if storage.shared else node}/{storage.name}")
     total = dice.choice((1, 2, 4, 8)) * TIB
-    used = int(total * min(0.97, dice.uniform(0.05, 0.9) + 0.02 * (now_s % DAY_S) / DAY_S))
+    used = int(total * min(0.89, dice.uniform(0.05, 0.9) + 0.02 * (now_s % DAY_S) / DAY_S))
     return Usage(total, used, total - used)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 
 from cluster.access.pools import forget_storage
 from cluster.control import storage_requests as requests
@@ -14,20 +15,14 @@ from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.proposals import check_digest
 from cluster.node.status.publisher import Publisher
+from cluster.node.storage import drafts
 from cluster.node.storage.listing import rows
 from cluster.node.storage.watch import StorageWatch
 from cluster.replica.operations import digest_of
-from cluster.storage import definition, edits
+from cluster.storage import definition, edits, secrets
 from cluster.storage.definition import PATH, REPOSITORY, Storage
 
 VIEW = ("Datastore.Audit", "Datastore.AllocateSpace")  # either one lets a user see a storage
-SECRET_FILES = (  # of all storage types, including unsupported ones
-    *definition.SECRETS.values(),
-    "priv/storage/{}.enc",
-    "priv/storage/{}.master.pem",
-    "priv/ceph/{}.keyring",
-    "priv/ceph/{}.secret",
-)
 _ALLOCATE = require.privilege("Datastore.Allocate", "/storage")
 
 
@@ -57,25 +52,18 @@ class StorageHandlers:
 
     @handles(requests.StorageAdd, _ALLOCATE)
     async def add(self, request: requests.StorageAdd) -> None:
-        if is_restic := REPOSITORY in request.settings:
+        if REPOSITORY in request.settings:
             self.rights.demand_root(request.user)  # the repository is reached with root's keys
             if not request.settings.get("password"):
                 raise wrong_field("password", Message("is required with restic-repository"))
-
-        def edit(draft: Draft) -> None:
-            settings = _public(request.settings, is_restic)
-            draft.put(PATH, edits.added(_read(draft), request.type, request.storage, settings))
-            _store_secrets(draft, request.storage, request.settings)
-
+        edit = partial(drafts.add, kind=request.type, name=request.storage, given=request.settings)
         await self.directory.change(edit, user=request.user)
 
     @handles(requests.StorageChange, _ALLOCATE)
     async def change(self, request: requests.StorageChange) -> requests.StorageType:
         def edit(draft: Draft) -> None:
-            data = _read(draft, request.digest)
-            settings = _public(request.settings, REPOSITORY in self.storages.one(request.storage).properties)
-            draft.put(PATH, edits.changed(data, request.storage, settings, request.delete))
-            _store_secrets(draft, request.storage, request.settings)
+            _read(draft, request.digest)
+            drafts.change(draft, self.storages.one(request.storage), request.settings, request.delete)
 
         await self.directory.change(edit, user=request.user)
         return {"type": self.storages.one(request.storage).kind}
@@ -85,7 +73,7 @@ class StorageHandlers:
         def edit(draft: Draft) -> None:
             draft.put(PATH, edits.removed(_read(draft, request.digest), request.storage))
             forget_storage(draft.users, request.storage)
-            for path in SECRET_FILES:
+            for path in secrets.ALL_FILES:
                 draft.put(path.format(request.storage), None)
 
         await self.directory.change(edit, user=request.user)
@@ -97,18 +85,7 @@ class StorageHandlers:
         return [each for each in self.storages.all() if self.rights.held(user, f"/storage/{each.name}").keys() & VIEW]
 
 
-def _public(settings: dict[str, str], has_secrets: bool) -> dict[str, str]:
-    """Every user can read `storage.cfg`."""
-    return {key: value for key, value in settings.items() if not has_secrets or key not in definition.SECRETS}
-
-
-def _store_secrets(draft: Draft, storage: str, settings: dict[str, str]) -> None:
-    for key, path in definition.SECRETS.items():
-        if settings.get(key):
-            draft.put(path.format(storage), f"{settings[key]}\n".encode())
-
-
-def _read(draft: Draft, digest: str | None = None) -> bytes:
+def _read(draft: Draft, digest: str | None) -> bytes:
     data = draft.tree.read(PATH) or b""
     check_digest(data, digest)
     return data

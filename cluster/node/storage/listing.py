@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from cluster.control.storage_requests import StorageStatus
 from cluster.message import Message
 from cluster.model import NodeState
-from cluster.storage.definition import KINDS, Storage
+from cluster.storage.definition import Storage
 
 
 def rows(storages: Iterable[Storage], nodes: Iterable[NodeState]) -> list[StorageStatus]:
@@ -36,8 +36,15 @@ def _row(storage: Storage, node: NodeState) -> StorageStatus:
         "used": state.used if state is not None and active else 0,
         "avail": state.available if state is not None and active else 0,
     }
+    if state is not None and active:
+        if state.metadata is not None:
+            row["metadata"] = state.metadata
+        if state.full_in_days is not None:
+            row["full_in_days"] = state.full_in_days
+        if state.health:
+            row["health"] = state.health
     if storage.is_used:
-        row["formats"] = {"supported": sorted(KINDS[storage.kind].formats), "default": storage.format}
+        row["formats"] = {"supported": sorted(storage.can.formats), "default": storage.format}
     return row
 
 

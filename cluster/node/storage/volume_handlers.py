@@ -17,6 +17,7 @@ from cluster.node.backup import pruning
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.permissions import check_protectable
 from cluster.node.backup.records import Records
+from cluster.node.backup.restore_tests import TEST_ID
 from cluster.node.dispatch import handles
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
@@ -24,7 +25,9 @@ from cluster.node.storage.handlers import may_view
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
-from cluster.storage.names import place_of
+from cluster.storage.kinds import DISKS
+from cluster.storage.names import parse
+from cluster.storage.volumes import UNKNOWN
 
 OPTIONAL = ("guest", "parent", "notes", "protected", "kind")
 
@@ -36,7 +39,7 @@ def _may_read(rights: Rights, request: requests.VolumeShow | requests.VolumeChan
 
 def _may_remove(rights: Rights, request: requests.VolumeRemove) -> None:
     rights.demand_active(request.user)
-    place = place_of(request.volume)
+    place = parse(request.volume)
     if place.content == "backup" and place.guest is not None:
         rights.demand(request.user, f"/storage/{request.storage}", "Datastore.AllocateSpace")
         rights.demand(request.user, f"/vms/{place.guest}", "VM.Backup")
@@ -59,20 +62,29 @@ class VolumeHandlers:
     async def list_volumes(self, request: requests.VolumeList) -> list[VolumeRow]:
         content = "" if request.content in ("images", "rootdir") else request.content
         rows = []
-        for volume in await self.volumes.look(request.storage, "list", content=content, guest=request.vmid):
+        listing = self.volumes.look(request.storage, "list", content=content, guest=request.vmid)
+        for volume in await self.storages.while_responding(request.storage, listing):
             name = volume.pop("name")
             for key in OPTIONAL:  # a response may have tens of thousands of rows
                 if not volume[key]:
                     del volume[key]
+            if volume["used"] == UNKNOWN:
+                del volume["used"]
             self._complete(volume, f"{request.storage}:{name}")
             is_wanted = request.content in ("", volume["content"])
-            if is_wanted and may_read(self.rights, request.user, request.storage, place_of(name)):
+            if is_wanted and may_read(self.rights, request.user, request.storage, parse(name)):
                 rows.append(volume)
+        if request.check_references:
+            disks = {row["volid"]: row for row in rows if row["content"] in DISKS and row.get("guest") != TEST_ID}
+            for volid in self.disks.ownership.unreferenced(disks):
+                disks[volid]["unreferenced"] = True
         return rows
 
     @handles(requests.VolumeShow, _may_read)
     async def show(self, request: requests.VolumeShow) -> VolumeDetails:
-        volume: VolumeDetails = await self.volumes.look(request.storage, "look", name=request.volume)
+        volume: VolumeDetails = await self.storages.while_responding(
+            request.storage, self.volumes.look(request.storage, "look", name=request.volume)
+        )
         self._complete(volume, f"{request.storage}:{volume['name']}")
         return volume
 
@@ -82,6 +94,8 @@ class VolumeHandlers:
         if not {"images", "rootdir"} & set(storage.content):
             raise InvalidInput(Message("Storage {name} does not allow disk images.", name=storage.name))
         format = request.format or request.filename.rpartition(".")[2] or storage.format
+        if storage.can.is_pool and not request.format:
+            format = "subvol" if request.filename.startswith("subvol-") else "raw"
         name = await self.volumes.look(
             storage.name, "allocate", guest=request.vmid, size=request.size, format=format, name=request.filename
         )
@@ -90,7 +104,7 @@ class VolumeHandlers:
     @handles(requests.VolumeChange, _may_read)
     async def change(self, request: requests.VolumeChange) -> None:
         storage, name = request.storage, request.volume
-        if request.protected and (guest_id := place_of(name).guest):
+        if request.protected and (guest_id := parse(name).guest):
             backups = await self.volumes.look(storage, "list", content="backup", guest=guest_id)
             others = [each for each in backups if each["name"] != name]
             check_protectable(self.rights, request.user, self.storages.one(storage), others)
@@ -98,7 +112,7 @@ class VolumeHandlers:
 
     @handles(requests.VolumeRemove, _may_remove)
     async def remove(self, request: requests.VolumeRemove) -> requests.OptionalTask:
-        place, volid = place_of(request.volume), f"{request.storage}:{request.volume}"
+        place, volid = parse(request.volume), f"{request.storage}:{request.volume}"
         self.storages.here(request.storage)
         if place.content == "images":
             self.disks.ownership.check("delete", None, volid)

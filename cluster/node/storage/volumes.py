@@ -7,14 +7,14 @@ be unresponsive is not accessed.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Any
 
 from cluster.node.lifecycle import NodeService
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage import worker_calls
-from cluster.storage.definition import REPOSITORY, SECRETS, Storage
+from cluster.storage.definition import Storage
 from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.volumes import act
@@ -30,15 +30,15 @@ class _Lanes:
 
 
 class NodeVolumes(NodeService):
-    """With `is_simulated` the cluster is simulated, and nothing on this host is changed."""
+    """With `is_simulated` the cluster is simulated, and nothing on this host is changed.
 
-    def __init__(
-        self, storages: StorageWatch, read_file: Callable[[str], bytes | None], *, is_simulated: bool = False
-    ) -> None:
+    `simulates_pools` is for a node with simulated hardware, whose directories are real."""
+
+    def __init__(self, storages: StorageWatch, *, is_simulated: bool = False, simulates_pools: bool = False) -> None:
         self._storages, self._is_simulated = storages, is_simulated
         self._lanes: dict[str, _Lanes] = {}
         self._simulated: dict[str, SimulatedVolumes] = {}
-        self._read_file = read_file  # from the store
+        self._simulates_pools = simulates_pools
 
     async def look(self, storage: str, name: str, /, **given: Any) -> Any:
         """Runs a short operation of `cluster/storage/volumes.py`. Raises its errors, NotFound and Unavailable."""
@@ -48,24 +48,17 @@ class NodeVolumes(NodeService):
         """The same, for an operation that may take hours."""
         return await self._ask(storage, name, given, WORK_S)
 
-    def with_secrets(self, storage: Storage) -> Storage:
-        """For a worker process."""
-        if REPOSITORY not in storage.properties:
-            return storage
-        files = {key: self._read_file(path.format(storage.name)) or b"" for key, path in SECRETS.items()}
-        secrets = {key: data.decode(errors="replace").rstrip("\r\n") for key, data in files.items()}
-        return replace(storage, properties={**storage.properties, **secrets})
-
     def simulated(self, storage: Storage) -> SimulatedVolumes | None:
         """The volumes of a storage in a simulated cluster."""
-        return self._simulated.setdefault(storage.name, SimulatedVolumes(storage)) if self._is_simulated else None
+        is_simulated = self._is_simulated or (self._simulates_pools and storage.can.is_pool)
+        return self._simulated.setdefault(storage.name, SimulatedVolumes(storage)) if is_simulated else None
 
     async def close(self) -> None:
         lanes = [each for both in self._lanes.values() for each in (both.look, both.work)]
         await asyncio.gather(*(each.close() for each in lanes))
 
     async def _ask(self, storage: str, name: str, given: Mapping[str, Any], timeout_s: float) -> Any:
-        found = self.with_secrets(self._storages.here(storage))
+        found = self._storages.with_secrets(self._storages.here(storage))
         if simulated := self.simulated(found):
             return act(simulated, name, given)
         lanes = self._lanes.setdefault(storage, _Lanes())

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
-from dataclasses import replace
+from collections.abc import Awaitable, Callable
+from dataclasses import asdict, replace
 from functools import lru_cache
-from typing import Protocol
+from typing import Any, Protocol, TypeVar
 
 from cluster.deadline import wait_for_event
 from cluster.errors import NotFound, Unavailable
@@ -20,9 +20,14 @@ from cluster.model import StorageState
 from cluster.node.lifecycle import NodeService
 from cluster.node.status.messages import Stored
 from cluster.node.status.schedule import BEAT_S, until_beat_s
+from cluster.node.storage.history import UsageHistory
 from cluster.storage import definition
 from cluster.storage.definition import Storage
-from cluster.storage.measuring import Usage
+from cluster.storage.subprocesses import SILENT
+from cluster.storage.usage import Usage
+
+T = TypeVar("T")
+SLOW_S, SILENT_S = 0.3, 1.5
 
 _defined = lru_cache(maxsize=2)(definition.storages)  # asked for with every request, and it rarely differs
 
@@ -37,7 +42,9 @@ class Looks(Protocol):
 
 
 class StorageWatch(NodeService):
-    """`data` gives the committed `storage.cfg`, `local_path` is where this node has `local`."""
+    """`data` gives the committed `storage.cfg`, `local_path` is where this node has `local`.
+
+    `with_secrets` completes a storage for a worker process."""
 
     def __init__(
         self,
@@ -46,7 +53,10 @@ class StorageWatch(NodeService):
         data: Callable[[], bytes | None],
         say: Callable[[Stored], None],
         look: Callable[[Storage], Looks],
+        with_secrets: Callable[[Storage], Storage] = lambda storage: storage,
+        history: UsageHistory | None = None,
     ) -> None:
+        self.with_secrets, self._history = with_secrets, history
         self._node, self._local_path, self._data, self._say, self._look = node, local_path, data, say, look
         self._looks: dict[str, tuple[Storage, Looks]] = {}
         self._looking: dict[str, asyncio.Task[None]] = {}
@@ -78,15 +88,36 @@ class StorageWatch(NodeService):
             raise Unavailable(f"storage '{name}' has the unsupported type {found.kind}")
         state = self._states.get(name)
         if state is not None and not state.active:
-            raise Unavailable(
-                Message(
-                    "storage '{name}' is not available on node '{node}'. {reason}",
-                    name=name,
-                    node=self._node,
-                    reason=state.reason,
-                )
-            )
+            raise self._unavailable(name, state.reason)
         return found
+
+    async def while_responding(self, name: str, work: Awaitable[T]) -> T:
+        """For a page or an API call. A shared storage that has just gone silent fails it within two seconds."""
+        working: asyncio.Future[Any] = asyncio.ensure_future(work)
+        try:
+            while not (await asyncio.wait([working], timeout=SLOW_S))[0]:
+                if name in self._looks and self._looks[name][0].shared:
+                    either = [working, self._start_measuring(name)]
+                    if not (await asyncio.wait(either, timeout=SILENT_S, return_when=asyncio.FIRST_COMPLETED))[0]:
+                        raise self._unavailable(name, SILENT)
+                    self.here(name)
+            result: T = working.result()
+            return result
+        finally:
+            working.cancel()
+
+    def state(self, name: str) -> StorageState | None:
+        return self._states.get(name)
+
+    def _unavailable(self, name: str, reason: str) -> Unavailable:
+        return Unavailable(
+            Message(
+                "storage '{name}' is not available on node '{node}'. {reason}",
+                name=name,
+                node=self._node,
+                reason=reason,
+            )
+        )
 
     def room(self, name: str) -> int | None:
         """The free bytes at the last measurement."""
@@ -124,7 +155,7 @@ class StorageWatch(NodeService):
     async def _begin(self) -> None:
         self._read = self._data()
         wanted = {
-            each.name: each
+            each.name: self.with_secrets(each)
             for each in self.all()
             if each.is_used and not each.disabled and each.is_for(self._node)
         }  # fmt: skip
@@ -134,22 +165,29 @@ class StorageWatch(NodeService):
         for name, storage in wanted.items():
             if name not in self._looks:
                 self._looks[name] = (storage, self._look(storage))
-            if name not in self._looking or self._looking[name].done():
-                self._looking[name] = asyncio.create_task(self._measure(name, self._looks[name][1]))
+            self._start_measuring(name)
+
+    def _start_measuring(self, name: str) -> asyncio.Task[None]:
+        if name not in self._looking or self._looking[name].done():
+            self._looking[name] = asyncio.create_task(self._measure(*self._looks[name]))
+        return self._looking[name]
 
     async def _drop(self, name: str) -> None:
+        look = self._looks.pop(name)[1]
         if (task := self._looking.pop(name, None)) is not None:
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
-        await self._looks.pop(name)[1].close()
+        await look.close()
         if self._states.pop(name, None) is not None:
             self.tell()
 
-    async def _measure(self, name: str, look: Looks) -> None:
+    async def _measure(self, storage: Storage, look: Looks) -> None:
+        name = storage.name
         before, now_s = self._states.get(name), time.time()
         try:
             usage = await look.usage()
-            state = StorageState(name, True, now_s, usage.total, usage.used, usage.available)
+            days = await self._history.days_until_full(name, usage, now_s) if self._history else None
+            state = StorageState(name, True, now_s, **asdict(usage), shared=storage.shared, full_in_days=days)
         except Unavailable as error:
             state = StorageState(name, False, now_s, reason=error.message)
         if before is not None and before.active == state.active:

@@ -39,6 +39,7 @@ from cluster.node.guests.lifecycle_handlers import AdoptionHandlers, Provisionin
 from cluster.node.guests.power_handlers import PowerHandlers
 from cluster.node.guests.status_handlers import GuestStatusHandlers
 from cluster.node.host.handlers import HostHandlers
+from cluster.node.host_disks.handlers import HostDiskHandlers
 from cluster.node.host_network.handlers import HostNetworkHandlers
 from cluster.node.links.handlers import LinkHandlers
 from cluster.node.membership.handlers import MembershipHandlers
@@ -59,6 +60,7 @@ from cluster.node.storage.download_handlers import DownloadHandlers
 from cluster.node.storage.handlers import StorageHandlers
 from cluster.node.storage.pool_handlers import PoolHandlers
 from cluster.node.storage.registries import Registries
+from cluster.node.storage.scan_handlers import ScanHandlers
 from cluster.node.storage.upload_handlers import UploadHandlers
 from cluster.node.storage.volume_handlers import VolumeHandlers
 from cluster.node.store.conflict_handlers import ConflictHandlers
@@ -186,6 +188,8 @@ def _storage(node: Services) -> list[object]:
     disks, registries = node.guests.disks, Registries(node.uploads, volumes)
     return [
         StorageHandlers(storages, node.publisher, directory, rights),
+        ScanHandlers(node.options, storages, volumes, directory.read),
+        HostDiskHandlers(node.options, guest_files, directory, tasks),
         PoolHandlers(directory, node.local_store, storages, rights),
         VolumeHandlers(storages, volumes, guest_files, disks, backups.archives, backups.records, tasks, rights),
         UploadHandlers(node.uploads, storages, volumes, node.forwarding, tasks),

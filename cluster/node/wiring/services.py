@@ -70,7 +70,9 @@ from cluster.node.status.publisher import Publisher
 from cluster.node.status.refresh import StateRefresh
 from cluster.node.status.sender import StatusSender
 from cluster.node.status.view import ViewTracker
+from cluster.node.storage.cleanup import StorageCleanup
 from cluster.node.storage.downloads import Downloads
+from cluster.node.storage.history import UsageHistory
 from cluster.node.storage.peer_images import PeerImages
 from cluster.node.storage.uploads import Uploads
 from cluster.node.storage.volumes import NodeVolumes
@@ -85,6 +87,7 @@ from cluster.node.tasks.board import TaskBoard
 from cluster.node.tasks.counts import TaskCounts
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.storage.definition import PATH as STORAGE_CFG
+from cluster.storage.secrets import with_secrets
 
 
 class Services:
@@ -122,6 +125,7 @@ class Services:
             self.sdn,
             self.firewall,
             self.guests,
+            self.storage_cleanup,
             self.network_test,
             self.backups,
             self.jobs,
@@ -229,12 +233,14 @@ class Services:
             lambda: store.tree.read(STORAGE_CFG),
             self.sender.send,
             self.environment.storage_probe,
+            lambda storage: with_secrets(storage, store.tree.read, str(options.storage_runtime)),
+            UsageHistory(options.state_dir / "storage-history.json"),
         )
         store.committed.connect(lambda _changes, _whole: self.storages.committed())
         self.board.member_joined.connect(self.storages.tell)
         self.uploads = Uploads(options.state_dir / "uploads", options.web_user)
         self.volumes = NodeVolumes(
-            self.storages, lambda path: store.tree.read(path), is_simulated=options.engine == "simulated"
+            self.storages, is_simulated=options.engine == "simulated", simulates_pools=options.simulated_hardware
         )
         self.downloads = Downloads(WebFiles(), self.uploads, self.volumes, self.storages.room)
         self.peer_lines = PeerLines(self.forwarding, store.node_id, self.keys.corosync)
@@ -278,6 +284,14 @@ class Services:
         )
         store.committed.connect(lambda _changes, _whole: self.guests.migration.arrival.committed())
         self.board.member_joined.connect(self.guests.watcher.tell)
+        self.storage_cleanup = StorageCleanup(
+            node=options.name,
+            runtime=options.storage_runtime,
+            storages=self.storages,
+            volumes=self.volumes,
+            busy=self.guests.busy,
+            is_ready=lambda: store.is_open and store.replica.writable,
+        )
         self.guest_ids = IdReservations(self.guests.ids, self.guests.files, self.board, store.node_id, self.sender.say)
 
     def _build_host_network(self) -> None:

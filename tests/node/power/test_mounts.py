@@ -8,9 +8,9 @@ import pytest
 
 from cluster.errors import Unavailable
 from cluster.node.power.mounts import to_keep, to_retry
-from cluster.node.power.systemd import escape_path
 from cluster.storage import fstab
 from cluster.storage.definition import storages
+from cluster.storage.fstab import escape_path
 from cluster.storage.measuring import Measured
 
 FSTAB = """# <file system> <mount point> <type> <options>

@@ -12,8 +12,9 @@ from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.storage.downloads import Downloads, WebImage
 from cluster.node.storage.peer_images import PeerImages
 from cluster.node.storage.uploads import Uploads
-from cluster.storage.definition import CONTENT, storages
+from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
+from cluster.storage.kinds import CONTENT
 from cluster.storage.volumes import act
 from tests.node.storage.test_downloads import web  # noqa: F401
 from tests.storage.test_directory import file

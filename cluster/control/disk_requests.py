@@ -1,0 +1,125 @@
+"""Requests about the physical disks of the node that handles them. Sizes are in bytes."""
+
+from __future__ import annotations
+
+from typing import Literal, NotRequired, TypedDict
+
+from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
+
+RaidLevel = Literal["single", "mirror", "raid10", "raidz", "raidz2", "raidz3"]
+Compression = Literal["on", "off", "gzip", "lz4", "lzjb", "zle", "zstd"]
+Osds = TypedDict("Osds", {"osdid": int, "osdid-list": list[int] | None})
+
+
+class HostDisk(Osds):
+    """A disk or partition. `used` is absent for an empty disk, and `in_use` says why a disk cannot be erased."""
+
+    devpath: str
+    size: int
+    type: str
+    gpt: int
+    parent: NotRequired[str]
+    vendor: NotRequired[str]
+    model: NotRequired[str]
+    serial: NotRequired[str]
+    wwn: NotRequired[str]
+    rpm: NotRequired[int]
+    health: NotRequired[str]
+    wearout: NotRequired[int | str]
+    used: NotRequired[str]
+    mounted: NotRequired[int]
+    by_id_link: NotRequired[str]
+    in_use: NotRequired[str]
+
+
+class SmartAttribute(TypedDict):
+    id: str
+    name: str
+    flags: str
+    value: int
+    normalized: int
+    worst: int
+    threshold: int
+    fail: str
+    raw: str
+
+
+class Smart(TypedDict):
+    """`wearout` is the remaining life in percent."""
+
+    health: str
+    type: NotRequired[str]
+    attributes: NotRequired[list[SmartAttribute]]
+    text: NotRequired[str]
+    wearout: NotRequired[int]
+
+
+class ThinPoolRow(TypedDict):
+    lv: str
+    vg: str
+    lv_size: int
+    used: int
+    metadata_size: int
+    metadata_used: int
+
+
+class ZfsPoolRow(TypedDict):
+    name: str
+    size: int
+    alloc: int
+    free: int
+    frag: int
+    dedup: float
+    health: str
+
+
+class ListDisks(Request[list[HostDisk]], tag="disks.list"):
+    user: str
+    include_partitions: bool = False
+    skipsmart: bool = False
+    type: str = ""
+
+
+class DiskSmart(Request[Smart], tag="disks.smart"):
+    user: str
+    disk: str
+    healthonly: bool = False
+
+
+class ListThinPools(Request[list[ThinPoolRow]], tag="disks.lvmthin"):
+    user: str
+
+
+class ListZfsPools(Request[list[ZfsPoolRow]], tag="disks.zfs"):
+    user: str
+
+
+class CreateZfsPool(Request[TaskStarted], tag="disks.create-zfs"):
+    user: str
+    name: str
+    devices: list[str]
+    raidlevel: RaidLevel
+    ashift: int = 12
+    compression: Compression = "on"
+    add_storage: bool = False
+
+
+class CreateThinPool(Request[TaskStarted], tag="disks.create-lvmthin"):
+    user: str
+    name: str
+    device: str
+    add_storage: bool = False
+
+
+class CreateDirectory(Request[TaskStarted], tag="disks.create-directory"):
+    user: str
+    name: str
+    device: str
+    filesystem: Literal["ext4", "xfs"] = "ext4"
+    add_storage: bool = False
+
+
+class WipeDisk(Request[TaskStarted], tag="disks.wipe"):
+    user: str
+    disk: str

@@ -1,0 +1,38 @@
+"""The addresses of Ceph monitors, as `monhost` and Ceph's `mon_host` list them. Pure."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+
+MONITORS_MAX = 32
+# Ceph writes both protocols of one monitor in brackets: [v2:10.0.0.1:3300/0,v1:10.0.0.1:6789/0]
+_GROUP = re.compile(r"\[(v[12]:(?:\[[^\]]*\]|[^\]])*)\]")
+_ADDRESS = re.compile(r"(?:v[12]:)?(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9][A-Za-z0-9.-]*))(?::([0-9]{1,5}))?(?:/0)?")
+
+
+def monitors(text: str) -> list[tuple[str, int]]:
+    """Host and port of each monitor; port 0 stands for Ceph's defaults. Raises ValueError."""
+    words = re.split(r"[\s,;]+", _GROUP.sub(lambda group: group[1].partition(",")[0], text))
+    found = list(dict.fromkeys(_monitor(word) for word in words if word))
+    if not 0 < len(found) <= MONITORS_MAX:
+        raise ValueError(text)
+    return found
+
+
+def mon_host(text: str) -> str:
+    """The list as Ceph's tools take it. Raises ValueError."""
+    hosts = ((f"[{host}]" if ":" in host else host, port) for host, port in monitors(text))
+    return ",".join(f"{host}:{port}" if port else host for host, port in hosts)
+
+
+def _monitor(word: str) -> tuple[str, int]:
+    found = _ADDRESS.fullmatch(word)
+    if found is None or found[1]:
+        host = str(ipaddress.IPv6Address(found[1] if found else word))
+    else:
+        host = str(ipaddress.IPv4Address(found[2])) if found[2].rpartition(".")[2].isdecimal() else found[2]
+    port = int(found[3] or 0) if found else 0
+    if port > 65535:
+        raise ValueError(word)
+    return host, port

@@ -1,0 +1,36 @@
+"""What a volume's ID says about it, on any type of storage. Pure."""
+
+from __future__ import annotations
+
+from cluster.formats.pool_names import PoolName, pool_name
+
+
+def on_pool(volume: str) -> PoolName | None:
+    """None for a file, or a path of the host."""
+    return None if volume.startswith("/") else pool_name(volume.partition(":")[2])
+
+
+def file_of(volume: str) -> str:
+    """The last part of the name: `vm-100-disk-0.raw` or `vm-100-disk-0`."""
+    return (volume.partition(":")[2] or volume).rpartition("/")[2]
+
+
+def format_of(volume: str) -> str:
+    found = on_pool(volume)
+    return found.format if found else volume.rpartition(".")[2]
+
+
+def has_snapshots(volume: str) -> bool:
+    """Whether the volume itself can hold snapshots."""
+    return on_pool(volume) is not None or volume.endswith(".qcow2")
+
+
+def renamed(volume: str, file: str) -> str:
+    """The ID with another last part."""
+    return volume.removesuffix(file_of(volume)) + file
+
+
+def without_base(volume: str) -> str:
+    """The ID of a linked clone without its template's name."""
+    storage, _, name = volume.partition(":")
+    return f"{storage}:{'/'.join(name.split('/')[-1 if on_pool(volume) else -2 :])}"

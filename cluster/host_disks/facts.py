@@ -1,0 +1,105 @@
+"""Collects the facts about this host's disks, from sysfs, udev and the storage tools."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import os
+import shutil
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TypeVar
+
+from cluster.control.disk_requests import Smart
+from cluster.errors import Unavailable
+from cluster.host_disks import inventory, smart
+from cluster.host_disks.inventory import Device, Facts
+from cluster.storage import mount_table, programs
+from cluster.storage.scanning import Scanner
+from cluster.storage.subprocesses import Subprocesses
+
+T = TypeVar("T")
+BLOCK, UDEV = Path("/sys/block"), Path("/run/udev/data")
+SMART_S, SMART_AT_ONCE = 10.0, 8
+_FILES = ("size", "dev", "serial", "hidden", "queue/rotational", "device/vendor", "device/model")
+
+
+def is_installed(program: str) -> bool:
+    return shutil.which(program, path=programs.ENVIRONMENT["PATH"]) is not None
+
+
+class Collector:
+    def __init__(self) -> None:
+        self.scanner, self._smart = Scanner(), Subprocesses(SMART_AT_ONCE)
+
+    async def facts(self, guest_paths: Mapping[str, int]) -> Facts:
+        """`guest_paths` are the devices that guests name. Raises Unavailable rather than report a disk as unused."""
+        scanner, groups, osds, pools = self.scanner, {}, {}, {}
+        if is_installed("pvs"):
+            groups = {row["pv_name"]: row["vg_name"] for row in await scanner.lvm_report("pvs", "pv_name,vg_name")}
+            osds = (
+                inventory.osds_by_device(await scanner.lvm_report("lvs", "devices,lv_name,lv_tags")) if groups else {}
+            )
+        if is_installed("zpool") and await asyncio.to_thread(os.path.exists, "/sys/module/zfs"):
+            pools = inventory.zfs_members(await scanner.run("zpool", "list", "-HPLv"))
+        listed = json.loads(await scanner.run("lsblk", "--json", "--list", "--output", "PATH,PARTTYPE,FSTYPE"))
+        types = {each["path"]: (each["parttype"] or "", each["fstype"] or "") for each in listed["blockdevices"]}
+        mounted = {
+            each.source: each.place for each in reversed(mount_table.current()) if each.source.startswith("/dev/")
+        }
+        disks, mounts, guests = await asyncio.to_thread(lambda: (_disks(), _resolved(mounted), _resolved(guest_paths)))
+        return Facts(disks, groups, pools, mounts, types, guests, osds)
+
+    async def smart(self, path: str) -> Smart:
+        """A disk in standby is not woken. The exit status is a mask of findings, and no sign of failure."""
+        if not is_installed("smartctl"):
+            raise programs.not_installed("smartctl")
+        words = ("--health", "--attributes", "--format=brief", "--nocheck=standby", path)
+        ran = await self._smart.run("smartctl", *words, timeout_s=SMART_S, environment=programs.ENVIRONMENT)
+        return smart.read(ran.output.decode(errors="replace"))
+
+    async def smart_of_all(self, facts: Facts) -> dict[str, Smart]:
+        async def one(path: str) -> Smart:
+            with contextlib.suppress(Unavailable):
+                return await self.smart(path)
+            return {"health": "UNKNOWN"}
+
+        paths = [each.path for each in facts.disks]
+        return dict(zip(paths, await asyncio.gather(*map(one, paths)), strict=True))
+
+
+def _resolved(by_path: Mapping[str, T]) -> dict[str, T]:
+    return {os.path.realpath(path): value for path, value in by_path.items()}
+
+
+def _disks() -> list[Device]:
+    names = sorted((each for each in BLOCK.iterdir() if inventory.DISK_NAME.fullmatch(each.name)), key=_natural)
+    return [
+        each for each in map(_device, names) if each.files.get("size", "0") != "0" and each.files.get("hidden") != "1"
+    ]
+
+
+def _natural(path: Path) -> tuple[str, int, str]:
+    return path.name[:2], len(path.name), path.name
+
+
+def _device(directory: Path) -> Device:
+    files = {name: text for name in _FILES if (text := _text(directory / name).strip())}
+    return Device(
+        name=directory.name,
+        files=files,
+        udev=inventory.udev_properties(_text(UDEV / f"b{files.get('dev')}")),
+        holders=[each.name for each in directory.glob("holders/*")],
+        partitions=[
+            _device(each.parent)
+            for each in sorted(directory.glob("*/partition"), key=lambda each: _natural(each.parent))
+        ],
+    )
+
+
+def _text(path: Path) -> str:
+    try:
+        return path.read_text(errors="replace")
+    except OSError:
+        return ""

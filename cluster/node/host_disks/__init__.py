@@ -1,0 +1,1 @@
+"""This node's physical disks, and the storages that are created on them."""

@@ -1,0 +1,212 @@
+"""Erases disks and creates storages on them, as tasks. Only one runs at a time, and each checks its disks again."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import os
+import uuid
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster.control import disk_requests as requests
+from cluster.errors import Conflict, TaskFailed, wrong_field
+from cluster.host_disks import commands, inventory
+from cluster.host_disks.commands import Command
+from cluster.host_disks.facts import is_installed
+from cluster.host_disks.inventory import Device, Facts
+from cluster.message import Message
+from cluster.node.access.directory import Directory, Draft
+from cluster.node.tasks.task_runner import TaskContext, TaskRunner
+from cluster.storage import definition, durable, edits, fstab, programs
+from cluster.storage.definition import MOUNTS, PATH
+from cluster.storage.subprocesses import Subprocesses
+
+COMMAND_S, PROBE_S = 1800.0, 15.0
+Work = Callable[[TaskContext, Sequence[Device]], Awaitable[None]]
+
+
+@dataclass(frozen=True, slots=True)
+class NewStorage:
+    name: str
+    kind: str
+    place: Mapping[str, str]  # the settings that say where it is
+    more: Mapping[str, str]
+
+
+class DiskProvisioning:
+    def __init__(
+        self, node: str, facts: Callable[[], Awaitable[Facts]], directory: Directory, tasks: TaskRunner
+    ) -> None:
+        self._node, self._facts, self._directory, self._tasks = node, facts, directory, tasks
+        self._turn, self._processes = asyncio.Lock(), Subprocesses(2)
+
+    async def zfs_pool(self, request: requests.CreateZfsPool) -> str:
+        def planned(disks: Sequence[Device]) -> list[Command]:
+            paths = [inventory.stable_path(each) for each in disks]
+            return commands.zfs_pool(request.name, paths, request.raidlevel, request.ashift, request.compression)
+
+        facts, disks = await self._empty(request.devices, "devices", "zpool")
+        planned(disks)
+        if request.name in facts.pools.values():
+            raise wrong_field("name", Message("is the name of an existing pool"))
+        storage = NewStorage(
+            request.name, "zfspool", {"pool": request.name}, {"content": "images,rootdir", "sparse": "1"}
+        )
+        return self._start(
+            "zfscreate", request, storage, disks, lambda task, disks: self._run_all(task, planned(disks))
+        )
+
+    async def thin_pool(self, request: requests.CreateThinPool) -> str:
+        async def create(task: TaskContext, disks: Sequence[Device]) -> None:
+            size = int(disks[0].files["size"]) * inventory.SECTOR
+            await self._run_all(task, commands.thin_pool(request.name, disks[0].path, size))
+
+        facts, disks = await self._empty([request.device], "device", "lvcreate")
+        if request.name in facts.groups.values() or await asyncio.to_thread(os.path.lexists, f"/dev/{request.name}"):
+            raise wrong_field("name", Message("is the name of an existing volume group or device"))
+        place = {"vgname": request.name, "thinpool": request.name}
+        storage = NewStorage(request.name, "lvmthin", place, {"content": "images,rootdir"})
+        return self._start("lvmthincreate", request, storage, disks, create)
+
+    async def directory(self, request: requests.CreateDirectory) -> str:
+        path, identifier = f"{MOUNTS}/{request.name}", str(uuid.uuid4())
+        unit = fstab.unit_file(path)
+
+        async def create(task: TaskContext, disks: Sequence[Device]) -> None:
+            await self._run(task, ("sfdisk", "--quiet", "--label", "gpt", disks[0].path), b",\n")
+            make = commands.file_system(commands.first_partition(disks[0].path), request.filesystem, identifier)
+            await self._run_all(task, [("udevadm", "settle"), make, ("udevadm", "settle")])
+            await asyncio.to_thread(
+                _write, unit, commands.mount_unit(request.name, path, request.filesystem, identifier)
+            )
+            await self._run(task, ("systemctl", "enable", "--now", "--", unit.name))
+
+        _, disks = await self._empty([request.device], "device", "sfdisk", f"mkfs.{request.filesystem}")
+        if fstab.mounts_itself(path) or path in fstab.mount_points() or await asyncio.to_thread(_has_entries, path):
+            raise wrong_field("name", Message("is taken: {path} is in use", path=path))
+        more = {"content": "images,rootdir,iso,vztmpl,backup,import,snippets", "is_mountpoint": "1"}
+        return self._start("dircreate", request, NewStorage(request.name, "dir", {"path": path}, more), disks, create)
+
+    async def wipe(self, request: requests.WipeDisk) -> str:
+        (disk,) = await self._unused(await self._facts(), [request.disk], "disk")
+
+        async def work(task: TaskContext) -> None:
+            async with self._turn:
+                (now,) = _same([disk], await self._unused(await self._facts(), [disk.path], "disk"))
+                wiping = commands.wipe(now.path, [each.path for each in now.partitions])
+                await self._run_all(task, [*wiping, ("udevadm", "settle")])
+
+        return self._tasks.start("wipedisk", disk.name, request.user, work)
+
+    def _start(
+        self,
+        type_: str,
+        request: requests.CreateZfsPool | requests.CreateThinPool | requests.CreateDirectory,
+        storage: NewStorage,
+        disks: Sequence[Device],
+        create: Work,
+    ) -> str:
+        def add(draft: Draft) -> None:
+            draft.put(PATH, self._with_storage(draft.tree.read(PATH) or b"", storage))
+
+        async def work(task: TaskContext) -> None:
+            async with self._turn:
+                _, now = await self._empty([each.path for each in disks], "device")
+                await create(task, _same(disks, now))
+            if request.add_storage:
+                await self._directory.change(add, user=request.user)
+                task.log(f"The storage {storage.name} is available on {self._node}.")
+
+        if request.add_storage:
+            add(self._directory.draft())  # only to check it
+        return self._tasks.start(type_, storage.name, request.user, work)
+
+    def _with_storage(self, data: bytes, new: NewStorage) -> bytes:
+        """A storage that other nodes have in the same form gets this node as well. Raises Conflict, InvalidInput."""
+        found = next((each for each in definition.storages(data) if each.name == new.name), None)
+        is_alike = (
+            found and found.kind == new.kind and new.place.items() <= found.properties.items() and not found.shared
+        )
+        if found is None or not is_alike:
+            return edits.added(data, new.kind, new.name, {**new.place, **new.more, "nodes": self._node})
+        if found.is_for(self._node):
+            return data
+        return edits.changed(data, new.name, {"nodes": ",".join([*found.nodes, self._node])}, ())
+
+    async def _empty(self, paths: Sequence[str], field: str, *tools: str) -> tuple[Facts, list[Device]]:
+        """Raises InvalidInput unless every disk is empty. udev's record may be outdated, so each is probed too."""
+        for tool in tools:
+            if not is_installed(tool):
+                raise programs.not_installed(tool)
+        facts = await self._facts()
+        disks = await self._unused(facts, paths, field)
+        for disk in disks:
+            signatures = await self._output(
+                ("wipefs", "--no-act", "--noheadings", "--output", "TYPE", disk.path), PROBE_S
+            )
+            if used := inventory.use_of(disk, facts) or next(
+                iter(set(signatures.split()) - {"gpt", "PMBR", "dos"}), ""
+            ):
+                raise wrong_field(
+                    field, Message("{device} holds data ({used}). Wipe it first", device=disk.path, used=used)
+                )
+        return facts, disks
+
+    async def _unused(self, facts: Facts, paths: Sequence[str], field: str) -> list[Device]:
+        by_path, disks = {each.path: each for each in facts.disks}, []
+        for path in paths:
+            disk = by_path.get(await asyncio.to_thread(os.path.realpath, path))
+            if disk is None or disk in disks:
+                raise wrong_field(
+                    field, Message("{device} is not a whole disk of this node, or is listed twice", device=path)
+                )
+            if reason := inventory.obstacle(disk, facts) or await asyncio.to_thread(_claimed, disk):
+                raise Conflict(reason, fields={field: reason})
+            disks.append(disk)
+        return disks
+
+    async def _run_all(self, task: TaskContext, planned: Sequence[Command]) -> None:
+        for command in planned:
+            await self._run(task, command)
+
+    async def _run(self, task: TaskContext, command: Command, given: bytes = b"") -> None:
+        task.log(f"# {' '.join(command)}")
+        await self._output(command, COMMAND_S, given)
+
+    async def _output(self, command: Command, timeout_s: float, given: bytes = b"") -> str:
+        ran = await self._processes.run(*command, timeout_s=timeout_s, given=given, environment=programs.ENVIRONMENT)
+        if ran.status:
+            raise TaskFailed(f"{command[0]} failed: {programs.reason_in(ran.trouble)}")
+        return ran.output.decode(errors="replace")
+
+
+def _same(before: Sequence[Device], now: Sequence[Device]) -> Sequence[Device]:
+    """A queued task must not erase another disk that has got the name meanwhile."""
+    for old, new in zip(before, now, strict=True):
+        if (old.files, old.udev.get("ID_SERIAL")) != (new.files, new.udev.get("ID_SERIAL")):
+            raise TaskFailed(Message("{device} was replaced meanwhile.", device=old.path))
+    return now
+
+
+def _claimed(disk: Device) -> str:
+    """The kernel knows of uses that no tool lists, such as swap, or a mount in another namespace."""
+    try:
+        os.close(os.open(disk.path, os.O_RDONLY | os.O_EXCL))
+    except OSError as error:
+        return (
+            Message("{device} is in use.", device=disk.path)
+            if error.errno == errno.EBUSY
+            else f"{disk.path}: {error.strerror}."
+        )
+    return ""
+
+
+def _has_entries(path: str) -> bool:
+    return os.path.lexists(path) and (not os.path.isdir(path) or bool(os.listdir(path)))
+
+
+def _write(unit: Path, text: str) -> None:
+    unit.write_text(text)
+    durable.flush(unit, unit.parent)

@@ -1,0 +1,55 @@
+"""Sends a guest's ZFS volumes to a job's target. `cluster/storage/pools/zfs_volumes.py` describes both ends."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Coroutine, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from cluster.errors import QuireError
+from cluster.guests.migration import storage_of
+from cluster.guests.volume_ids import file_of
+from cluster.node.guests.disks import Disks
+from cluster.node.migration.outbound import Outbound
+from cluster.node.migration.pool_copies import dataset_of
+from cluster.node.replication.messages import CopyCall, PrepareDatasets, ReceiveDataset
+from cluster.storage import streams
+from cluster.storage.pools.zfs_names import SNAPSHOTS, bookmark_of, snapshot_of
+
+
+@dataclass(frozen=True, slots=True)
+class Datasets:
+    """`header` starts every request: the guest, this node, and the current generation."""
+
+    disks: Disks
+    outbound: Outbound
+    call: Callable[[CopyCall], Coroutine[Any, Any, Any]]
+    header: tuple[int, str, str]
+    job: str
+    generation: str
+    log: Callable[[str], None]
+
+    async def send(self, volumes: Sequence[str]) -> None:
+        """All are on one storage."""
+        storage, current = storage_of(volumes[0]), self.header[2]
+        there = await self.call(PrepareDatasets(*self.header, storage))
+        try:
+            names = {"volumes": [*map(file_of, volumes)], "job": self.job, "current": current}
+            here = await self.disks.on_storage(storage, "begin_replication", generation=self.generation, **names)
+            async with contextlib.aclosing(self.outbound.tunnel):
+                for volume in volumes:
+                    is_incremental = file_of(volume) in there and file_of(volume) in here
+                    self.log(f"{volume}: {'incremental' if is_incremental else 'full'} transfer (zfs send)")
+                    await self._send(volume, f"#{bookmark_of(self.job, current)}" if is_incremental else "")
+        finally:
+            for volume in volumes:
+                with contextlib.suppress(QuireError):  # the next run deletes it
+                    await self.disks.act(volume, "drop_snapshots", prefix=SNAPSHOTS)
+
+    async def _send(self, volume: str, since: str) -> None:
+        snapshot, tunnel = f"{dataset_of(self.disks, volume)}@{snapshot_of(self.generation)}", self.outbound.tunnel
+        async with self.outbound.stream() as stream:
+            sending = tunnel.start(streams.send_dataset(snapshot, since, stream.sink))
+            await tunnel.run(self.call(ReceiveDataset(*self.header, volume, bool(since), stream.ticket, stream.pickup)))
+            await sending

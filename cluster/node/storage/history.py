@@ -1,0 +1,49 @@
+"""Keeps a week of hourly usage samples for each of this node's storages, from which it forecasts."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from pathlib import Path
+
+import msgspec
+
+from cluster.storage import forecast
+from cluster.storage.forecast import Samples
+from cluster.storage.usage import Usage
+
+log = logging.getLogger(__name__)
+
+
+class UsageHistory:
+    def __init__(self, file: Path) -> None:
+        self._file, self._saving = file, asyncio.Lock()
+        self._samples: dict[str, Samples] | None = None
+        self._growth: dict[str, float] = {}
+
+    async def days_until_full(self, name: str, usage: Usage, now_s: float) -> int | None:
+        """Also records the measurement."""
+        if self._samples is None:
+            self._samples = self._load()
+        before = self._samples.get(name, ())
+        self._samples[name] = samples = forecast.with_sample(before, now_s, usage.used)
+        if samples is not before or name not in self._growth:
+            self._growth[name] = forecast.growth_per_day(samples)
+        if samples is not before and before:
+            recent = {each: kept for each, kept in self._samples.items() if now_s - kept[-1][0] < forecast.KEPT_S}
+            async with self._saving:
+                await asyncio.to_thread(self._save, msgspec.json.encode(recent))
+        return forecast.days_until_full(usage.available, self._growth[name])
+
+    def _load(self) -> dict[str, Samples]:
+        try:
+            return dict(msgspec.json.decode(self._file.read_bytes(), type=dict[str, list[tuple[float, int]]]))
+        except (OSError, msgspec.MsgspecError):  # the forecast starts over
+            return {}
+
+    def _save(self, data: bytes) -> None:
+        try:
+            self._file.with_suffix(".new").write_bytes(data)
+            self._file.with_suffix(".new").replace(self._file)
+        except OSError as error:
+            log.warning("Cannot save the storage usage history: %s", error)

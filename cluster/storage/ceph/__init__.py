@@ -1,0 +1,1 @@
+"""A client of an existing Ceph cluster: the connection, its reports, and the kernel's RBD devices."""

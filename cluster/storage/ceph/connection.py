@@ -1,0 +1,75 @@
+"""The connection to a Ceph cluster, through Ceph's own Python bindings. A worker keeps it between calls. Blocking."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import importlib
+import json
+import sys
+from collections.abc import Iterator
+from functools import cache, lru_cache
+from typing import Any
+
+from cluster.errors import Conflict, Unavailable
+from cluster.message import Message
+from cluster.storage.ceph import credentials
+from cluster.storage.ceph.credentials import Credentials
+from cluster.storage.definition import Storage
+from cluster.storage.programs import not_installed
+from cluster.storage.secrets import KEYRING
+
+DEBIAN_PACKAGES = "/usr/lib/python3/dist-packages"  # the bindings come with ceph-common, and are not on PyPI
+
+
+@cache
+def binding(name: str) -> Any:
+    """`rados` or `rbd`. Raises Unavailable."""
+    sys.path.append(DEBIAN_PACKAGES)
+    try:
+        return importlib.import_module(name)
+    except ImportError:
+        raise not_installed("rbd") from None
+    finally:
+        sys.path.pop()
+
+
+@contextlib.contextmanager
+def translated_errors() -> Iterator[None]:
+    try:
+        yield
+    except (binding("rados").Error, binding("rbd").Error) as error:
+        number = abs(getattr(error, "errno", None) or 0)
+        if number == errno.ETIMEDOUT:
+            raise Unavailable(Message("Ceph is not responding. Check its monitors and OSDs.")) from None
+        if number in (errno.EACCES, errno.EPERM):
+            raise Unavailable(
+                Message("Ceph denied access. Check the user name, the key and its capabilities.")
+            ) from None
+        raise (Conflict if number in (errno.EBUSY, errno.EEXIST) else Unavailable)(f"Ceph failed: {error}") from None
+
+
+def connected(storage: Storage) -> Any:
+    """A `rados.Rados`. Call it within `translated_errors`."""
+    return _connected(credentials.written(storage), storage.properties.get(KEYRING, ""))
+
+
+@lru_cache(maxsize=1)
+def _connected(files: Credentials, key: str) -> Any:
+    cluster = binding("rados").Rados(rados_id=files.user, conffile=files.conf)
+    try:
+        cluster.connect()
+    except BaseException:
+        cluster.shutdown()
+        raise
+    return cluster
+
+
+def command(storage: Storage, prefix: str, **arguments: object) -> Any:
+    """The monitors' answer to a command. Raises Unavailable."""
+    with translated_errors():
+        request = json.dumps({"prefix": prefix, "format": "json", **arguments})
+        status, output, text = connected(storage).mon_command(request, b"")
+        if status:
+            raise binding("rados").OSError(f"{prefix}: {text}", errno=-status)
+    return json.loads(output) if output.strip() else None

@@ -1,0 +1,164 @@
+"""Volumes in an LVM thin pool. A snapshot is a read-only thin volume, named `snap_VOLUME_SNAPSHOT`."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+
+from cluster.errors import Conflict, Unavailable
+from cluster.formats.pool_names import pool_name
+from cluster.guests.source import Source
+from cluster.message import Message
+from cluster.storage.definition import Storage
+from cluster.storage.pools.pool import BASE, Entry, rounded_up
+from cluster.storage.programs import run
+from cluster.storage.usage import Usage
+
+SECTOR = 512
+_FIELDS = "lv_name,lv_size,lv_attr,lv_time,pool_lv,data_percent,metadata_percent,transaction_id"
+# Letters of lv_attr, by position: lvs(8)
+_TYPE, _PERMISSION, _STATE, _ZEROING, _HEALTH, _SKIP = 0, 1, 4, 7, 8, 9
+_HEALTH_NAMES = {"F": "failed", "D": "out of data space", "M": "metadata read-only", "p": "partial"}
+_RESTORED = "rollback_{}"
+
+Row = Mapping[str, str]
+
+
+class ThinPool:
+    def __init__(self, storage: Storage) -> None:
+        self._group, self._pool = (storage.properties.get(key, "") for key in ("vgname", "thinpool"))
+
+    def usage(self) -> Usage:
+        row = self._own_row()
+        if not row["data_percent"]:
+            run("lvchange", "--activate", "y", self._full(self._pool))
+            row = self._own_row()
+        total = int(row["lv_size"])
+        used = int(total * float(row["data_percent"] or 0) / 100)
+        metadata = round(float(row["metadata_percent"] or 0) / 100, 4)
+        return Usage(total, used, total - used, metadata, _HEALTH_NAMES.get(row["lv_attr"][_HEALTH], ""))
+
+    def entries(self) -> Sequence[Entry]:
+        return [_entry(row) for row in self._volumes().values()]
+
+    def entry(self, name: str) -> Entry | None:
+        rows = self._volumes()
+        if name not in rows and _RESTORED.format(name) in rows:  # a rollback was interrupted before its last step
+            self._finish_rollback(name)
+            rows = self._volumes()
+        return _entry(rows[name]) if name in rows else None
+
+    def path(self, name: str) -> str:
+        return f"/dev/{self._full(name)}"
+
+    def attach(self, name: str, device: bool) -> Source:
+        run("lvchange", "--activate", "y", "--ignoreactivationskip", self._full(name))
+        return Source(self.path(name), is_block=True)
+
+    def detach(self, name: str) -> None:
+        """No other node can use the pool, so a volume stays active."""
+
+    def create(self, name: str, size: int) -> None:
+        if self._own_row()["lv_attr"][_ZEROING] != "z":
+            raise Conflict(
+                Message(
+                    "The thin pool {pool} does not zero new blocks, so a guest could read deleted data. "
+                    "Run 'lvchange -Zy {pool}'.",
+                    pool=self._full(self._pool),
+                )
+            )
+        wanted = ("--virtualsize", f"{rounded_up(size, SECTOR)}b", "--name", name)
+        run("lvcreate", "--yes", *wanted, "--thinpool", self._full(self._pool))
+
+    def delete(self, name: str) -> None:
+        """The volume goes last: a new one of this name must not find snapshots."""
+        self._check_closed(name)
+        rows = self._volumes()
+        others = [*(f"snap_{name}_{each}" for each in self.snapshots(name)), _RESTORED.format(name)]
+        if left := [self._full(each) for each in others if each in rows]:
+            run("lvremove", "--force", *left)
+        run("lvremove", "--force", self._full(name))
+
+    def resize(self, name: str, size: int) -> None:
+        run("lvextend", "--size", f"{rounded_up(size, SECTOR)}b", self._full(name))
+
+    def rename(self, name: str, new: str) -> None:
+        if self.snapshots(name):
+            raise Conflict(f"{self._full(name)} cannot be renamed, because it has snapshots.")
+        run("lvrename", self._group, name, new)
+
+    def protect(self, name: str) -> None:
+        attributes = self._volumes()[name]["lv_attr"]
+        if attributes[_PERMISSION] == "w":
+            run("lvchange", "--permission", "r", self._full(name))
+        if attributes[_SKIP] != "k":
+            run("lvchange", "--setactivationskip", "y", self._full(name))
+
+    def clone(self, name: str, snapshot: str, new: str) -> None:
+        origin = name if snapshot == BASE else f"snap_{name}_{snapshot}"
+        writable = ("--permission", "rw", "--setactivationskip", "n")
+        run("lvcreate", "--snapshot", *writable, "--name", new, self._full(origin))
+
+    def clones(self, name: str) -> Sequence[str]:
+        """A thin snapshot outlives its origin."""
+        return ()
+
+    def snapshots(self, name: str) -> Sequence[str]:
+        rows, start = self._volumes(), f"snap_{name}_"
+        # The snapshot `b` of `vm-1-x_a` looks like the snapshot `a_b` of `vm-1-x`.
+        longer = tuple(f"snap_{each}_" for each in rows if each.startswith(f"{name}_") and pool_name(each))
+        own = (row for each, row in rows.items() if each.startswith(start) and not each.startswith(longer))
+        ordered = sorted(own, key=lambda row: int(row["transaction_id"] or 0))
+        return [row["lv_name"].removeprefix(start) for row in ordered]
+
+    def create_snapshot(self, name: str, snapshot: str) -> None:
+        run("lvcreate", "--snapshot", "--permission", "r", "--name", f"snap_{name}_{snapshot}", self._full(name))
+
+    def delete_snapshot(self, name: str, snapshot: str) -> None:
+        run("lvremove", "--force", self._full(f"snap_{name}_{snapshot}"))
+
+    def roll_back(self, name: str, snapshot: str) -> None:
+        """The replacement exists before the volume is removed, so that a crash loses neither."""
+        self._check_closed(name)
+        restored = _RESTORED.format(name)
+        if restored in self._volumes():
+            run("lvremove", "--force", self._full(restored))
+        self.clone(name, snapshot, restored)
+        run("lvremove", "--force", self._full(name))
+        self._finish_rollback(name)
+
+    def _finish_rollback(self, name: str) -> None:
+        try:
+            run("lvrename", self._group, _RESTORED.format(name), name)
+        except Unavailable:
+            if name not in self._volumes():  # otherwise another worker has renamed it
+                raise
+
+    def _check_closed(self, name: str) -> None:
+        row = self._volumes()[name]
+        if row["lv_attr"][_STATE] == "a":  # LVM waits for udev, which opens a device after every write
+            run("lvchange", "--activate", "n", self._full(name))
+
+    def _own_row(self) -> Row:
+        row = next((each for each in self._rows() if each["lv_name"] == self._pool), None)
+        if row is None or row["lv_attr"][_TYPE] != "t":
+            raise Unavailable(
+                Message("The volume group {group} has no thin pool {pool}.", group=self._group, pool=self._pool)
+            )
+        return row
+
+    def _volumes(self) -> dict[str, Row]:
+        return {row["lv_name"]: row for row in self._rows() if row["pool_lv"] == self._pool}
+
+    def _rows(self) -> list[Row]:
+        report = ("--reportformat", "json", "--units", "b", "--nosuffix", "--config", 'report/time_format="%s"')
+        return list(json.loads(run("lvs", *report, "--options", _FIELDS, "--", self._group))["report"][0]["lv"])
+
+    def _full(self, name: str) -> str:
+        return f"{self._group}/{name}"
+
+
+def _entry(row: Row) -> Entry:
+    size = int(row["lv_size"])
+    used = int(size * float(row["data_percent"]) / 100) if row["data_percent"] else None
+    return Entry(row["lv_name"], size, used, int(row["lv_time"] or 0))

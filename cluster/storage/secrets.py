@@ -1,0 +1,96 @@
+"""The passwords and keys of storages, which are API parameters but are stored under `priv/`. Pure."""
+
+from __future__ import annotations
+
+import base64
+import binascii
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+
+from cluster.errors import wrong_field
+from cluster.message import Message
+from cluster.storage.definition import REPOSITORY, Storage
+
+PASSWORD, KEYRING = "password", "keyring"
+CEPH_CONF = "ceph.conf"  # of a Ceph cluster that Proxmox VE has deployed
+LENGTH_MAX = 16 << 10
+_RESTIC = {PASSWORD: "priv/storage/{}.pw", "secret-key": "priv/storage/{}.key"}
+_BY_KIND = {
+    "cifs": {PASSWORD: "priv/storage/{}.pw"},
+    "rbd": {KEYRING: "priv/ceph/{}.keyring"},
+    "cephfs": {KEYRING: "priv/ceph/{}.secret"},
+}
+ALL_FILES = (  # including those of unsupported types
+    *_RESTIC.values(),
+    "priv/storage/{}.enc",
+    "priv/storage/{}.master.pem",
+    "priv/ceph/{}.keyring",
+    "priv/ceph/{}.secret",
+)
+_CEPH_KEY_BYTES = 28  # type, time, length and a 128-bit key
+
+
+def files_of(kind: str, settings: Mapping[str, str]) -> Mapping[str, str]:
+    """The file of each secret parameter, with `{}` for the storage's name."""
+    return _RESTIC if REPOSITORY in settings else _BY_KIND.get(kind, {})
+
+
+def stored_form(kind: str, key: str, value: str, settings: Mapping[str, str]) -> bytes:
+    """The file's content, as Proxmox VE writes it. Raises InvalidInput."""
+    if len(value) > LENGTH_MAX:
+        raise wrong_field(key, Message("must have at most {count} characters", count=LENGTH_MAX))
+    if key == KEYRING:
+        secret = checked_ceph_key(value, ceph_user(settings))
+        text = f"[client.{ceph_user(settings)}]\n\tkey = {secret}" if kind == "rbd" else secret
+    elif kind == "cifs":
+        if not value.isprintable():
+            raise wrong_field(key, Message("has a character that cannot be printed"))
+        text = f"password={value}"
+    else:
+        text = value
+    return f"{text}\n".encode()
+
+
+def with_secrets(storage: Storage, read: Callable[[str], bytes | None], runtime: str) -> Storage:
+    """Everything that a worker process needs to reach the storage. `read` returns a file of the store."""
+    found = {}
+    for key, path in files_of(storage.kind, storage.properties).items():
+        text = (read(path.format(storage.name)) or b"").decode("utf-8-sig", errors="replace").rstrip("\r\n")
+        if key == KEYRING:
+            text = ceph_key(text, ceph_user(storage.properties))
+        found[key] = text.removeprefix("password=") if storage.kind == "cifs" else text
+    if KEYRING in found and not storage.properties.get("monhost"):
+        found["monhost"] = _monitors_in((read(CEPH_CONF) or b"").decode(errors="replace"))
+    return replace(storage, properties={**storage.properties, **found}, runtime=runtime)
+
+
+def ceph_user(settings: Mapping[str, str]) -> str:
+    return (settings.get("username") or "admin").removeprefix("client.")
+
+
+def ceph_key(text: str, user: str) -> str:
+    """The user's key from a keyring, or the text itself if it is a bare key. Empty if there is none.
+
+    A keyring that was pasted into a single-line field has lost its line breaks."""
+    own = re.search(rf"\[\s*client\.{re.escape(user)}\s*\]([^\[]*)", text)
+    if own is None and "[" in text:
+        return ""
+    named = re.search(r"\bkey\s*=\s*([A-Za-z0-9+/]+=*)", own[1] if own else text)
+    key = named[1] if named else text.strip("\ufeff \t\r\n")
+    try:
+        return key if len(base64.b64decode(key, validate=True)) >= _CEPH_KEY_BYTES else ""
+    except (binascii.Error, ValueError):
+        return ""
+
+
+def checked_ceph_key(text: str, user: str) -> str:
+    """Raises InvalidInput."""
+    if key := ceph_key(text, user):
+        return key
+    raise wrong_field(KEYRING, Message("must be the output of 'ceph auth get client.{user}', or its key", user=user))
+
+
+def _monitors_in(conf: str) -> str:
+    found = re.search(r"(?m)^\s*mon[ _]host\s*=\s*([^#\n]*)", conf)
+    return found[1].strip() if found else ""

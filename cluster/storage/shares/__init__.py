@@ -1,0 +1,1 @@
+"""NFS, CIFS and CephFS shares that the node mounts."""

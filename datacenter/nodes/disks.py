@@ -1,0 +1,193 @@
+"""A node's Disks page: its disks and their health, and the dialogs that wipe one or create a storage."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
+
+from cluster import codec
+from cluster.errors import InvalidInput, QuireError
+from datacenter.api import internal_call
+from datacenter.sheets.own import Own
+from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.templatetags.quire import size
+
+_DISKS = "/nodes/{node}/disks"
+TYPES = {"hdd": "HDD", "ssd": "SSD", "nvme": "NVMe", "usb": "USB"}
+RAID_LEVELS: Choices = (
+    ("single", _("Single disk")),
+    ("mirror", _("Mirror")),
+    ("raid10", "RAID10"),
+    ("raidz", "RAIDZ"),
+    ("raidz2", "RAIDZ2"),
+    ("raidz3", "RAIDZ3"),
+)
+
+
+async def _listing(request: Any) -> tuple[list[dict[str, Any]], str]:
+    """The disks and partitions, or the reason why they cannot be listed. The node is queried once per request."""
+    if not hasattr(request, "disk_listing"):
+        given = {"node": request.resolver_match.kwargs["name"], "include-partitions": "1"}
+        try:
+            request.disk_listing = (
+                codec.to_builtins(await internal_call.ask(request, "GET", f"{_DISKS}/list", given)),
+                "",
+            )
+        except QuireError as error:
+            request.disk_listing = [], error.message
+    listing: tuple[list[dict[str, Any]], str] = request.disk_listing
+    return listing
+
+
+async def _rows(request: Any) -> list[dict[str, Any]]:
+    found, _problem = await _listing(request)
+    return [
+        _row(disk, [each for each in found if each.get("parent") == disk["devpath"]])
+        for disk in found
+        if "parent" not in disk
+    ]
+
+
+def _row(disk: dict[str, Any], partitions: list[dict[str, Any]]) -> dict[str, Any]:
+    known = {key: "" if disk[key] == "unknown" else disk[key] for key in ("model", "serial")}
+    wear = f"{100 - disk['wearout']} %" if isinstance(disk["wearout"], int) else ""
+    return {
+        **disk,
+        **known,
+        "disk": disk["devpath"],
+        "kind": TYPES.get(disk["type"], ""),
+        "partitions": partitions,
+        "use": {"template": "nodes/_disk_use.html", "used": disk.get("used"), "in_use": disk.get("in_use")},
+        "smart": {"template": "nodes/_disk_health.html", "health": disk["health"]},
+        "wear": wear,
+    }
+
+
+async def _notes(request: Any, _own: Own) -> list[str]:
+    return [*filter(None, [(await _listing(request))[1]])]
+
+
+async def _choices(request: Any) -> dict[str, Choices]:
+    empty = (row for row in await _rows(request) if "used" not in row)
+    details = (
+        (row["disk"], ", ".join(filter(None, (size(row["size"]), row["model"], row["serial"])))) for row in empty
+    )
+    return {"empty": tuple((path, f"{path} ({text})") for path, text in details)}
+
+
+async def _smart(request: Any, row: Values) -> Values:
+    given = {"node": request.resolver_match.kwargs["name"], "disk": row["disk"]}
+    return {"report": await internal_call.ask(request, "GET", f"{_DISKS}/smart", given)}
+
+
+def _confirmed(values: dict[str, Any], expected: str) -> dict[str, Any]:
+    if values.pop("confirm") != expected:
+        reason = gettext("Type {name} to confirm.").format(name=expected)
+        raise InvalidInput(reason, fields={"confirm": reason})
+    return values
+
+
+def _creating(name: str, label: str, title: str, *fields: Field) -> Act:
+    return Act(
+        f"create-{name}",
+        label,
+        title,
+        "POST",
+        f"{_DISKS}/{name}",
+        fields=(
+            Field(
+                "name",
+                _("Name"),
+                hint=_("Use the same name on every node to migrate guests between them."),
+                required=True,
+            ),
+            *fields,
+            Field("add_storage", _("Add as storage"), "check", value=True),
+            Field("confirm", _("Confirm the name"), hint=_("The selected disks are formatted.")),
+        ),
+        lead=_("Only empty disks are listed. Wipe a disk that holds old data first."),
+        given=lambda values: _confirmed(values, values["name"]),
+        menu=_("Create"),
+        submit=_("Create"),
+        may=lambda own, row: own.holds("Sys.Modify", "/"),
+        why=_("Requires Sys.Modify on /."),
+    )
+
+
+_DEVICE = Field("device", _("Disk"), "choice", choices="empty", required=True)
+DISKS = Sheet(
+    "disks",
+    _("Disks"),
+    "storage",
+    columns=(
+        Column("disk", _("Device"), "name"),
+        Column("kind", _("Type")),
+        Column("size", _("Size"), "size"),
+        Column("use", _("Usage"), "drawn"),
+        Column("model", _("Model")),
+        Column("serial", _("Serial number")),
+        Column("smart", "SMART", "drawn"),
+        Column("wear", _("Wear")),
+    ),
+    rows=_rows,
+    empty=(_("No disks"), _("The node reports no physical disks.")),
+    acts=(
+        _creating(
+            "zfs",
+            _("ZFS pool"),
+            _("Create ZFS pool"),
+            replace(_DEVICE, name="devices", label=_("Disks"), kind="several"),
+            Field("raidlevel", _("RAID level"), "choice", choices=RAID_LEVELS, value="mirror"),
+            Field(
+                "compression",
+                _("Compression"),
+                "choice",
+                choices=tuple((each, each) for each in ("on", "off", "lz4", "zstd")),
+                advanced=True,
+                beside=True,
+            ),
+            Field("ashift", "ashift", "number", value="12", advanced=True, beside=True),
+        ),
+        _creating("lvmthin", _("LVM thin pool"), _("Create LVM thin pool"), _DEVICE),
+        _creating(
+            "directory",
+            _("Directory"),
+            _("Create directory storage"),
+            _DEVICE,
+            Field("filesystem", _("File system"), "choice", choices=(("ext4", "ext4"), ("xfs", "XFS"))),
+        ),
+    ),
+    of_row=(
+        Act(
+            "smart",
+            "SMART",
+            _("SMART values"),
+            "GET",
+            f"{_DISKS}/smart",
+            keys=("disk",),
+            template="nodes/_disk_smart.html",
+            fill=_smart,
+            applies=lambda row: row["health"] != "UNKNOWN",
+        ),
+        Act(
+            "wipe",
+            _("Wipe"),
+            _("Wipe disk"),
+            "PUT",
+            f"{_DISKS}/wipedisk",
+            fields=(Field("confirm", _("Type the device name to confirm"), placeholder="/dev/…"),),
+            keys=("disk",),
+            dangerous=True,
+            template="nodes/_disk_wipe.html",
+            given=lambda values: _confirmed(values, values["disk"]),
+            applies=lambda row: "used" in row and "in_use" not in row,
+            may=lambda own, row: own.is_root,
+            why=_("Only root@pam can do this."),
+        ),
+    ),
+    choices=_choices,
+    notes=_notes,
+)
