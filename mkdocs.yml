@@ -44,6 +44,7 @@ nav:
           - tasks/migration.md
       - Storage and network:
           - tasks/storage.md
+          - tasks/storage-pools.md
           - tasks/host-network.md
           - tasks/networks.md
           - tasks/firewall.md

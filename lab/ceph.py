@@ -109,11 +109,15 @@ class Ceph:
         """The output of Ceph's own tool."""
         return self._run("rbd", *arguments)
 
+    def open_pool(self, name: str = POOL) -> Any:
+        """A `rados.Ioctx`."""
+        return self._admin.open_ioctx(name)
+
     def add_pool(self, name: str, application: str = "rbd") -> None:
         self.command("osd pool create", pool=name, pg_num=4)
         self.command("osd pool application enable", pool=name, app=application)
         self._admin.wait_for_latest_osdmap()
-        with self._admin.open_ioctx(name) as pool:  # waits until the pool is active
+        with self.open_pool(name) as pool:  # waits until the pool is active
             pool.write_full("probe", b"x")
             pool.remove_object("probe")
 

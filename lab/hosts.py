@@ -96,6 +96,11 @@ class Lab:
             raise LabError(f"lab {self.name} has no management network")
         return f"{MANAGEMENT_NETWORK}.{self.management}.{self.number(node)}"
 
+    @property
+    def outside_address(self) -> str:
+        """Where the nodes reach this machine."""
+        return f"{MANAGEMENT_NETWORK}.{self.management}.254"
+
     def init_pid(self, node: str) -> int | None:
         """The pid of the node's process 1 as this machine sees it; None when the node is off."""
         try:

@@ -73,6 +73,7 @@ def ceph_key(text: str, user: str) -> str:
     """The user's key from a keyring, or the text itself if it is a bare key. Empty if there is none.
 
     A keyring that was pasted into a single-line field has lost its line breaks."""
+    text = re.sub(r"(?m)^\s*[#;].*", "", text)
     own = re.search(rf"\[\s*client\.{re.escape(user)}\s*\]([^\[]*)", text)
     if own is None and "[" in text:
         return ""

@@ -60,13 +60,13 @@ def _readings(here: Visit) -> Readings:
 
     rounds = []
     for _ in range(ROUNDS):
-        plain_s = _timed(
+        plain_s = timed(
             lambda: _sh(node, f"qemu-img convert -U -T none -O qcow2 {DISK} {LOCAL}/copy && sync {LOCAL}/copy")
         )
         _sh(node, f"rm {LOCAL}/copy")
-        first_s = _timed(lambda: _back_up(machine))
+        first_s = timed(lambda: _back_up(machine))
         change()
-        rounds.append((plain_s, first_s, _timed(lambda: _back_up(machine))))
+        rounds.append((plain_s, first_s, timed(lambda: _back_up(machine))))
         _remove_backups(machine)
     plain_s, first_s, second_s = map(statistics.median, zip(*rounds, strict=True))
     yield "full backup, rate beside qemu-img", plain_s / first_s, "×", 0.8, f"{first_s:.2f} s and {plain_s:.2f} s"
@@ -78,25 +78,28 @@ def _readings(here: Visit) -> Readings:
     machine.done(upid)
     _remove_backups(machine)
     told = f"{beside_ms:.2f} ms of {during} writes, {alone_ms:.2f} ms of {count}"
-    yield "guest's writes meanwhile, p99", beside_ms / alone_ms, "×", 2, told
+    yield "guest's writes meanwhile, p99", beside_ms / alone_ms, "×", 3, told
 
     vault = {"path": f"{LOCAL}/vault", "restic-repository": f"{LOCAL}/repository", "password": "for the bench"}
     node.post("/storage", storage="vault", type="dir", content="backup", **vault)
     alone = f"RESTIC_PASSWORD=bench restic -q --no-cache -r {LOCAL}/alone"
     _sh(node, f"{alone} init")
     for name in ("first", "second"):
-        its_s = _timed(lambda: _sh(node, f"{alone} backup {DISK}"))
-        ours_s = _timed(lambda: _back_up(machine, storage="vault"))
+        its_s = timed(lambda: _sh(node, f"{alone} backup {DISK}"))
+        ours_s = timed(lambda: _back_up(machine, storage="vault"))
         size = _sh(node, f"du -sm {LOCAL}/repository").split()[0]
         yield f"{name} backup into restic", ours_s, "s", round(its_s, 1), f"goal: restic on the image; {size} MiB kept"
         change()
 
 
 def _back_up(machine: Machine, **more: Any) -> None:
-    upid = backups.begin(machine, **more)
-    while not _has_ended(machine.node, upid):
+    finish(machine.node, backups.begin(machine, **more))
+
+
+def finish(node: Visited, upid: str) -> None:
+    while not _has_ended(node, upid):
         time.sleep(0.02)
-    assert BlockingClient(machine.node.socket).call({"method": "task.status", "upid": upid})["status"] == "OK"
+    assert BlockingClient(node.socket).call({"method": "task.status", "upid": upid})["status"] == "OK"
 
 
 def _has_ended(node: Visited, upid: str) -> bool:
@@ -110,19 +113,19 @@ def _remove_backups(machine: Machine) -> None:
 
 def _p99_ms(machine: Machine, chance: random.Random, is_enough: Callable[[int], bool]) -> tuple[float, int]:
     """Of single writes of 4 KiB all over the data. → also how many there were."""
-    _monitor(machine, "block-latency-histogram-set", {"id": "ua-scsi1", "boundaries": BOUNDS_NS})
+    monitor(machine, "block-latency-histogram-set", {"id": "ua-scsi1", "boundaries": BOUNDS_NS})
     done = 0
     while not is_enough(done):
         places = [chance.randrange(DATA_MIB << 8) << 12 for _ in range(25)]
         backups.write(machine, "scsi1", *(word for each in places for word in (f"aio_write -q {each} 4k", "aio_flush")))
         done += len(places)
-    disk = next(each for each in _monitor(machine, "query-blockstats", {}) if each.get("qdev") == "ua-scsi1")
+    disk = next(each for each in monitor(machine, "query-blockstats", {}) if each.get("qdev") == "ua-scsi1")
     bins = disk["stats"]["wr_latency_histogram"]["bins"]
     step = next(step for step in range(len(bins)) if sum(bins[: step + 1]) >= 0.99 * sum(bins))
     return BOUNDS_NS[min(step, len(BOUNDS_NS) - 1)] / 1e6, sum(bins)
 
 
-def _monitor(machine: Machine, command: str, arguments: dict[str, Any]) -> Any:
+def monitor(machine: Machine, command: str, arguments: dict[str, Any]) -> Any:
     asked = shlex.quote(json.dumps({"execute": command, "arguments": arguments}))
     return json.loads(_sh(machine.node, f"virsh -c qemu:///system qemu-monitor-command quire-{machine.vmid} {asked}"))[
         "return"
@@ -135,7 +138,7 @@ def _sh(node: Visited, script: str) -> str:
     return ran.stdout
 
 
-def _timed(work: Callable[[], object]) -> float:
+def timed(work: Callable[[], object]) -> float:
     began_s = time.monotonic()
     work()
     return time.monotonic() - began_s

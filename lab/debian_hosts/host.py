@@ -95,6 +95,16 @@ class Host:
     def console(self) -> str:
         return (self.folder / "console.log").read_text(errors="replace")
 
+    def add_disk(self, serial: str, size: int = 4 << 30) -> str:
+        """Hotplug an empty disk, which lasts until the host is powered off. Returns its stable path."""
+        with open(file := self.folder / f"{serial}.raw", "wb") as image:
+            image.truncate(size)
+        backend = {"driver": "file", "filename": str(file), "cache": {"no-flush": True}, "discard": "unmap"}
+        self.qemu.execute("blockdev-add", {"node-name": serial, **backend})
+        self.qemu.execute("device_add", {"driver": "virtio-blk-pci", "drive": serial, "serial": serial})
+        self.shell(f"until [ -e /dev/disk/by-id/virtio-{serial} ]; do sleep 0.5; done; udevadm settle")
+        return f"/dev/disk/by-id/virtio-{serial}"
+
     # --- network ------------------------------------------------------------------------------------------------------
 
     def cut_off(self) -> None:
@@ -117,13 +127,16 @@ class Host:
 
     def run(self, *words: str, stdin: bytes = b"", check: bool = True, timeout_s: float = COMMAND_S) -> str:
         """Run a command as root and return its standard output. This works even when the host is cut off."""
-        until(self._connect, BOOT_S, f"{self.name} does not answer on SSH", 2)
-        command = [*self._ssh(), shlex.join(words)]
-        done = subprocess.run(command, input=stdin, capture_output=True, timeout=timeout_s, check=False)
+        done = subprocess.run(self.command(*words), input=stdin, capture_output=True, timeout=timeout_s, check=False)
         if check and done.returncode:
             output = (done.stdout + done.stderr).decode(errors="replace")[-4000:]
             raise LabError(f"{shlex.join(words)} failed on {self.name} with status {done.returncode}: {output}")
         return done.stdout.decode(errors="replace")
+
+    def command(self, *words: str) -> list[str]:
+        """The local command that runs this one on the host."""
+        until(self._connect, BOOT_S, f"{self.name} does not answer on SSH", 2)
+        return [*self._ssh(), shlex.join(words)]
 
     def shell(self, script: str, check: bool = True) -> str:
         return self.run("sh", "-ec", script, check=check)

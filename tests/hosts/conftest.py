@@ -1,5 +1,6 @@
 """`script/test --hosts`: Quire's package on whole Debian servers under QEMU. See "Host tests" in CONTRIBUTING.md."""
 
+import contextlib
 import os
 import time
 from pathlib import Path
@@ -27,10 +28,23 @@ def release():
 
 @pytest.fixture
 def lab(release, tmp_path):
+    with open_lab(release, tmp_path) as lab:
+        yield lab
+
+
+@pytest.fixture(scope="module")
+def shared_lab(tmp_path_factory):
+    """Debian 13 hosts for all tests of a module."""
+    with open_lab(13, tmp_path_factory.mktemp("hosts")) as lab:
+        yield lab
+
+
+@contextlib.contextmanager
+def open_lab(release, folder):
     assert os.geteuid() == 0, "The host tests need root, for their network namespace and to build images."
     switch.create()
     try:
-        lab = Lab(release, tmp_path)
+        lab = Lab(release, folder)
         try:
             yield lab
         finally:
@@ -42,7 +56,7 @@ def lab(release, tmp_path):
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item):
     report = yield
-    if report.failed and report.when == "call" and (lab := item.funcargs.get("lab")):
+    if report.failed and report.when == "call" and (lab := item.funcargs.get("lab") or item.funcargs.get("shared_lab")):
         if os.environ.get("LAB_HOLD"):
             hold(lab, report)
         for name, journal in lab.collect_logs():

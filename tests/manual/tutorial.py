@@ -108,7 +108,6 @@ class Tutorial:
 
     def _add_storage(self) -> None:
         self._run_block()
-        self._run_block()
         for name, node in self.nodes.items():
             path = f"/nodes/{name}/storage/nas/status"
             self.wait_for(f"the storage is active on {name}", lambda node=node, path=path: node.get(path)["active"])

@@ -154,7 +154,6 @@ def test_a_full_storage_pauses_the_machine_which_goes_on_once_there_is_room(web:
         written = beside.submit(web.ask, "kept")
         eventually("it stands still", lambda: web.state() == "io-error", SOON_S)
         alpha.command("rm", f"{small}/filling")
-        web.do("status/resume")
         assert written.result() == ("kept", 1)
 
 

@@ -22,7 +22,7 @@ from cluster.node.store.api_door import ApiDoor
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Command, Write
 from cluster.replica.tree import Tree
-from cluster.storage.directory import DirectoryVolumes
+from cluster.storage.drivers import volumes_of
 from cluster.storage.volumes import act
 
 ROOT = "root@pam"
@@ -32,7 +32,7 @@ class InProcessVolumes(NodeVolumes):
     """Without a worker process for each call, which would take most of the time."""
 
     async def _ask(self, storage, name, given, timeout_s):
-        return act(DirectoryVolumes(self._storages.here(storage)), name, given)
+        return act(volumes_of(self._storages.with_secrets(self._storages.here(storage))), name, given)
 
 
 class Node:
@@ -43,7 +43,7 @@ class Node:
         store = SimpleNamespace(tree=pair.tree, driver=pair, is_open=True, replica=SimpleNamespace(writable=True))
         self.tasks = TaskRunner(options.state_dir / "tasks", name, time.time)
         storages = StorageWatch(name, str(options.local_storage), lambda: pair.tree.read("storage.cfg"), Mock(), Mock())
-        self.volumes = InProcessVolumes(storages, pair.tree.read)
+        self.volumes = InProcessVolumes(storages)
         self.guests = Guests(
             name=name,
             local_store=store,
@@ -74,13 +74,14 @@ class Node:
 
 
 class Pair:
-    """Each node has its own `local`; both share `nas`."""
+    """Each node has its own `local`; both share `nas`. `files` replace those of the store."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, files=None):
         self.folder, self.tree, self._lines = folder, Tree(), []
         (folder / "nas").mkdir(parents=True)
         storage = f"dir: nas\n\tpath {folder}/nas\n\tcontent images,rootdir,backup\n\tshared 1\n"
-        self.tree.apply(Command("r", 1, 0, ROOT, "api", (Write("storage.cfg", storage.encode()),)))
+        writes = (Write(path, text.encode()) for path, text in ({"storage.cfg": storage} | (files or {})).items())
+        self.tree.apply(Command("r", 1, 0, ROOT, "api", tuple(writes)))
         self.nodes = {name: Node(self, name) for name in ("alpha", "beta")}
 
     async def propose(self, operations, user, door):

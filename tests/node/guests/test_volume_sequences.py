@@ -8,6 +8,8 @@ import pytest
 
 from cluster.guests import ownership
 from cluster.guests.drives import owner_of
+from tests.ceph import running_ceph
+from tests.node.guests.pool_readers import RbdReader
 from tests.node.guests.volume_sequences import WEIGHTS, DataLost, Sequence
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
@@ -25,6 +27,12 @@ async def run_all(folder):
 async def test_referenced_volumes_survive_random_operations(tmp_path):
     succeeded = await run_all(tmp_path)
     assert succeeded.keys() >= WEIGHTS.keys(), "these seeds no longer exercise every operation"
+
+
+async def test_referenced_volumes_survive_random_operations_on_rbd(tmp_path):
+    with running_ceph() as ceph:
+        succeeded = await Sequence(tmp_path, 1, RbdReader(ceph)).run(STEPS)
+    assert succeeded.keys() >= {"snapshot", "rollback", "clone", "move", "migrate", "restore"}
 
 
 def without_other_guests(volume, guest_id, users):

@@ -1,7 +1,7 @@
-"""Seeded random sequences of disk operations, checked after each step against the image files themselves.
+"""Seeded random sequences of disk operations, checked after each step against the volumes themselves.
 
 The checker reads the config files with its own parser, so that it shares no mistake with the ownership code.
-To run more seeds: `python -m tests.node.guests.volume_sequences FIRST COUNT`.
+To run more seeds: `python -m tests.node.guests.volume_sequences FIRST COUNT [zfs|lvm POOL]`.
 """
 
 from __future__ import annotations
@@ -21,9 +21,11 @@ from cluster.errors import QuireError
 from cluster.node.guests.settings import Wanted
 from cluster.node.migration.planning import Wish
 from tests.node.guests.pair import ROOT, Pair
+from tests.node.guests.pool_readers import ThinReader, ZfsReader
 
 IDS, KEYS, STORAGES = (100, 101, 102, 103), ("scsi0", "scsi1", "scsi2"), ("local", "nas")
 SIZE = "0.0001"  # GiB
+POOL = Path("pool")  # stands for the directory of a pool's volumes
 WEIGHTS = {
     "add_disk": 4,
     "attach": 4,
@@ -65,8 +67,11 @@ class Disk(NamedTuple):
 
 
 class Sequence:
-    def __init__(self, folder, seed):
-        self.pair, self.random, self.seed = Pair(folder), random.Random(seed), seed
+    """With a reader from `pool_readers.py`, the storage `nas` is that pool."""
+
+    def __init__(self, folder, seed, pool=None):
+        self.pair, self.random, self.seed = Pair(folder, pool and pool.files), random.Random(seed), seed
+        self._pool = pool
         self.disks, self.history, self.succeeded = {}, [], Counter()
         self._backups, self._read, self._writes = [], {}, 0
 
@@ -123,7 +128,11 @@ class Sequence:
     # --- operations -------------------------------------------------------------------------------------------------
 
     def _new_disk(self):
-        return f"{self._choose(STORAGES)}:{SIZE},format={self.random.choice(['qcow2'] * 7 + ['raw'])}"
+        storage, format = self._choose(STORAGES), self.random.choice(["qcow2"] * 7 + ["raw"])
+        return f"{storage}:{SIZE},format={self._format(storage, format)}"
+
+    def _format(self, storage, wanted="qcow2"):
+        return "raw" if self._pool and storage == "nas" else wanted
 
     async def create(self):
         return (await self.guests.provisioning.create({"scsi0": self._new_disk()}, ROOT, self.id))[0]
@@ -178,7 +187,7 @@ class Sequence:
 
     async def move(self):
         key, storage, delete = self._choose(self._slots(self.id)), self._choose(STORAGES), self._choose((False, True))
-        return self.guests.disk_moves.to_storage(self.id, key, storage, "qcow2", ROOT, delete)
+        return self.guests.disk_moves.to_storage(self.id, key, storage, self._format(storage), ROOT, delete)
 
     async def reassign(self):
         disks = self._slots(self.id, prefix="")
@@ -188,7 +197,7 @@ class Sequence:
 
     async def migrate(self):
         target = self._choose(self.pair.nodes.keys() - {self.node.name})
-        storages = self.random.choice(({}, {}, {"local": "nas"}))
+        storages = self.random.choice(({}, {"nas": "local"} if self._pool else {}, {"local": "nas"}))
         return await self.guests.migration.departure.begin(Wish(self.id, target, storages=storages), ROOT)
 
     async def destroy(self):
@@ -253,9 +262,13 @@ class Sequence:
                 snapshot = line.strip("[]")
             elif found := re.match(r"((?:scsi|unused)\d+): ((\w+):([^,]+))", line):
                 slot, path = Slot(holder, snapshot, found[1]), node.images[found[3]].joinpath(*found[4].split("/")[-2:])
+                if self._pool and found[3] == "nas":
+                    path = POOL / path.name
                 yield slot, Disk(found[2], path, self._content(slot, path))
 
     def _content(self, slot, path):
+        if path.parent == POOL:
+            return self._pool.read(path.name, slot.snapshot) or self._fail(f"{path.name} of {slot} has disappeared")
         if not path.exists():
             self._fail(f"{path.name} of {slot} has disappeared")
         chain = [path, *sorted(path.parents[1].glob("*/base-*"))]
@@ -272,6 +285,9 @@ class Sequence:
         """With content that no other disk has had."""
         self._writes += 1
         high, low = divmod(self._writes, 256)
+        if path.parent == POOL:
+            self._pool.write(path.name, bytes([high] * 512 + [low] * 512))
+            return
         commands = ["-c", f"write -q -P {high} 0 512", "-c", f"write -q -P {low} 512 512"]
         subprocess.run(["qemu-io", "-f", path.suffix[1:], *commands, path], check=True)
 
@@ -280,7 +296,8 @@ class Sequence:
 
 
 if __name__ == "__main__":
-    first, count = map(int, sys.argv[1:])
+    first, count = map(int, sys.argv[1:3])
+    reader = {"zfs": ZfsReader, "lvm": ThinReader}[sys.argv[3]](sys.argv[4]) if sys.argv[3:] else None
     for seed in range(first, first + count):
         with tempfile.TemporaryDirectory() as name:
-            print(seed, dict(asyncio.run(Sequence(Path(name), seed).run(150))))
+            print(seed, dict(asyncio.run(Sequence(Path(name), seed, reader).run(150))))

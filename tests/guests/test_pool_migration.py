@@ -1,0 +1,59 @@
+"""The names that disks get when they migrate between files and pools, and what is refused beforehand."""
+
+from dataclasses import replace
+
+import pytest
+
+from cluster.guests.config import Kind, parse
+from cluster.guests.migration import Image, Migrant, Space, plan, volumes_of
+from tests.guests.test_migration import ALPHA, MIB
+
+STORAGES = {
+    "local": Space(),
+    "tank": Space(pool="zfspool", size_step=MIB),
+    "thin": Space(pool="lvmthin", size_step=4 * MIB),
+    "ceph": Space(shared=True, pool="rbd"),
+}
+FILE, ZVOL = "scsi0: local:100/vm-100-disk-0.qcow2\n", "scsi0: tank:vm-100-disk-0\n"
+DATASET = "rootfs: tank:subvol-100-disk-0\n"
+
+
+def planned(text, to, running=False, **target):
+    config = parse(text.encode(), Kind.CONTAINER if text.startswith("rootfs") else Kind.MACHINE)
+    images = {each: Image(each, 10 * MIB, MIB) for each in volumes_of(config)}
+    alpha = replace(ALPHA, storages=STORAGES, converts_disks=True)
+    return plan(Migrant(100, config, images, running, MIB, MIB), alpha, replace(alpha, name="beta", **target), {"": to})
+
+
+@pytest.mark.parametrize(
+    ("text", "to", "volume", "by_zfs"),
+    [
+        (FILE, "thin", "thin:vm-100-disk-0", False),
+        (ZVOL, "local", "local:100/vm-100-disk-0.raw", False),
+        (f"{ZVOL}[before]\n{ZVOL}", "local", "local:100/vm-100-disk-0.qcow2", False),
+        (ZVOL, "tank", "tank:vm-100-disk-0", True),
+        (DATASET, "tank", "tank:subvol-100-disk-0", True),
+    ],
+)
+def test_a_disk_gets_a_name_and_format_that_the_target_supports(text, to, volume, by_zfs):
+    found = planned(text, to)
+    assert [(each.to, each.by_zfs) for each in found.transfers] == [(volume, by_zfs)] and not found.hindrances
+
+
+def test_an_existing_volume_on_the_target_is_not_overwritten():
+    (transfer,) = planned(FILE, "thin", volumes=frozenset({"thin:vm-100-disk-0"})).transfers
+    assert transfer.to == "thin:vm-100-disk-1"
+
+
+@pytest.mark.parametrize(
+    ("text", "to", "more", "cause"),
+    [
+        (DATASET, "thin", {}, "only to ZFS"),
+        (FILE, "ceph", {"running": True}, "Ceph at once"),
+        (FILE, "thin", {"running": True}, "multiple of 4 MiB"),
+        (FILE, "thin", {"converts_disks": False}, "runs a release"),
+    ],
+)
+def test_what_cannot_be_converted_is_refused(text, to, more, cause):
+    (hindrance,) = planned(text, to, **more).hindrances
+    assert cause in hindrance.cause

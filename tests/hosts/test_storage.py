@@ -1,0 +1,222 @@
+"""Every storage type on one host with real kernel drivers: the driver contract, and guests on each type."""
+
+import io
+import itertools
+import tarfile
+import time
+
+import pytest
+
+from demo.visitor import ROOT, Refused
+from lab.debian_hosts import switch
+from tests.ceph import running_ceph
+from tests.hosts import storages
+from tests.hosts.lab import EXPORT, in_parallel
+from tests.hosts.node import wait_for
+from tests.hosts.storages import IMAGE, SMALL_VM, TEMPLATE, ask
+from tests.storage.contract import DiskContract, FileContract
+
+IDS, MIB = itertools.count(100), 1 << 20
+POOLS = ("tank", "thin", "ceph", "krbd")
+WITH_DISKS = ("data", "nfs", "smb", *POOLS)
+
+
+@pytest.fixture(scope="module")
+def node(shared_lab):
+    node, nas = in_parallel(lambda start: start(), [shared_lab.node, shared_lab.nas])
+    node.set_clock()
+    with running_ceph(f"{switch.NETWORKS['lan']}.1") as ceph:
+        storages.add_guest_files(node)
+        storages.add_zfs(node)
+        storages.add_thin_pool(node)
+        storages.add_directory(node)
+        storages.add_shares(node, nas)
+        storages.add_ceph(node, ceph)
+        yield node
+
+
+@pytest.fixture
+def nas(shared_lab, node):
+    return shared_lab.hosts["nas"]
+
+
+class TestDisks(DiskContract):
+    @pytest.fixture(scope="class", params=["nfs", "smb", "tank", "thin", "krbd"])
+    @staticmethod
+    def driver(node, request):
+        with storages.driver_of(node, request.param) as driver:
+            yield driver
+
+
+class TestFiles(FileContract):
+    @pytest.fixture(scope="class", params=["nfs", "smb", "cephfs"])
+    @staticmethod
+    def driver(node, request):
+        with storages.driver_of(node, request.param) as driver:
+            yield driver
+
+
+def volume_of(node, path, key):
+    return node.api.get(f"/nodes/alpha{path}/config")[key].partition(",")[0]
+
+
+def details(node, volume):
+    storage, _, name = volume.partition(":")
+    return node.api.get(f"/nodes/alpha/storage/{storage}/content/{name.replace('/', '%2F')}")
+
+
+def newest_backup(node, storage, vmid):
+    return node.api.get(f"/nodes/alpha/storage/{storage}/content", content="backup", vmid=vmid)[-1]["volid"]
+
+
+def test_a_disk_stays_identical_and_sparse_through_moves_backups_and_restores(node):
+    def check(guest):
+        found = details(node, volume_of(node, f"/qemu/{guest}", "virtio0"))
+        node.run("qemu-img", "compare", "-f", "raw", "-F", found["format"], original, found["path"])
+        assert found["size"] == 64 * MIB and found["used"] <= 12 * MIB, found
+
+    vmid, original = next(IDS), "/var/lib/vz/import/known.raw"
+    node.shell(f"for at in 0 63; do dd if=/dev/urandom of={original} bs=1M seek=$at count=1 iflag=fullblock; done")
+    node.task("/qemu", vmid=vmid, virtio0="local:0,import-from=local:import/known.raw", **SMALL_VM)
+    for storage, backups in zip(WITH_DISKS, itertools.cycle(("cephfs", "nfs", "smb")), strict=False):
+        node.task(f"/qemu/{vmid}/move_disk", disk="virtio0", storage=storage, delete=1)
+        check(vmid)
+        node.task("/vzdump", vmid=vmid, storage=backups)
+        node.task("/qemu", vmid=(copy := next(IDS)), archive=newest_backup(node, backups, vmid), storage=storage)
+        check(copy)
+
+
+@pytest.mark.parametrize("storage", WITH_DISKS[1:])
+def test_a_running_vm_is_snapshotted_resized_backed_up_and_moved(node, storage):
+    path = f"/qemu/{(vmid := next(IDS))}"
+    format = "raw" if storage in POOLS else "qcow2"
+    node.task("/qemu", vmid=vmid, virtio0=f"{storage}:0,import-from={IMAGE},format={format}", start=1, **SMALL_VM)
+    ask(node, vmid, "one")
+    node.task(f"{path}/snapshot", snapname="before")
+    ask(node, vmid, "two")
+    node.finish(node.api.put(f"/nodes/alpha{path}/resize", disk="virtio0", size="+4M"))
+    node.task("/vzdump", vmid=vmid, storage="local")
+    node.task(f"{path}/snapshot/before/rollback", start=1)
+    assert ask(node, vmid) == "one"
+    node.finish(node.api.delete(f"/nodes/alpha{path}/snapshot/before"))
+    for target in ("local", storage):
+        node.task(f"{path}/move_disk", disk="virtio0", storage=target, delete=1)
+        assert ask(node, vmid, target) == target
+    node.task(f"{path}/status/stop")
+    node.task("/qemu", vmid=vmid, archive=newest_backup(node, "local", vmid), storage=storage, force=1, start=1)
+    assert ask(node, vmid) == "two"
+    node.task(f"{path}/status/stop")
+    assert node.apparmor_denials() == []
+
+
+@pytest.mark.parametrize("storage", ["tank", "thin", "ceph"])
+def test_a_container_is_snapshotted_cloned_resized_backed_up_and_moved(node, storage):
+    def inside(guest, script):
+        return node.run("pct", "exec", str(guest), "--", "sh", "-c", script).strip()
+
+    def note_of(guest):
+        node.task(f"/lxc/{guest}/status/start")
+        note = inside(guest, "cat /root/note")
+        node.task(f"/lxc/{guest}/status/stop")
+        return note
+
+    vmid, clone, restored = (next(IDS) for _ in range(3))
+    path = f"/lxc/{vmid}"
+    node.task("/lxc", vmid=vmid, ostemplate=TEMPLATE, rootfs=f"{storage}:0.125", start=1)
+    inside(vmid, "echo one >/root/note")
+    node.task(f"{path}/snapshot", snapname="before")
+    inside(vmid, "echo two >/root/note")
+    node.finish(node.api.put(f"/nodes/alpha{path}/resize", disk="rootfs", size="256M"))
+    assert int(inside(vmid, "df -m / | tail -n1").split()[-5]) > 200
+    node.task("/vzdump", vmid=vmid, storage="local")
+    node.task(f"{path}/clone", newid=clone, snapname="before")
+    node.task(f"{path}/status/stop")
+    node.task(f"{path}/snapshot/before/rollback")
+    node.task("/lxc", vmid=restored, ostemplate=newest_backup(node, "local", vmid), restore=1, storage=storage)
+    node.task(f"/lxc/{clone}/move_volume", volume="rootfs", storage="thin" if storage == "tank" else "tank", delete=1)
+    assert [note_of(each) for each in (vmid, clone, restored)] == ["one", "one", "two"]
+    node.finish(node.api.delete(f"/nodes/alpha{path}?for-good=1"))
+    assert node.api.get(f"/nodes/alpha/storage/{storage}/content", vmid=vmid) == []
+
+
+def test_a_disk_in_use_is_refused_and_one_with_data_must_be_wiped_first(node):
+    spare = node.add_disk("spare")
+    node.shell(f"mkfs.ext4 -q {spare}; udevadm settle")
+    disks = {each["serial"]: each for each in node.api.get("/nodes/alpha/disks/list")}
+    assert [disks[each]["used"] for each in ("tank0", "thin", "data", "spare")] == ["ZFS", "LVM", "ext4", "ext4"]
+    for each in disks.values():
+        if each["serial"] != "spare":
+            with pytest.raises(Refused, match=r"mounted|belongs to"):
+                node.api.put("/nodes/alpha/disks/wipedisk", disk=each["devpath"])
+    with pytest.raises(Refused) as refusal:
+        node.api.post("/nodes/alpha/disks/lvmthin", name="spare", device=spare)
+    assert "Wipe it first" in refusal.value.fields["device"]
+    node.finish(node.api.put("/nodes/alpha/disks/wipedisk", disk=spare))
+    assert [each["serial"] for each in node.api.get("/nodes/alpha/disks/list", type="unused")] == ["spare"]
+
+
+def test_scans_find_exports_shares_and_pools(node, nas):
+    def scan(kind, column, **parameters):
+        return [each[column] for each in node.api.get(f"/nodes/alpha/scan/{kind}", **parameters)]
+
+    login = {"server": nas.address, "username": storages.SMB_USER, "password": storages.SMB_PASSWORD}
+    assert scan("nfs", "path", server=nas.address) == [EXPORT]
+    assert scan("cifs", "share", **login) == ["vm disks"]
+    assert (scan("zfs", "pool"), scan("lvm", "vg"), scan("lvmthin", "lv", vg="thin")) == (["tank"], ["thin"], ["thin"])
+    assert node.api.post("/nodes/alpha/scan/test", type="cifs", share="vm disks", **login)["avail"] > 0
+    with pytest.raises(Refused, match="cannot be mounted"):
+        node.api.post("/nodes/alpha/scan/test", type="nfs", server=nas.address, export="/missing")
+
+
+def test_a_silent_nfs_server_is_named_and_its_share_comes_back(node, nas, tell):
+    def answer(path):
+        started_s = time.monotonic()
+        try:
+            return str(node.api.get(f"/nodes/alpha/storage{path}")), time.monotonic() - started_s
+        except Refused as refused:
+            return refused.message, time.monotonic() - started_s
+
+    nas.cut_off()
+    try:
+        wait_for("it is inactive", lambda: not storages.status(node, "nfs")["active"])
+        answers = [answer(path) for path in ("", "/nfs/content")]
+    finally:
+        nas.reconnect()
+    assert all("nfs" in text and "not responding" in text for text, _ in answers), answers
+    tell(f"slowest API call with a silent NFS server: {max(took_s for _, took_s in answers):.2f} s")
+    for name in ("nfs", "smb"):
+        storages.await_active(node, name)
+
+
+def test_a_stale_nfs_mount_is_replaced(node, nas):
+    nas.shell("mkdir /srv/stale; echo '/srv/stale *(rw,no_root_squash,no_subtree_check)' >>/etc/exports; exportfs -r")
+    storages.add(node, "stale", type="nfs", server=nas.address, export="/srv/stale", content="snippets")
+    nas.shell("""
+        exportfs -u '*:/srv/stale'; mv /srv/stale /srv/gone; mkdir -p /srv/stale/snippets; rm -r /srv/gone
+        echo new >/srv/stale/snippets/new; exportfs -r
+    """)
+    wait_for("the new export is listed", lambda: node.api.get("/nodes/alpha/storage/stale/content"), 300)
+    node.api.delete("/storage/stale")
+    wait_for("it is unmounted", lambda: "/mnt/pve/stale" not in node.run("cat", "/proc/mounts"), 300)
+
+
+@pytest.mark.parametrize(("kind", "pool"), [("zfs", "tank/random"), ("lvm", "random/random")])
+def test_referenced_volumes_survive_random_operations(node, kind, pool):
+    if kind == "zfs":
+        node.run("zfs", "create", "-o", "snapdev=visible", pool)
+    else:
+        node.task("/disks/lvmthin", name="random", device=node.add_disk("random"))
+    with tarfile.open(fileobj=(packed := io.BytesIO()), mode="w") as archive:
+        for name in ("tests/__init__.py", "tests/node/__init__.py", "tests/node/guests", "lab"):
+            archive.add(ROOT / name, name)
+    node.run("tar", "x", "-C", "/root", stdin=packed.getvalue())
+    script = f"export PYTHONPATH={storages.APP}:$(echo /usr/lib/quire/lib/python3*)"
+    succeeded = node.shell(f"{script}; python3 -m tests.node.guests.volume_sequences 1 1 {kind} {pool}")
+    assert "rollback" in succeeded and "move" in succeeded
+
+
+def test_every_storage_is_back_after_a_reboot(node):
+    node.reboot()
+    assert node.wait_until_booted() == "running", node.failed_units()
+    for name in (*WITH_DISKS, "cephfs"):
+        storages.await_active(node, name)

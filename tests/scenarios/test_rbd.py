@@ -1,0 +1,223 @@
+"""Real VMs on a real Ceph pool, on three hosts with real corosync."""
+
+import itertools
+import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from demo.availability import SOON_S, runs_on, service
+from demo.backups import back_up, backups_of, restore, write
+from demo.machines import IMAGE, Machine, furnish, lab_of
+from demo.visitor import Refused, eventually
+from lab import libvirt, processes
+from lab.ceph import POOL
+from lab.power import powered
+from tests.ceph import rbd_settings, running_ceph
+from tests.scenarios.conftest import demo_of, form_quietly
+from tests.scenarios.office import quicker
+
+pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
+
+IDS, MIB = itertools.count(100), 1 << 20
+
+
+@pytest.fixture(scope="module")
+def site():
+    with (
+        demo_of("corosync", 3, hypervisor="libvirt") as hosts,
+        powered(lab_of(hosts), hosts.nodes) as power,
+        running_ceph(lab_of(hosts).outside_address) as ceph,
+    ):
+        form_quietly(hosts)
+        quicker(hosts)
+        furnish(hosts)
+        hosts.first.post("/storage", storage="ceph", **rbd_settings(ceph))
+        await_storage(hosts)
+        yield hosts, ceph, power
+
+
+@pytest.fixture
+def hosts(site):
+    return site[0]
+
+
+@pytest.fixture
+def ceph(site):
+    return site[1]
+
+
+@pytest.fixture
+def web(hosts):
+    """Not created yet. Whatever runs is stopped afterwards."""
+    yield Machine(hosts.first, next(IDS))
+    for name, node in hosts.nodes.items():
+        for vmid in libvirt.machines(lab_of(hosts), name):
+            Machine(node, vmid).do("status/stop")
+
+
+def await_storage(hosts):
+    for name, node in hosts.nodes.items():
+        path = f"/nodes/{name}/storage/ceph/status"
+        eventually(f"{name} has the storage", lambda node=node, path=path: node.get(path)["active"], SOON_S)
+
+
+def on_ceph(machine, **more):
+    return machine.create(scsi0=f"ceph:0,import-from={IMAGE},discard=on", **more)
+
+
+def images_of(ceph, machine):
+    return sorted(each for each in ceph.rbd("ls", POOL).decode().split() if f"-{machine.vmid}-" in each)
+
+
+def content(ceph, machine, key):
+    name = machine.config()[key].partition(",")[0].removeprefix("ceph:").rpartition("/")[2]
+    return ceph.rbd("export", "--no-progress", f"{POOL}/{name}", "-")
+
+
+def test_a_running_vm_is_snapshotted_resized_cloned_and_rolled_back(web, ceph):
+    on_ceph(web).ask("one")
+    web.do("snapshot", snapname="disks")
+    web.ask("two")
+    web.do("snapshot", snapname="memory", vmstate=1)
+    web.done(web.node.put(f"{web.path}/resize", disk="scsi0", size="+4M"))
+    assert web.ask("bad") == ("bad", 3) and len(content(ceph, web, "scsi0")) == 8 * MIB
+    now, then = (Machine(web.node, next(IDS)) for _ in range(2))
+    web.do("clone", newid=now.vmid)
+    web.do("clone", newid=then.vmid, snapname="disks")
+    web.do("snapshot/memory/rollback")
+    assert web.ask() == ("two", 2)
+    web.do("snapshot/disks/rollback", start=1)
+    for clone in (now, then):
+        clone.do("status/start")
+    assert [each.ask() for each in (web, now, then)] == [("one", 0), ("bad", 0), ("one", 0)]
+    web.do("status/stop")
+    web.done(web.node.delete(f"{web.path}?for-good=1"))
+    assert images_of(ceph, web) == []
+
+
+def test_linked_clones_run_on_other_nodes_and_migrate_live(web, hosts):
+    on_ceph(web).ask("base")
+    web.do("status/stop")
+    web.do("template")
+    clone = Machine(hosts["beta"], next(IDS))
+    web.do("clone", newid=clone.vmid, target="beta")
+    assert eventually("beta has it", clone.config, SOON_S)["scsi0"].startswith(f"ceph:base-{web.vmid}-disk-0/")
+    clone.do("status/start")
+    assert (clone.ask(), clone.ask("own")) == (("base", 0), ("own", 1))
+    assert clone.migrate(hosts["gamma"]).ask("moved") == ("moved", 2)
+
+
+def test_a_disk_moves_onto_the_pool_and_back_under_a_running_vm(web, ceph):
+    web.create(scsi0=f"local:0,import-from={IMAGE},format=qcow2,discard=on").ask("one")
+    web.do("move_disk", disk="scsi0", storage="ceph", delete=1)
+    assert web.ask("two") == ("two", 2) and b"two" in content(ceph, web, "scsi0")
+    web.node.put(f"{web.path}/config", scsi1="ceph:0.01")
+    write(web, "scsi1", "write -q -P 5 0 1M")
+    assert content(ceph, web, "scsi1").startswith(b"\5" * MIB)
+    web.node.put(f"{web.path}/config", delete="scsi1", force=1)
+    web.do("move_disk", disk="scsi0", storage="local", format="qcow2", delete=1)
+    web.do("status/stop")
+    web.do("status/start")
+    assert web.ask() == ("two", 0) and images_of(ceph, web) == []
+
+
+def test_a_local_disk_migrates_onto_the_pool_with_its_snapshots(web, hosts):
+    web.create().ask("then")
+    with pytest.raises(Refused, match="Move the disk first"):
+        web.migrate(hosts["beta"], targetstorage="ceph")
+    web.do("snapshot", snapname="then")
+    web.ask("now")
+    web.do("status/stop")
+    moved = web.migrate(hosts["beta"], targetstorage="ceph")
+    moved.do("status/start")
+    assert moved.ask() == ("now", 0) and moved.config()["scsi0"].startswith("ceph:")
+    moved.do("snapshot/then/rollback", start=1)
+    assert moved.ask() == ("then", 0)
+
+
+def test_backups_are_incremental_and_restore_the_same_bytes(web, ceph):
+    on_ceph(web, scsi1="ceph:0.0625").ask("one")
+    write(web, "scsi1", "write -q -P 1 0 24M")
+    back_up(web)
+    write(web, "scsi1", "write -q -P 2 40M 1M")
+    second = eventually("a new backup has a name of its own", lambda: back_up(web), SOON_S)
+    assert second["written"] <= 8 * MIB and "comparing" not in "".join(web.node.task_log(second["upid"]))
+    restore(copy := Machine(web.node, next(IDS)), backups_of(web)[-1], storage="ceph")
+    assert content(ceph, copy, "scsi1") == content(ceph, web, "scsi1")
+    restored = web.node.get(f"/nodes/alpha/storage/ceph/content/vm-{copy.vmid}-disk-1")
+    assert restored["used"] <= 28 * MIB
+    copy.do("status/start")
+    assert copy.ask() == ("one", 0)
+
+
+def test_the_api_reports_the_cluster_and_never_the_key(hosts, ceph):
+    alpha = hosts.first
+    access = {name: value for name, value in rbd_settings(ceph).items() if name not in ("pool", "content")}
+    assert {"name": POOL} in alpha.post("/nodes/beta/scan/ceph", **access)
+    assert alpha.post("/nodes/beta/scan/test", **rbd_settings(ceph))["avail"] > 0
+    with pytest.raises(Refused, match="denied access"):
+        alpha.post("/nodes/beta/scan/test", **rbd_settings(ceph, keyring=ceph.keys["client.files"]))
+    assert alpha.get("/cluster/ceph/status")["health"]["status"] == "HEALTH_OK"
+    assert POOL in [each["pool_name"] for each in alpha.get("/nodes/alpha/ceph/pool")]
+    assert ceph.keys["client.quire"] not in str(alpha.get("/storage"))
+
+
+def test_calls_name_the_storage_while_the_monitors_are_silent(web, hosts, ceph, tell):
+    def answer(path):
+        started_s = time.monotonic()
+        try:
+            return str(web.node.get(path)), time.monotonic() - started_s
+        except Refused as refused:
+            return refused.message, time.monotonic() - started_s
+
+    on_ceph(web).ask("one")
+    status = "/nodes/alpha/storage/ceph/status"
+    paths = [status, "/nodes/alpha/storage/ceph/content", "/cluster/ceph/status", "/nodes/alpha/storage"]
+    with ceph.silenced("mon.a"), ThreadPoolExecutor() as threads:
+        early = list(threads.map(answer, paths))
+        eventually("it is inactive", lambda: not web.node.get(status)["active"], SOON_S)
+        late = list(threads.map(answer, paths))
+        assert web.ask("two") == ("two", 2)
+    assert all("not responding" in text for text, _ in late) and all("ceph" in text for text, _ in late[1:])
+    tell(f"slowest API call with silent Ceph monitors: {max(took_s for _, took_s in early + late):.2f} s")
+    await_storage(hosts)
+
+
+def test_the_guest_of_a_frozen_node_writes_nothing_after_its_failover(site, monkeypatch):
+    """Last, because the node stays frozen. Its watchdog fails to reset it, so only Ceph protects the disk."""
+    hosts, ceph, power = site
+    lab, beta, old = power.lab, hosts["beta"], on_ceph(Machine(hosts.first, next(IDS)), scsi1="ceph:0.01")
+    old.ask("one")
+    beta.post("/cluster/ha/resources", sid=old.vmid)
+    eventually("it is protected", lambda: runs_on(beta, old.vmid), SOON_S, pause_s=0.2)
+    write(old, "scsi1", "write -q -P 1 0 4k")
+    monkeypatch.setattr(power, "off", lambda _node: None)
+    frozen = {pid: command for pid, command in lab.processes("alpha").items() if pid != lab.init_pid("alpha")}
+    try:
+        for pid in frozen:
+            processes.send(pid, signal.SIGSTOP)
+        name = eventually(
+            "it runs elsewhere",
+            lambda: service(beta, old.vmid)["node"] != "alpha" and runs_on(beta, old.vmid),
+            SOON_S,
+            pause_s=0.2,
+        )
+        new = Machine(hosts[name], old.vmid)
+        assert new.ask() == ("one", 0)
+        write(new, "scsi1", "write -q -P 2 0 4k")
+        for pid, command in frozen.items():  # not the daemon, which would stop the old guest at once
+            if "qemu-system" in command or "libvirtd" in command:
+                processes.send(pid, signal.SIGCONT)
+        attempt = 'qemu-io -d ua-scsi1 "write -P 9 0 4k"'
+        for command in (attempt, "qemu-io -d ua-scsi1 flush"):
+            assert "info" not in lab.output(
+                "alpha", ["virsh", "qemu-monitor-command", f"quire-{old.vmid}", "--hmp", command]
+            )
+        assert content(ceph, new, "scsi1").startswith(b"\2" * 4096)
+        assert new.ask("two") == ("two", 1)
+    finally:
+        lab.kill("alpha")
+        for pid in (processes.parent(hosts.first.pid), *frozen):
+            processes.send(pid, signal.SIGCONT)

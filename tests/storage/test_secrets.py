@@ -1,0 +1,54 @@
+"""Ceph keys and monitor lists as people paste them."""
+
+import pytest
+
+from cluster.errors import InvalidInput
+from cluster.formats.ceph_monitors import mon_host
+from cluster.storage.secrets import KEYRING, stored_form
+
+KEY, OTHER = "AQAAAAAAAAAAABAAAQIDBAUGBwgJCgsMDQ4PEA==", "AQAAAAAAAAAAABAAERERERERERERERERERERER=="
+OWN = f'[client.quire]\n\tkey = {KEY}\n\tcaps mon = "profile rbd"\n'
+
+
+@pytest.mark.parametrize(
+    "pasted",
+    [
+        KEY,
+        f" {KEY}\r\n",
+        OWN,
+        OWN.replace("\n", "\r\n"),
+        OWN.replace("\n", " "),
+        f"\ufeff{OWN}",
+        f"exported keyring for client.quire\n{OWN}",
+        f"[client.admin]\nkey={OTHER}\n{OWN}",
+        f"[client.quire]\n# key = {OTHER}\nkey = {KEY}",
+    ],
+)
+@pytest.mark.parametrize("user", ["quire", "client.quire"])
+def test_only_the_users_key_is_stored(pasted, user):
+    assert stored_form("rbd", KEYRING, pasted, {"username": user}) == f"[client.quire]\n\tkey = {KEY}\n".encode()
+
+
+@pytest.mark.parametrize("pasted", ["secret", KEY[:20], f"[client.admin]\nkey = {KEY}", "/etc/ceph/keyring"])
+def test_anything_else_is_refused_without_being_repeated(pasted):
+    with pytest.raises(InvalidInput) as refusal:
+        stored_form("rbd", KEYRING, pasted, {"username": "quire"})
+    assert "ceph auth get client.quire" in refusal.value.fields[KEYRING] and pasted not in str(vars(refusal.value))
+
+
+@pytest.mark.parametrize(
+    ("typed", "expected"),
+    [
+        ("10.0.0.1 10.0.0.2;10.0.0.3, 10.0.0.1", "10.0.0.1,10.0.0.2,10.0.0.3"),
+        ("[v2:10.0.0.1:3300/0,v1:10.0.0.1:6789/0] mon-b.example.org:6789", "10.0.0.1:3300,mon-b.example.org:6789"),
+        ("fd00::1,[fd00::2]:6789", "[fd00::1],[fd00::2]:6789"),
+    ],
+)
+def test_monitors(typed, expected):
+    assert mon_host(typed) == expected
+
+
+@pytest.mark.parametrize("typed", ["", "10.0.0.256", "10.0.0.1:99999", "a=b", "10.0.0.0/24"])
+def test_invalid_monitors(typed):
+    with pytest.raises(ValueError, match=r".*"):
+        mon_host(typed)
