@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from cluster.errors import Unavailable
 from cluster.netconfig import iproute, kernel
@@ -10,15 +10,17 @@ from cluster.netconfig.declarative import topology
 from cluster.network.host.model import Change, Interface
 
 
-async def dismantle(change: Change) -> None:
-    """Delete and detach whatever `change.after` does not have, wherever an earlier attempt stopped."""
-    commands = list(removals(change, await kernel.state()))
+async def dismantle(change: Change, spared: Collection[str] = ()) -> None:
+    """Delete and detach whatever `change.after` does not have, wherever an earlier attempt stopped.
+
+    The `spared` ports stay where they are."""
+    commands = list(removals(change, await kernel.state(), spared))
     while commands:
         try:
             await iproute.batch("ip", commands)
             return
         except Unavailable:  # the manager may be deleting the same interfaces
-            remaining = list(removals(change, await kernel.state()))
+            remaining = list(removals(change, await kernel.state(), spared))
             if len(remaining) >= len(commands):
                 raise
             commands = remaining
@@ -29,12 +31,12 @@ async def adjust(change: Change) -> None:
     await iproute.batch("bridge", vlan_settings(change, await kernel.state()))
 
 
-def removals(change: Change, state: kernel.State) -> Iterator[str]:
+def removals(change: Change, state: kernel.State, spared: Collection[str] = ()) -> Iterator[str]:
     found = kernel.layout(state)
     present = [found[name] for name in change.names if name in found]
     for each in present:
         kept = change.after[each.name].ports if each.name in change.after else ()
-        yield from (f"link set dev {port} nomaster" for port in each.ports if port not in kept)
+        yield from (f"link set dev {port} nomaster" for port in each.ports if port not in kept and port not in spared)
     # A VLAN interface disappears with its parent, so the upper ones go first.
     for each in sorted(present, key=lambda each: -_height(found, each)):
         wanted = change.after.get(each.name)

@@ -95,7 +95,8 @@ async def _converge(change: Change, *, existed: Collection[str], reconfigure: It
             _clear_primary(bond.name)
     await live.adjust(change)
     await programs.run("networkctl", "reload")
-    await live.dismantle(change)  # until the reload, networkd may have attached a removed port again
+    # Until the reload, networkd may have attached a removed port again. It is now moving those that have a new master.
+    await live.dismantle(change, spared={port for each in change.after.values() for port in each.ports})
     # An unchanged .network file still refers to a deleted device, until networkd parses it again.
     is_recreated = any(name in existed and name in change.after and name not in found for name in change.names)
     # systemd 252 marks a port as failed when its master is deleted, and then ignores every request to reconfigure it.
