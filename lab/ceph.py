@@ -70,13 +70,10 @@ keyring = {folder}/$name/keyring
 class Ceph:
     """`store` is the OSD's backend. The default keeps the data in memory, and starts fastest."""
 
-    def __init__(self, folder: Path, address: str = "127.0.77.1", *, store: str = "memstore") -> None:
+    def __init__(self, folder: Path, address: str, *, store: str = "memstore") -> None:
         self.folder, self.address, self._store = folder, address, store
         self.keys = {name: _new_key() for name in _CAPABILITIES}
         self.conf = folder / "ceph.conf"
-        with socket.create_server((address, 0)) as first, socket.create_server((address, 0)) as second:
-            self._ports = first.getsockname()[1], second.getsockname()[1]
-        self.monitor = f"{address}:{self._ports[1]}"
         self._daemons: dict[str, subprocess.Popen[bytes]] = {}
         self._admin: Any = None
 
@@ -141,7 +138,7 @@ class Ceph:
 
     def _start(self) -> None:
         fsid, osd_id, folder = str(uuid.uuid4()), str(uuid.uuid4()), self.folder
-        addresses = f"[v2:{self.address}:{self._ports[0]},v1:{self.monitor}]"
+        addresses = f"[v2:{self.address}:3300,v1:{self.address}:6789]"
         for name in ("modules", "mgr.x", "mds.a", "osd.0"):
             (folder / name).mkdir(parents=True)
         values = {"fsid": fsid, "mon_host": addresses, "folder": folder, "store": self._store, "size": 8 << 30}
@@ -167,7 +164,7 @@ class Ceph:
 
     def _is_listening(self) -> bool:
         with socket.socket() as probe:
-            return probe.connect_ex((self.address, self._ports[0])) == 0
+            return probe.connect_ex((self.address, 3300)) == 0
 
     def _spawn(self, name: str) -> None:
         kind, _, number = name.partition(".")

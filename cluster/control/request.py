@@ -23,6 +23,7 @@ else:  # Python 3.11 has no defaults for type variables
 SECRET_FIELDS = frozenset(
     {
         "password",
+        "keyring",
         "confirmation_password",
         "ticket",
         "token",

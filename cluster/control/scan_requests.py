@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal, TypedDict
+from typing import Literal, TypedDict
 
 from cluster.control.request import Request
 from cluster.secret import Secret
@@ -59,7 +59,7 @@ class StorageTest(Request[Access], tag="storage.test"):
     settings: dict[str, str] = {}
 
 
-class CephReport(Request[Any], tag="ceph.report"):
+class CephReport(Request[dict[str, object] | list[dict[str, object]]], tag="ceph.report"):
     """Of the cluster behind `storage`; by default the node's first Ceph storage."""
 
     user: str

@@ -56,15 +56,17 @@ class RemovedVolume(OneVolume, kw_only=True):
 
 
 class VolumeRow(Row, kw_only=True):
-    """A volume. `size` is the virtual size visible to the guest; `used` is the space used on the storage, which
-    RBD and inactive LVM volumes do not list. With `references=1`, a disk that no guest refers to is `unreferenced`."""
+    """A volume. `size` is the virtual size visible to the guest; `used` is the space used on the storage. For RBD
+    and inactive LVM volumes that would take long to find out, so it is `size`, and `used_unknown` is set. With
+    `references=1`, a disk that no guest refers to is `unreferenced`."""
 
     volid: str
     content: str
     format: str
     size: int
-    used: int | UnsetType = UNSET
+    used: int
     ctime: int
+    used_unknown: Flag | UnsetType = UNSET
     vmid: int | UnsetType = UNSET
     parent: str | UnsetType = UNSET
     notes: str | UnsetType = UNSET
@@ -88,7 +90,8 @@ async def content(call: Call, asked: ContentParameters) -> list[VolumeRow]:
     return [
         VolumeRow(
             volid=each["volid"], content=each["content"], format=each["format"], size=each["size"],
-            used=each.get("used", UNSET), unreferenced=1 if "unreferenced" in each else UNSET,
+            used=each.get("used", each["size"]), used_unknown=UNSET if "used" in each else 1,
+            unreferenced=1 if "unreferenced" in each else UNSET,
             ctime=each["made_s"], vmid=each.get("guest") or UNSET,
             parent=each.get("parent", UNSET), notes=each.get("notes", UNSET),
             protected=1 if "protected" in each else UNSET,

@@ -67,8 +67,8 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     newest = sorted(volumes, key=lambda volume: ("unreferenced" not in volume, -volume["ctime"]))[:ROWS_MAX]
     return [
         {
-            "used": None,
             **volume,
+            "used": None if "used_unknown" in volume else volume["used"],
             "volume": volume["volid"],
             "name": volume["volid"].partition(":")[2].rpartition("/")[2],
             "type": TYPES.get(volume["content"], volume["content"]),
@@ -95,7 +95,7 @@ async def _notes(request: Any, _own: Own) -> list[str]:
 def _capacity(volumes: list[dict[str, Any]], status: dict[str, Any]) -> dict[str, Any]:
     """Of the guest disks that the user may see."""
     disks = [each for each in volumes if each["content"] in DISKS]
-    unreferenced = [each.get("used", each["size"]) for each in disks if "unreferenced" in each]
+    unreferenced = [each["used"] for each in disks if "unreferenced" in each]
     provisioned = sum(each["size"] for each in disks)
     return {
         "provisioned": provisioned,

@@ -41,7 +41,7 @@ def run_storage(first_address: str) -> list[Line]:
     ):
         here.form()
         furnish(here)
-        node, access = here.first, {"monhost": ceph.monitor, "username": USER, "keyring": ceph.keyring()}
+        node, access = here.first, {"monhost": ceph.address, "username": USER, "keyring": ceph.keyring()}
         node.post("/storage", storage="ceph", type="rbd", pool=POOL, **access)
         eventually("it is active", lambda: node.get("/nodes/alpha/storage/ceph/status")["active"], 60)
         with noise(f"QUIRE_DEMO={here.state}") as during:

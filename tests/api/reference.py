@@ -73,7 +73,7 @@ TEXT = """
 /cluster/bulk-action/guest -POST
 /cluster/ceph GET
 /cluster/ceph/flags GET
-/cluster/ceph/status -GET
+/cluster/ceph/status GET
 /cluster/config GET
 /cluster/config POST clustername link0 link1 link2 link3 link4 link5 link6 link7 nodeid votes token-coefficient
 /cluster/config/apiversion GET
@@ -180,15 +180,18 @@ TEXT = """
 /nodes/{node}/apt/update -POST
 /nodes/{node}/apt/versions GET
 /nodes/{node}/capabilities -GET
-/nodes/{node}/ceph -GET
+/nodes/{node}/ceph GET
 /nodes/{node}/certificates GET
 /nodes/{node}/certificates/info GET
 /nodes/{node}/certificates/custom POST certificates key force restart
 /nodes/{node}/certificates/custom DELETE restart
 /nodes/{node}/config GET property
 /nodes/{node}/config -PUT
-/nodes/{node}/disks -GET
-/nodes/{node}/disks/list -GET
+/nodes/{node}/disks GET
+/nodes/{node}/disks/list GET include-partitions skipsmart type
+/nodes/{node}/disks/lvmthin POST name device add_storage
+/nodes/{node}/disks/smart GET disk healthonly
+/nodes/{node}/disks/zfs POST name devices raidlevel ashift compression add_storage
 /nodes/{node}/dns GET
 /nodes/{node}/dns -PUT
 /nodes/{node}/execute -POST
@@ -262,7 +265,10 @@ TEXT = """
 /nodes/{node}/report GET
 /nodes/{node}/rrd -GET
 /nodes/{node}/rrddata GET timeframe cf
-/nodes/{node}/scan -GET
+/nodes/{node}/scan GET
+/nodes/{node}/scan/cifs GET server username password domain
+/nodes/{node}/scan/lvmthin GET vg
+/nodes/{node}/scan/nfs GET server
 /nodes/{node}/sdn GET
 /nodes/{node}/sdn/zones GET
 /nodes/{node}/services GET

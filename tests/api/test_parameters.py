@@ -86,7 +86,8 @@ LISTS = {
 @pytest.mark.parametrize("described", LISTS, ids=" ".join)
 def test_every_list_may_be_sent_as_its_items(described: tuple[str, str, str]) -> None:
     wanted = LISTS[described]
-    assert parameters.converted(["first", "second"], wanted) == parameters.converted("first,second", wanted)
+    items = ["/dev/sdb", "/dev/sdc"] if described[2] == "devices" else ["first", "second"]
+    assert parameters.converted(items, wanted) == parameters.converted(",".join(items), wanted)
     for wrong in (["first", {"a": 1}], [True], [None], [["first"]]):
         with pytest.raises(ValueError):
             parameters.converted(wrong, wanted)

@@ -108,7 +108,7 @@ async def test_what_cannot_be_a_storage_is_refused_by_name(api: Api) -> None:
     wrong = await api.post("/storage", storage="more", type="nfs", server="10.0.0.1")
     assert body(wrong)["errors"] == {"export": "is required"}
     other = await api.post("/storage", storage="more", type="pbs", datastore="a", server="10.0.0.1", password="secret")
-    assert body(other)["errors"] == {"type": "must be one of dir, nfs"}
+    assert body(other)["errors"] == {"type": "must be one of dir, nfs, cifs, cephfs, rbd, zfspool, lvmthin"}
     assert (await api.call("PUT", "/storage/vault", nodes="alpha")).status_code == 500
 
 

@@ -26,6 +26,7 @@ OPEN = {
     ("POST", "/cluster/config/tokens/nodes/{node}"),
 }
 ROOT_ONLY = {
+    ("PUT", "/nodes/{node}/disks/wipedisk"),
     ("PUT", "/cluster/ha/fence-devices/{name}"),
     ("DELETE", "/cluster/ha/fence-devices/{name}"),
     ("POST", "/nodes/{node}/foreign-guests"),

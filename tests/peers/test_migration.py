@@ -1,6 +1,6 @@
 """Quire's plan refuses what Proxmox VE refuses, and sends the same volumes to the same storages in the same way.
 
-Names and formats are not compared: a volume keeps both here. Cases that make one of Proxmox VE's own steps fail are
+Names and formats are not compared. Cases that make one of Proxmox VE's own steps fail are
 held to "nothing hinders"; `tests/node/migration/` makes each of ours fail.
 """
 
@@ -27,14 +27,15 @@ REFUSED = {
     "4567_targetstorage_dirotherdir": "libvirt's saved memory names the disks by their paths",
 }
 COPIED = {"local-lvm:vm-341-disk-0": "UEFI's settings are copied, and QEMU sends them with the memory once more"}
+POOLS = {"lvmthin": "lvmthin", "lvm": "lvmthin", "zfspool": "zfspool", "rbd": "rbd"}
 
 
 def host(name: str) -> Host:
     spaces = {
-        key: Space(bool(one.get("shared")), active=name in one.get("nodes", name))
+        key: Space(bool(one.get("shared")), active=name in one.get("nodes", name), pool=POOLS.get(one["type"], ""))
         for key, one in DATA["storages"].items()
     }
-    return Host(name, storages=spaces)
+    return Host(name, storages=spaces, converts_disks=True)
 
 
 def image(volume: str) -> Image:

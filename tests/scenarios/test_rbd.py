@@ -6,6 +6,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from playwright.sync_api import expect
 
 from demo.availability import SOON_S, runs_on, service
 from demo.backups import back_up, backups_of, restore, write
@@ -14,13 +15,18 @@ from demo.visitor import Refused, eventually
 from lab import libvirt, processes
 from lab.ceph import POOL
 from lab.power import powered
+from tests.browser.conftest import browser, visitor
+from tests.browser.menus import action
+from tests.browser.site import go
+from tests.browser.test_real_machine import at, opened, send
 from tests.ceph import rbd_settings, running_ceph
 from tests.scenarios.conftest import demo_of, form_quietly
 from tests.scenarios.office import quicker
 
-pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
+__all__ = ["browser", "visitor"]
+pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 
-IDS, MIB = itertools.count(100), 1 << 20
+IDS, MIB, SOON_MS = itertools.count(100), 1 << 20, 1000 * SOON_S
 
 
 @pytest.fixture(scope="module")
@@ -57,9 +63,9 @@ def web(hosts):
             Machine(node, vmid).do("status/stop")
 
 
-def await_storage(hosts):
+def await_storage(hosts, storage="ceph"):
     for name, node in hosts.nodes.items():
-        path = f"/nodes/{name}/storage/ceph/status"
+        path = f"/nodes/{name}/storage/{storage}/status"
         eventually(f"{name} has the storage", lambda node=node, path=path: node.get(path)["active"], SOON_S)
 
 
@@ -162,6 +168,30 @@ def test_the_api_reports_the_cluster_and_never_the_key(hosts, ceph):
     assert alpha.get("/cluster/ceph/status")["health"]["status"] == "HEALTH_OK"
     assert POOL in [each["pool_name"] for each in alpha.get("/nodes/alpha/ceph/pool")]
     assert ceph.keys["client.quire"] not in str(alpha.get("/storage"))
+
+
+def test_in_the_browser_a_pool_is_found_tested_added_and_cleaned_up(hosts, ceph, visitor):
+    ceph.add_pool("second")
+    ceph.rbd("create", "--size", "8M", "second/vm-999-disk-0")
+    page = at(visitor, hosts, "alpha", "/datacenter/storage")
+    action(page, "Ceph RBD").click()
+    form = page.locator("dialog[open]")
+    typed = {"storage": "second", "monhost": ceph.address, "username": "quire", "keyring": ceph.keyring()}
+    for name, value in typed.items():
+        form.locator(f"[name={name}]").fill(value)
+    form.get_by_role("button", name="Scan").click()
+    form.get_by_role("button", name="second").click()
+    form.get_by_role("button", name="Test access").click()
+    expect(form.locator(".storage-tested .status-good")).to_have_text(list(hosts.nodes), timeout=SOON_MS)
+    send(form)
+    await_storage(hosts, "second")
+    go(page, f"{hosts.first.url}/datacenter/ceph")
+    expect(page.locator("#content")).to_contain_text("osd.0")
+    go(page, f"{hosts.first.url}/storage/alpha/second")
+    expect(page.locator(".table-sheet tbody tr")).to_contain_text("Unreferenced")
+    send(opened(page, "Delete"))
+    eventually("it is deleted", lambda: not ceph.rbd("ls", "second").strip(), SOON_S)
+    hosts.first.delete("/storage/second")
 
 
 def test_calls_name_the_storage_while_the_monitors_are_silent(web, hosts, ceph, tell):

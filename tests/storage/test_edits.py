@@ -63,7 +63,7 @@ def _added(kind: str, name: str, **given: str) -> Callable[[], object]:
         (_added("nfs", "more", server="10.0.0.300", export="/a"), "server"),
         (_added("nfs", "more", server="10.0.0.3", export="/a", format="subvol"), "format"),
         (_added("nfs", "more", server="10.0.0.3", export="/a", options="ro,soft #"), "options"),
-        (_added("rbd", "more", pool="a"), "type"),
+        (_added("iscsi", "more", portal="a"), "type"),
         (lambda: edits.changed(DATA, "data", {"path": "/other"}, ()), "path"),
         (lambda: edits.changed(DATA, "data", {}, ("path",)), "path"),
         (lambda: edits.changed(DATA, "data", {"nodes": "beta"}, ("nodes",)), "nodes"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import logging
 from pathlib import Path
 
@@ -32,7 +33,7 @@ class UsageHistory:
         if samples is not before and before:
             recent = {each: kept for each, kept in self._samples.items() if now_s - kept[-1][0] < forecast.KEPT_S}
             async with self._saving:
-                await asyncio.to_thread(self._save, msgspec.json.encode(recent))
+                await asyncio.to_thread(self._save, json.dumps(recent).encode())
         return forecast.days_until_full(usage.available, self._growth[name])
 
     def _load(self) -> dict[str, Samples]:

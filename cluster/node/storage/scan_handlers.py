@@ -9,7 +9,6 @@ import tempfile
 from collections.abc import AsyncIterator, Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 from cluster.control import scan_requests as requests
 from cluster.control.scan_requests import Rows
@@ -98,13 +97,15 @@ class ScanHandlers:
         return {"total": usage.total, "avail": usage.available}
 
     @handles(requests.CephReport, _may_audit)
-    async def report(self, request: requests.CephReport) -> Any:
+    async def report(self, request: requests.CephReport) -> dict[str, object] | list[dict[str, object]]:
         here = (each for each in self._storages.all() if each.is_for(self._options.name) and not each.disabled)
         name = next((each.name for each in here if each.kind in CEPH and request.storage in ("", each.name)), None)
         if name is None:
             raise NotFound(Message("Node {node} has no such Ceph storage.", node=self._options.name))
         self._check("rbd")
-        return await self._storages.while_responding(name, self._volumes.look(name, "ceph_report", name=request.report))
+        asking = self._volumes.look(name, "ceph_report", name=request.report)
+        report: dict[str, object] | list[dict[str, object]] = await self._storages.while_responding(name, asking)
+        return report
 
     def _check(self, kind: str, **given: str) -> None:
         for key, value in given.items():

@@ -15,7 +15,7 @@ LENGTH = 1024
 class RbdReader:
     def __init__(self, ceph):
         self.files = {
-            "storage.cfg": f"rbd: nas\n\tpool {POOL}\n\tmonhost {ceph.monitor}\n\tusername {USER}\n",
+            "storage.cfg": f"rbd: nas\n\tpool {POOL}\n\tmonhost {ceph.address}\n\tusername {USER}\n",
             "priv/ceph/nas.keyring": ceph.keyring(),
         }
         self._pool, self._rbd = ceph.open_pool(), binding("rbd")

@@ -34,7 +34,7 @@ async def test_a_deleted_snapshot_is_gone_from_disks_and_file(office: Office) ->
     assert await office.tasks.outcome() == "OK"
     office.snapshots.delete(100, "before", "root@pam")
     assert await office.tasks.outcome() == "OK"
-    assert office.volumes.storages["local"].snapshots == {"100/vm-100-disk-0.qcow2": set()}
+    assert office.volumes.storages["local"].snapshots == {"100/vm-100-disk-0.qcow2": []}
 
 
 async def test_a_second_one_of_the_same_name_is_refused_before_a_task_begins(office: Office) -> None:

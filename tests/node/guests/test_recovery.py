@@ -118,7 +118,7 @@ async def check(office: Office, when: str) -> None:
     for volume in there:
         storage, _, name = volume.partition(":")
         kept = office.volumes.storages[storage].snapshots.get(name, set())
-        assert kept <= known, when
+        assert set(kept) <= known, when
 
 
 async def test_the_task_that_was_cut_off_says_what_became_of_the_guest(office: Office) -> None:

@@ -39,7 +39,7 @@ async def test_a_damaged_second_disk_refuses_the_operation_before_anything_chang
     assert SECOND in await two_disks.tasks.outcome()
     assert two_disks.files.here(100).digest == digest
     assert 100 in await two_disks.hypervisor.running()
-    assert two_disks.volumes.storages["local"].snapshots[FIRST] == {"before"}
+    assert two_disks.volumes.storages["local"].snapshots[FIRST] == ["before"]
 
 
 async def test_a_forced_delete_skips_a_missing_disk(two_disks):
@@ -55,7 +55,7 @@ async def test_a_snapshot_left_in_an_image_is_neither_reused_nor_deleted(two_dis
     await two_disks.volumes.work("local", "snapshot", name=SECOND, act="create", snapshot="old")
     two_disks.snapshots.take(100, "old", USER)
     assert "already contains a snapshot 'old'" in await two_disks.tasks.outcome()
-    assert two_disks.volumes.storages["local"].snapshots == {FIRST: {"before"}, SECOND: {"before", "old"}}
+    assert two_disks.volumes.storages["local"].snapshots == {FIRST: ["before"], SECOND: ["before", "old"]}
 
 
 async def test_the_disk_of_another_guest_is_never_part_of_a_snapshot_operation(two_disks):
@@ -72,7 +72,7 @@ async def test_the_disk_of_another_guest_is_never_part_of_a_snapshot_operation(t
         assert "lock" not in two_disks.files.here(100).config.main
     two_disks.snapshots.delete(100, "before", USER)
     assert await two_disks.tasks.outcome() == "OK"
-    assert two_disks.volumes.storages["local"].snapshots[other] == {"before"}
+    assert two_disks.volumes.storages["local"].snapshots[other] == ["before"]
 
 
 async def test_a_volume_becomes_an_unused_disk_when_its_last_snapshot_is_deleted(two_disks):
