@@ -45,8 +45,10 @@ class MigratingQemu:
 
     async def kill_when_confirmed(self) -> None:
         """Returns once libvirt has recorded that the target holds the VM. It then never resumes this process, but
-        takes at least 200 ms to report that."""
-        while not self._is_confirmed():  # noqa: ASYNC110 (libvirt sends no event)
+        takes at least 200 ms to report that.
+
+        Never returns for a VM on RBD. Its QEMU must release the images' locks, or the guest's writes wait for 30 s."""
+        while not self._may_be_killed():  # noqa: ASYNC110 (libvirt sends no event)
             await asyncio.sleep(POLL_S)
         with contextlib.suppress(ProcessLookupError):
             signal.pidfd_send_signal(self._pidfd, signal.SIGKILL)
@@ -90,12 +92,13 @@ class MigratingQemu:
             os.close(copy)
             return None
 
-    def _is_confirmed(self) -> bool:
+    def _may_be_killed(self) -> bool:
         try:
             status = self._status.read_bytes()
         except OSError:
             return False
-        return bool(CONFIRMED.search(status.partition(b"<domain ")[0]))  # the definition may contain any metadata
+        job, _, definition = status.partition(b"<domain ")  # the definition may contain any metadata
+        return bool(CONFIRMED.search(job)) and b"protocol='rbd'" not in definition
 
 
 def has_backlog(connection: socket.socket) -> bool:

@@ -4,6 +4,7 @@ import io
 import itertools
 import tarfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -139,6 +140,25 @@ def test_a_container_is_snapshotted_cloned_resized_backed_up_and_moved(node, sto
     assert node.api.get(f"/nodes/alpha/storage/{storage}/content", vmid=vmid) == []
 
 
+def test_a_full_thin_pool_pauses_its_vm_which_resumes_when_there_is_space(node):
+    node.task("/disks/lvmthin", name="small", device=node.add_disk("small", 96 * MIB), add_storage=1)
+    storages.await_active(node, "small")
+    path = f"/qemu/{(vmid := next(IDS))}"
+    node.task("/qemu", vmid=vmid, virtio0=f"small:0,import-from={IMAGE}", start=1, **SMALL_VM)
+    node.task(f"{path}/snapshot", snapname="before")  # the next write needs a new chunk
+    node.shell("lvchange --errorwhenfull y small/small; lvcreate -V 128m -n filler --thinpool small/small")
+    node.run("dd", "if=/dev/zero", "of=/dev/small/filler", "bs=1M", "oflag=direct", check=False)
+    with ThreadPoolExecutor() as beside:
+        written = beside.submit(ask, node, vmid, "kept")
+        wait_for(
+            "it is paused", lambda: node.api.get(f"/nodes/alpha{path}/status/current")["qmpstatus"] == "io-error", 300
+        )
+        assert storages.status(node, "small")["health"] == "out of data space"
+        node.run("lvremove", "--force", "small/filler")
+        assert written.result() == "kept"
+    node.task(f"{path}/status/stop")
+
+
 def test_a_disk_in_use_is_refused_and_one_with_data_must_be_wiped_first(node):
     spare = node.add_disk("spare")
     node.shell(f"mkfs.ext4 -q {spare}; udevadm settle")
@@ -211,7 +231,7 @@ def test_referenced_volumes_survive_random_operations(node, kind, pool):
             archive.add(ROOT / name, name)
     node.run("tar", "x", "-C", "/root", stdin=packed.getvalue())
     script = f"export PYTHONPATH={storages.APP}:$(echo /usr/lib/quire/lib/python3*)"
-    succeeded = node.shell(f"{script}; python3 -m tests.node.guests.volume_sequences 1 1 {kind} {pool}")
+    succeeded = node.shell(f"{script}; python3 -m tests.node.guests.volume_sequences 1 1 {kind} {pool} 80")
     assert "rollback" in succeeded and "move" in succeeded
 
 

@@ -69,7 +69,7 @@ def await_storage(hosts, storage="ceph"):
         eventually(f"{name} has the storage", lambda node=node, path=path: node.get(path)["active"], SOON_S)
 
 
-def on_ceph(machine, **more):
+def on_ceph(machine, /, **more):
     return machine.create(scsi0=f"ceph:0,import-from={IMAGE},discard=on", **more)
 
 
@@ -103,7 +103,7 @@ def test_a_running_vm_is_snapshotted_resized_cloned_and_rolled_back(web, ceph):
     assert images_of(ceph, web) == []
 
 
-def test_linked_clones_run_on_other_nodes_and_migrate_live(web, hosts):
+def test_linked_clones_run_on_other_nodes_and_migrate_live(web, hosts, ceph):
     on_ceph(web).ask("base")
     web.do("status/stop")
     web.do("template")
@@ -112,7 +112,10 @@ def test_linked_clones_run_on_other_nodes_and_migrate_live(web, hosts):
     assert eventually("beta has it", clone.config, SOON_S)["scsi0"].startswith(f"ceph:base-{web.vmid}-disk-0/")
     clone.do("status/start")
     assert (clone.ask(), clone.ask("own")) == (("base", 0), ("own", 1))
-    assert clone.migrate(hosts["gamma"]).ask("moved") == ("moved", 2)
+    moved = clone.migrate(hosts["gamma"])
+    # A client that stayed behind would hold the image's lock until Ceph drops it.
+    assert ceph.rbd("status", f"{POOL}/vm-{clone.vmid}-disk-0").count(b"watcher=") == 1
+    assert moved.ask("moved") == ("moved", 2)
 
 
 def test_a_disk_moves_onto_the_pool_and_back_under_a_running_vm(web, ceph):
@@ -156,6 +159,19 @@ def test_backups_are_incremental_and_restore_the_same_bytes(web, ceph):
     assert restored["used"] <= 28 * MIB
     copy.do("status/start")
     assert copy.ask() == ("one", 0)
+
+
+def test_efi_tpm_and_cloud_init_volumes_on_the_pool_follow_their_vm(web, hosts, ceph):
+    volumes = {"efidisk0": "ceph:1,efitype=4m", "tpmstate0": "ceph:1,version=v2.0", "ide2": "ceph:cloudinit"}
+    on_ceph(web, bios="ovmf", machine="q35", memory=128, name="on-ceph", **volumes)
+    assert b"on-ceph" in content(ceph, web, "ide2")
+    web.do("snapshot", snapname="before")
+    moved = web.migrate(hosts["beta"])
+    moved.do("status/stop")
+    moved.do("snapshot/before/rollback")
+    moved.do("clone", newid=(clone := Machine(moved.node, next(IDS))).vmid)
+    for key in ("efidisk0", "tpmstate0"):
+        assert any(state := content(ceph, moved, key)) and content(ceph, clone, key) == state
 
 
 def test_the_api_reports_the_cluster_and_never_the_key(hosts, ceph):
@@ -240,11 +256,9 @@ def test_the_guest_of_a_frozen_node_writes_nothing_after_its_failover(site, monk
         for pid, command in frozen.items():  # not the daemon, which would stop the old guest at once
             if "qemu-system" in command or "libvirtd" in command:
                 processes.send(pid, signal.SIGCONT)
-        attempt = 'qemu-io -d ua-scsi1 "write -P 9 0 4k"'
-        for command in (attempt, "qemu-io -d ua-scsi1 flush"):
-            assert "info" not in lab.output(
-                "alpha", ["virsh", "qemu-monitor-command", f"quire-{old.vmid}", "--hmp", command]
-            )
+        for command in ('qemu-io -d ua-scsi1 "write -P 9 0 4k"', "qemu-io -d ua-scsi1 flush"):
+            ran = hosts.first.command("virsh", "qemu-monitor-command", f"quire-{old.vmid}", "--hmp", command)
+            assert ran.returncode == 0, ran.stderr  # QEMU reports the result only in its log
         assert content(ceph, new, "scsi1").startswith(b"\2" * 4096)
         assert new.ask("two") == ("two", 1)
     finally:

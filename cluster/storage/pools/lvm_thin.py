@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Mapping, Sequence
 
 from cluster.errors import Conflict, Unavailable
@@ -25,13 +26,16 @@ Row = Mapping[str, str]
 
 
 class ThinPool:
+    """An instance serves one operation. `lvs` scans the disks, so its report is reused until something is changed."""
+
     def __init__(self, storage: Storage) -> None:
         self._group, self._pool = (storage.properties.get(key, "") for key in ("vgname", "thinpool"))
+        self._report: list[Row] | None = None
 
     def usage(self) -> Usage:
         row = self._own_row()
         if not row["data_percent"]:
-            run("lvchange", "--activate", "y", self._full(self._pool))
+            self._change("lvchange", "--activate", "y", self._full(self._pool))
             row = self._own_row()
         total = int(row["lv_size"])
         used = int(total * float(row["data_percent"] or 0) / 100)
@@ -52,7 +56,8 @@ class ThinPool:
         return f"/dev/{self._full(name)}"
 
     def attach(self, name: str, device: bool) -> Source:
-        run("lvchange", "--activate", "y", "--ignoreactivationskip", self._full(name))
+        if self._volumes()[name]["lv_attr"][_STATE] != "a" or not os.path.exists(self.path(name)):
+            self._change("lvchange", "--activate", "y", "--ignoreactivationskip", self._full(name))
         return Source(self.path(name), is_block=True)
 
     def detach(self, name: str) -> None:
@@ -68,7 +73,7 @@ class ThinPool:
                 )
             )
         wanted = ("--virtualsize", f"{rounded_up(size, SECTOR)}b", "--name", name)
-        run("lvcreate", "--yes", *wanted, "--thinpool", self._full(self._pool))
+        self._change("lvcreate", "--yes", *wanted, "--thinpool", self._full(self._pool))
 
     def delete(self, name: str) -> None:
         """The volume goes last: a new one of this name must not find snapshots."""
@@ -76,28 +81,28 @@ class ThinPool:
         rows = self._volumes()
         others = [*(f"snap_{name}_{each}" for each in self.snapshots(name)), _RESTORED.format(name)]
         if left := [self._full(each) for each in others if each in rows]:
-            run("lvremove", "--force", *left)
-        run("lvremove", "--force", self._full(name))
+            self._change("lvremove", "--force", *left)
+        self._change("lvremove", "--force", self._full(name))
 
     def resize(self, name: str, size: int) -> None:
-        run("lvextend", "--size", f"{rounded_up(size, SECTOR)}b", self._full(name))
+        self._change("lvextend", "--size", f"{rounded_up(size, SECTOR)}b", self._full(name))
 
     def rename(self, name: str, new: str) -> None:
         if self.snapshots(name):
             raise Conflict(f"{self._full(name)} cannot be renamed, because it has snapshots.")
-        run("lvrename", self._group, name, new)
+        self._change("lvrename", self._group, name, new)
 
     def protect(self, name: str) -> None:
         attributes = self._volumes()[name]["lv_attr"]
         if attributes[_PERMISSION] == "w":
-            run("lvchange", "--permission", "r", self._full(name))
+            self._change("lvchange", "--permission", "r", self._full(name))
         if attributes[_SKIP] != "k":
-            run("lvchange", "--setactivationskip", "y", self._full(name))
+            self._change("lvchange", "--setactivationskip", "y", self._full(name))
 
     def clone(self, name: str, snapshot: str, new: str) -> None:
         origin = name if snapshot == BASE else f"snap_{name}_{snapshot}"
         writable = ("--permission", "rw", "--setactivationskip", "n")
-        run("lvcreate", "--snapshot", *writable, "--name", new, self._full(origin))
+        self._change("lvcreate", "--snapshot", *writable, "--name", new, self._full(origin))
 
     def clones(self, name: str) -> Sequence[str]:
         """A thin snapshot outlives its origin."""
@@ -112,24 +117,26 @@ class ThinPool:
         return [row["lv_name"].removeprefix(start) for row in ordered]
 
     def create_snapshot(self, name: str, snapshot: str) -> None:
-        run("lvcreate", "--snapshot", "--permission", "r", "--name", f"snap_{name}_{snapshot}", self._full(name))
+        self._change(
+            "lvcreate", "--snapshot", "--permission", "r", "--name", f"snap_{name}_{snapshot}", self._full(name)
+        )
 
     def delete_snapshot(self, name: str, snapshot: str) -> None:
-        run("lvremove", "--force", self._full(f"snap_{name}_{snapshot}"))
+        self._change("lvremove", "--force", self._full(f"snap_{name}_{snapshot}"))
 
     def roll_back(self, name: str, snapshot: str) -> None:
         """The replacement exists before the volume is removed, so that a crash loses neither."""
         self._check_closed(name)
         restored = _RESTORED.format(name)
         if restored in self._volumes():
-            run("lvremove", "--force", self._full(restored))
+            self._change("lvremove", "--force", self._full(restored))
         self.clone(name, snapshot, restored)
-        run("lvremove", "--force", self._full(name))
+        self._change("lvremove", "--force", self._full(name))
         self._finish_rollback(name)
 
     def _finish_rollback(self, name: str) -> None:
         try:
-            run("lvrename", self._group, _RESTORED.format(name), name)
+            self._change("lvrename", self._group, _RESTORED.format(name), name)
         except Unavailable:
             if name not in self._volumes():  # otherwise another worker has renamed it
                 raise
@@ -137,7 +144,7 @@ class ThinPool:
     def _check_closed(self, name: str) -> None:
         row = self._volumes()[name]
         if row["lv_attr"][_STATE] == "a":  # LVM waits for udev, which opens a device after every write
-            run("lvchange", "--activate", "n", self._full(name))
+            self._change("lvchange", "--activate", "n", self._full(name))
 
     def _own_row(self) -> Row:
         row = next((each for each in self._rows() if each["lv_name"] == self._pool), None)
@@ -151,8 +158,14 @@ class ThinPool:
         return {row["lv_name"]: row for row in self._rows() if row["pool_lv"] == self._pool}
 
     def _rows(self) -> list[Row]:
-        report = ("--reportformat", "json", "--units", "b", "--nosuffix", "--config", 'report/time_format="%s"')
-        return list(json.loads(run("lvs", *report, "--options", _FIELDS, "--", self._group))["report"][0]["lv"])
+        if self._report is None:
+            form = ("--reportformat", "json", "--units", "b", "--nosuffix", "--config", 'report/time_format="%s"')
+            self._report = json.loads(run("lvs", *form, "--options", _FIELDS, "--", self._group))["report"][0]["lv"]
+        return self._report
+
+    def _change(self, *command: str) -> None:
+        self._report = None
+        run(*command)
 
     def _full(self, name: str) -> str:
         return f"{self._group}/{name}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import re
+import time
 import uuid
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -21,6 +22,7 @@ from cluster.storage.secrets import KEYRING
 from cluster.storage.usage import Usage
 
 SECTOR = 512
+DEAD_CLIENT_S, POLL_S = 40.0, 0.25  # Ceph drops a silent client after 30 s
 _SECRETS = uuid.UUID("6d1c3b0e-8f0a-4c7e-9b5d-2a4e71f0c3d9")  # saved and migrating VMs refer to UUIDs made from this
 
 
@@ -160,15 +162,13 @@ class RbdPool:
             return [each["addr"] for each in image.watchers_list()]
 
     def _check_closed(self, name: str) -> None:
+        """A QEMU that was killed, or has just migrated its VM away, may still be listed."""
         self.detach(name)
-        if hosts := sorted({each.rpartition(":")[0] for each in self.watchers(name)}):
-            raise Conflict(
-                Message(
-                    "{name} is in use by a client at {address}. Ceph drops a dead client after 30 seconds.",
-                    name=name,
-                    address=listed(hosts),
-                )
-            )
+        deadline_s = time.monotonic() + DEAD_CLIENT_S
+        while hosts := sorted({each.rpartition(":")[0] for each in self.watchers(name)}):
+            if time.monotonic() > deadline_s:
+                raise Conflict(Message("{name} is in use by a client at {address}.", name=name, address=listed(hosts)))
+            time.sleep(POLL_S)
 
     def _device(self, name: str) -> Device:
         with translated_errors():

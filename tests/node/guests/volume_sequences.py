@@ -1,7 +1,7 @@
 """Seeded random sequences of disk operations, checked after each step against the volumes themselves.
 
 The checker reads the config files with its own parser, so that it shares no mistake with the ownership code.
-To run more seeds: `python -m tests.node.guests.volume_sequences FIRST COUNT [zfs|lvm POOL]`.
+To run more seeds: `python -m tests.node.guests.volume_sequences FIRST COUNT [zfs|lvm POOL STEPS]`.
 """
 
 from __future__ import annotations
@@ -298,6 +298,7 @@ class Sequence:
 if __name__ == "__main__":
     first, count = map(int, sys.argv[1:3])
     reader = {"zfs": ZfsReader, "lvm": ThinReader}[sys.argv[3]](sys.argv[4]) if sys.argv[3:] else None
+    steps = int(sys.argv[5]) if reader else 150
     for seed in range(first, first + count):
         with tempfile.TemporaryDirectory() as name:
-            print(seed, dict(asyncio.run(Sequence(Path(name), seed, reader).run(150))))
+            print(seed, dict(asyncio.run(Sequence(Path(name), seed, reader).run(steps))))
