@@ -83,3 +83,9 @@ async def test_a_directory_storage_and_its_backup_retention_are_edited(node: Alo
 async def test_former_urls_redirect(visitor: Visitor, old: str, new: str) -> None:
     response = await visitor.get(f"/datacenter/{old}")
     assert (response.status_code, response.url) == (302, f"/datacenter/{new}")
+
+
+async def test_creating_a_pool_requires_its_name_to_be_typed_again(node: Alone) -> None:
+    fields = {"name": "thin", "device": "/dev/sdz", "confirm": "thinn"}
+    refused = await Reader(node, "root@pam").post("/nodes/alpha/disks/create-lvmthin", **fields)
+    assert refused.status_code == 422 and "Type thin to confirm." in text(refused)
