@@ -107,7 +107,8 @@ def test_a_running_vm_is_snapshotted_resized_backed_up_and_moved(node, storage):
     node.task("/qemu", vmid=vmid, archive=newest_backup(node, "local", vmid), storage=storage, force=1, start=1)
     assert ask(node, vmid) == "two"
     node.task(f"{path}/status/stop")
-    assert node.apparmor_denials() == []
+    # QEMU probes the queue settings of every block device, and libvirt's profile denies that without harm.
+    assert [each for each in node.apparmor_denials() if "/queue/" not in each] == []
 
 
 @pytest.mark.parametrize("storage", ["tank", "thin", "ceph"])
