@@ -143,7 +143,8 @@ class LiveConsumer(AsyncWebsocketConsumer):
         elif said.watch is not None:
             may_follow = self.may_look or self._is_own(said.watch)
             self.log = Shown(said.watch) if said.watch and may_follow else None
-            await self._send_each(self._task_window() + await self._refill())
+            await self._send_each(self._task_window())  # at once, or it could replace a newer status
+            await self._send_each(await self._refill())
 
     # --- topics -------------------------------------------------------------------------------------------------------
 

@@ -215,6 +215,29 @@ async def test_a_window_that_opens_after_its_task_has_ended_is_told_so(daemon: F
     assert f'id="task-status-{mark(upid)}"' in await hear(socket, ">Done<")
 
 
+async def test_a_task_that_ends_while_its_log_is_fetched_stays_done(daemon, opened, monkeypatch):
+    asked, may_answer, call = asyncio.Event(), asyncio.Event(), consumers.gateway.call
+
+    async def delayed(request, *more):
+        if isinstance(request, consumers.TaskLog) and not asked.is_set():
+            asked.set()
+            await may_answer.wait()
+        return await call(request, *more)
+
+    upid = daemon.begin("clustercreate", ("first step",), lambda: None)
+    socket = await opened()
+    await hear(socket, "first step")
+    monkeypatch.setattr(consumers.gateway, "call", delayed)
+    await socket.send_to(json.dumps({"watch": upid}))
+    await asked.wait()
+    daemon.go_on()
+    await hear(socket, ">Done<")
+    may_answer.set()
+    await socket.send_to(json.dumps({"node": "@storages"}))  # answered after everything that the watch sends
+    while "store-changed" not in (message := await socket.receive_from(WAIT_S)):
+        assert 'data-level="running"' not in message
+
+
 async def test_a_hole_in_the_log_fills_it_anew(daemon: FakeDaemon, opened: Open) -> None:
     upid = daemon.begin("clustercreate", ("first step",), lambda: None)
     socket = await opened()
