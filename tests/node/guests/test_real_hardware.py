@@ -13,6 +13,7 @@ import pytest
 
 from cluster.errors import TaskFailed
 from cluster.guests.config import parse
+from cluster.guests.source import Source
 from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.node.guests import cloud_init
 from cluster.node.guests.ballooning import Ballooning
@@ -137,10 +138,10 @@ async def test_libvirt_relabels_no_disk_on_nfs(host, monkeypatch):
     monkeypatch.setattr(fstab, "nfs_devices", lambda: nfs)
     await host.start(f"scsihw: virtio-scsi-pci\nscsi0: {first}\nscsi1: {host.disk('nfs-old')}\n")
     await host.set(scsi2=str(plugged))
-    await host.hypervisor.mirror(100, "sdb", str(moved), "raw")
+    await host.hypervisor.mirror(100, "sdb", Source(str(moved)))
     await host.hypervisor.end_mirror(100, "sdb", switch=True)
     nfs.clear()
-    await host.hypervisor.mirror(100, "sda", str(local), "raw")  # which libvirt must label
+    await host.hypervisor.mirror(100, "sda", Source(str(local)))  # which libvirt must label
     await host.hypervisor.end_mirror(100, "sda", switch=False)
     await host.hypervisor.save(100, str(host.folder / "nfs-memory"))
     await host.hypervisor.restore(100, str(host.folder / "nfs-memory"))
