@@ -47,6 +47,8 @@ class Copier:
     def here(self, name: str) -> Storage:
         return storages(b"", str(self.node.folder / name))[0]
 
+    one = here
+
     def all(self) -> list[Storage]:
         return [self.here("local")]
 
