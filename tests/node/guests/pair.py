@@ -22,6 +22,7 @@ from cluster.node.store.api_door import ApiDoor
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Command, Write
 from cluster.replica.tree import Tree
+from cluster.storage import secrets
 from cluster.storage.drivers import volumes_of
 from cluster.storage.volumes import act
 
@@ -43,6 +44,7 @@ class Node:
         store = SimpleNamespace(tree=pair.tree, driver=pair, is_open=True, replica=SimpleNamespace(writable=True))
         self.tasks = TaskRunner(options.state_dir / "tasks", name, time.time)
         storages = StorageWatch(name, str(options.local_storage), lambda: pair.tree.read("storage.cfg"), Mock(), Mock())
+        storages.with_secrets = lambda each: secrets.with_secrets(each, pair.files.get, str(options.state_dir / "run"))
         self.volumes = InProcessVolumes(storages)
         self.guests = Guests(
             name=name,
@@ -74,14 +76,14 @@ class Node:
 
 
 class Pair:
-    """Each node has its own `local`; both share `nas`. `files` replace those of the store."""
+    """Each node has its own `local`; both share `nas`. `files` are another `storage.cfg` and its secrets."""
 
     def __init__(self, folder, files=None):
         self.folder, self.tree, self._lines = folder, Tree(), []
         (folder / "nas").mkdir(parents=True)
         storage = f"dir: nas\n\tpath {folder}/nas\n\tcontent images,rootdir,backup\n\tshared 1\n"
-        writes = (Write(path, text.encode()) for path, text in ({"storage.cfg": storage} | (files or {})).items())
-        self.tree.apply(Command("r", 1, 0, ROOT, "api", tuple(writes)))
+        self.files = {path: text.encode() for path, text in ({"storage.cfg": storage} | (files or {})).items()}
+        self.tree.apply(Command("r", 1, 0, ROOT, "api", (Write("storage.cfg", self.files["storage.cfg"]),)))
         self.nodes = {name: Node(self, name) for name in ("alpha", "beta")}
 
     async def propose(self, operations, user, door):
