@@ -35,7 +35,14 @@ from cluster.hypervisor.libvirt_connection import (
 from cluster.hypervisor.libvirt_statistics import sampled_dirty_rate
 from cluster.hypervisor.migrating_qemu import MigratingQemu, has_backlog, pace
 from cluster.hypervisor.migration_bandwidth import initial_mib_s, shares
-from cluster.hypervisor.migration_target import Software, can_detect_zeroes, enable_discard, needs_discard, raw_disks
+from cluster.hypervisor.migration_target import (
+    Software,
+    can_detect_zeroes,
+    enable_discard,
+    multifd_channels,
+    needs_discard,
+    raw_disks,
+)
 from cluster.hypervisor.migration_xml import devices, exempt_shared, relocate, writable_files
 from cluster.hypervisor.migrator import Carry, Channel, Direct, Outgoing, Progress, Sent
 from cluster.hypervisor.nfs_disks import drop_exemptions
@@ -48,7 +55,6 @@ FLAGS = c.LIVE | c.PEER_TO_PEER | c.UNDEFINE_SOURCE | c.ARRIVE_PAUSED | c.UNSAFE
 SOCKET_PATH_MAX = 107  # bytes
 CREDENTIALS = struct.Struct("iII")
 STATISTICS_S = 1.0  # for the event that follows a migration
-CHANNELS = min(max((os.cpu_count() or 1) // 4, 2), 8)  # multifd
 
 Parameters = list[tuple[str, str | int]]
 Monitor = Callable[[int, str, dict[str, Any] | None], Awaitable[Any]]
@@ -227,7 +233,7 @@ def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> 
     # No synchronous writes: QEMU 7.2 crashes on the source when the target is lost during one.
     flags = FLAGS | (c.WITH_DISKS if mirrored else 0)
     if outgoing.direct:
-        wanted += _direct(outgoing.direct, len(mirrored))
+        wanted += _direct(outgoing.direct, len(mirrored), multifd_channels(source.qemu, os.cpu_count() or 1))
         flags |= c.TLS | c.PARALLEL  # never TLS alone: GnuTLS can crash when it renews the keys of a two-way channel
     else:  # release 0.2.0 connects only to the usual name
         name = machine.findtext("name", "") if target.apparmor else _usual_name(guest_id)
@@ -250,14 +256,15 @@ def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> 
     )
 
 
-def _direct(direct: Direct, disks: int) -> Parameters:
+def _direct(direct: Direct, disks: int, channels: int) -> Parameters:
     host = f"[{direct.address}]" if ":" in direct.address else direct.address
     return [
         ("migrate_uri", f"tcp://{host}:{direct.ports[0]}"),
         ("listen_address", direct.address),
         ("tls.destination", direct.name),
-        ("parallel.connections", CHANNELS),
-        *([("disks_port", direct.ports[1])] if disks else []),
+        ("parallel.connections", channels),
+        # Not `disks_port`, which libvirt 9.0 keeps reserved until it restarts.
+        *([("disks_uri", f"tcp://{host}:{direct.ports[1]}")] if disks else []),
         *([("bandwidth", initial_mib_s(direct.limit, disks))] if direct.limit else []),
     ]
 

@@ -22,7 +22,7 @@ import psutil
 
 from cluster.control.blocking import BlockingClient
 from cluster.guests.forecast import PAUSE_S
-from cluster.hypervisor.libvirt_migration import CHANNELS
+from cluster.hypervisor.migration_target import multifd_channels
 from cluster.node.migration.certificates import qemu_name
 from demo import containers
 from demo.bench.ui import Line, Readings
@@ -203,10 +203,12 @@ def _by_quire(here: Visit, vmid: int, source: str, target: str) -> Callable[[], 
 def _by_virsh(here: Visit, vmid: int, source: str, target: str) -> Callable[[], object]:
     lab, address = lab_of(here), lab_of(here).management_address(target)
     near, far = (f"qemu+unix:///system?socket={lab.path(each, libvirt.SOCKET)}" for each in (source, target))
+    major = int(here[source].command("qemu-system-x86_64", "--version").stdout.split()[3].partition(".")[0])
+    channels = multifd_channels(major * 1_000_000, os.cpu_count() or 1)
     command = (
         f"migrate-setmaxdowntime quire-{vmid} {PAUSE_S * 1000:.0f}; migrate quire-{vmid} {far} --live --unsafe"
         f" --auto-converge --migrateuri tcp://{address} --listen-address {address}"
-        f" --tls --tls-destination {qemu_name(target)} --parallel --parallel-connections {CHANNELS}"
+        f" --tls --tls-destination {qemu_name(target)} --parallel --parallel-connections {channels}"
     )
     folder = f"{LOCAL}/images/{vmid}"
     if any(lab.path(source, folder).glob("*.qcow2")):

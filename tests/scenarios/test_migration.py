@@ -166,6 +166,16 @@ def test_a_target_that_dies_in_the_final_pause_leaves_the_vm_running(hosts: Visi
     has_lost_nothing(hosts, web, before)
 
 
+def test_a_disk_port_can_be_used_again(hosts: Visit, web: Machine) -> None:
+    """A daemon that has restarted begins with the first ports again."""
+    before, _ = web.create(image=COUNTER).check()
+    for _ in range(2):
+        strike(hosts, web, "", "beta", "daemon")
+        eventually("beta is back", lambda: "beta" in web.node.get(f"{web.path}/migrate")["allowed_nodes"], SOON_S)
+        web.migrate(hosts["beta"]).migrate(hosts["alpha"])
+    has_lost_nothing(hosts, web, before)
+
+
 def test_the_guest_answers_pings_on_its_new_switch_port(hosts: Visit, web: Machine) -> None:
     """This guest sends nothing by itself, so only QEMU's announcement can move it on the switch."""
     pings.connect(lab_of(hosts))
@@ -294,10 +304,10 @@ def connections(hosts: Visit) -> list[list[str]]:
 
 
 def is_receiving_memory(hosts: Visit) -> bool:
-    """The main channel and two multifd channels share a port, and are past their handshakes."""
+    """The main channel and the multifd channels share a port, and are past their handshakes."""
     found = [(each[3], re.search(r"bytes_received:(\d+)", " ".join(each))) for each in connections(hosts)]
     ports = [port for port, _ in found]
-    return sum(ports.count(port) >= 3 and bool(size) and int(size[1]) > 100_000 for port, size in found) >= 2
+    return any(ports.count(port) >= 2 and size and int(size[1]) > 300_000 for port, size in found)
 
 
 def is_being_filled(hosts: Visit, vmid: int) -> bool:
