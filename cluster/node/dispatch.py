@@ -9,6 +9,7 @@ from typing import Any, Protocol, TypeVar
 from cluster.control.conversation import Handler
 from cluster.control.request import Request
 from cluster.node.access.rights import Rights
+from cluster.node.waiting_clients import client_waiting
 
 Q_co = TypeVar("Q_co", covariant=True)
 R_co = TypeVar("R_co", covariant=True)
@@ -55,7 +56,8 @@ def table(
     def guarded(route: Route, handler: Handler) -> Handler:
         async def handle(request: Request) -> Any:
             route.check(rights, request)
-            return await handler(request)
+            with client_waiting():
+                return await handler(request)
 
         return handle
 

@@ -42,7 +42,7 @@ class Mute:
 
 @contextlib.contextmanager
 def mute(place: Path) -> Iterator[Mute]:
-    place.mkdir()
+    place.mkdir(exist_ok=True)
     made = Mute(place)
     try:
         yield made

@@ -169,7 +169,10 @@ class Archives:
     async def look(self, storage: str, act: str, /, **given: Any) -> Any:
         """Runs one short operation."""
         with self.open(storage, LOOK_S) as archive:
-            return await archive.do(act, **given)
+            return await self._storages.while_responding(storage, lambda: archive.do(act, **given))
+
+    async def check_responding(self, volume: str) -> None:
+        await self._storages.check_responding(self.locate(volume)[0])
 
 
 def _bytes_moved(pid: int) -> int:

@@ -60,6 +60,8 @@ class FileRestore:
         key = (act, volume, path)
         self._used.set()
         if key not in self._work:
+            await self._archives.check_responding(volume)
+        if key not in self._work:  # another request may have started it meanwhile
             if sum(not each.done() for each in self._work.values()) >= AT_ONCE:
                 raise Busy(Message("Other backups are being read. Try again in a moment."))
             self._forget_oldest()

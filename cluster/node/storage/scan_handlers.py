@@ -103,8 +103,9 @@ class ScanHandlers:
         if name is None:
             raise NotFound(Message("Node {node} has no such Ceph storage.", node=self._options.name))
         self._check("rbd")
-        asking = self._volumes.look(name, "ceph_report", name=request.report)
-        report: dict[str, object] | list[dict[str, object]] = await self._storages.while_responding(name, asking)
+        report: dict[str, object] | list[dict[str, object]] = await self._volumes.look(
+            name, "ceph_report", name=request.report
+        )
         return report
 
     def _check(self, kind: str, **given: str) -> None:

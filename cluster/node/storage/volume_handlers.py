@@ -62,8 +62,7 @@ class VolumeHandlers:
     async def list_volumes(self, request: requests.VolumeList) -> list[VolumeRow]:
         content = "" if request.content in ("images", "rootdir") else request.content
         rows = []
-        listing = self.volumes.look(request.storage, "list", content=content, guest=request.vmid)
-        for volume in await self.storages.while_responding(request.storage, listing):
+        for volume in await self.volumes.look(request.storage, "list", content=content, guest=request.vmid):
             name = volume.pop("name")
             for key in OPTIONAL:  # a response may have tens of thousands of rows
                 if not volume[key]:
@@ -82,9 +81,7 @@ class VolumeHandlers:
 
     @handles(requests.VolumeShow, _may_read)
     async def show(self, request: requests.VolumeShow) -> VolumeDetails:
-        volume: VolumeDetails = await self.storages.while_responding(
-            request.storage, self.volumes.look(request.storage, "look", name=request.volume)
-        )
+        volume: VolumeDetails = await self.volumes.look(request.storage, "look", name=request.volume)
         self._complete(volume, f"{request.storage}:{volume['name']}")
         return volume
 

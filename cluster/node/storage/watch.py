@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import asdict, replace
 from functools import lru_cache
 from typing import Any, Protocol, TypeVar
+from weakref import WeakSet
 
 from cluster.deadline import wait_for_event
 from cluster.errors import NotFound, Unavailable
@@ -21,13 +22,14 @@ from cluster.node.lifecycle import NodeService
 from cluster.node.status.messages import Stored
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 from cluster.node.storage.history import UsageHistory
+from cluster.node.waiting_clients import is_client_waiting
 from cluster.storage import definition
 from cluster.storage.definition import Storage
 from cluster.storage.subprocesses import SILENT
 from cluster.storage.usage import Usage
 
 T = TypeVar("T")
-SLOW_S, SILENT_S = 0.3, 1.5
+SLOW_S, SILENT_S = 0.2, 1.3
 
 _defined = lru_cache(maxsize=2)(definition.storages)  # asked for with every request, and it rarely differs
 
@@ -60,6 +62,7 @@ class StorageWatch(NodeService):
         self._node, self._local_path, self._data, self._say, self._look = node, local_path, data, say, look
         self._looks: dict[str, tuple[Storage, Looks]] = {}
         self._looking: dict[str, asyncio.Task[None]] = {}
+        self._overdue: WeakSet[asyncio.Task[None]] = WeakSet()  # measurements that have outlasted a request
         self._states: dict[str, StorageState] = {}
         self._read: bytes | None = None
         self._changed = asyncio.Event()
@@ -91,20 +94,40 @@ class StorageWatch(NodeService):
             raise self._unavailable(name, state.reason)
         return found
 
-    async def while_responding(self, name: str, work: Awaitable[T]) -> T:
-        """For a page or an API call. A shared storage that has just gone silent fails it within two seconds."""
-        working: asyncio.Future[Any] = asyncio.ensure_future(work)
+    async def while_responding(self, name: str, work: Callable[[], Awaitable[T]]) -> T:
+        """If a client is waiting, a shared storage that has just gone silent fails the work within two seconds."""
+        if not self._is_urgent(name):
+            return await work()
+        self._check_not_overdue(name)
+        working: asyncio.Future[T] = asyncio.ensure_future(work())
         try:
             while not (await asyncio.wait([working], timeout=SLOW_S))[0]:
-                if name in self._looks and self._looks[name][0].shared:
-                    either = [working, self._start_measuring(name)]
-                    if not (await asyncio.wait(either, timeout=SILENT_S, return_when=asyncio.FIRST_COMPLETED))[0]:
-                        raise self._unavailable(name, SILENT)
-                    self.here(name)
-            result: T = working.result()
-            return result
+                await self.check_responding(name, working)
+            return working.result()
         finally:
             working.cancel()
+
+    async def check_responding(self, name: str, *unless: asyncio.Future[Any]) -> None:
+        """If a client is waiting, measure a shared storage now. Raises Unavailable, unless one of these ends first."""
+        if not self._is_urgent(name):
+            return
+        self.here(name)
+        self._check_not_overdue(name)
+        measuring = self._start_measuring(name)
+        await asyncio.wait([measuring, *unless], timeout=SILENT_S, return_when=asyncio.FIRST_COMPLETED)
+        if not any(each.done() for each in unless):
+            self._overdue.add(measuring)
+            self._check_not_overdue(name)
+            self.here(name)
+
+    def _is_urgent(self, name: str) -> bool:
+        return is_client_waiting() and name in self._looks and self._looks[name][0].shared
+
+    def _check_not_overdue(self, name: str) -> None:
+        """A page that makes several calls waits only once."""
+        measuring = self._looking.get(name)
+        if measuring is not None and measuring in self._overdue and not measuring.done():
+            raise self._unavailable(name, SILENT)
 
     def state(self, name: str) -> StorageState | None:
         return self._states.get(name)
