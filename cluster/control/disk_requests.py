@@ -74,6 +74,57 @@ class ZfsPoolRow(TypedDict):
     health: str
 
 
+class Vdev(TypedDict):
+    """A disk of a ZFS pool, or a group of them, with its error counts."""
+
+    name: str
+    msg: str
+    leaf: int
+    state: NotRequired[str]
+    read: NotRequired[int]
+    write: NotRequired[int]
+    cksum: NotRequired[int]
+    children: NotRequired[list[Vdev]]
+
+
+class ZfsPoolStatus(TypedDict):
+    name: str
+    state: str
+    errors: str
+    leaf: int
+    children: list[Vdev]
+    status: NotRequired[str]
+    action: NotRequired[str]
+    scan: NotRequired[str]
+
+
+class LvmSpace(TypedDict):
+    name: str
+    size: int
+    free: int
+    leaf: int
+
+
+class VolumeGroup(LvmSpace):
+    """`children` are its physical volumes."""
+
+    lvcount: int
+    children: list[LvmSpace]
+
+
+class VolumeGroups(TypedDict):
+    leaf: int
+    children: list[VolumeGroup]
+
+
+class DirectoryRow(TypedDict):
+    unitfile: str
+    path: str
+    device: str
+    type: str
+    options: str
+
+
 class ListDisks(Request[list[HostDisk]], tag="disks.list"):
     user: str
     include_partitions: bool = False
@@ -92,6 +143,19 @@ class ListThinPools(Request[list[ThinPoolRow]], tag="disks.lvmthin"):
 
 
 class ListZfsPools(Request[list[ZfsPoolRow]], tag="disks.zfs"):
+    user: str
+
+
+class ShowZfsPool(Request[ZfsPoolStatus], tag="disks.zfs-status"):
+    user: str
+    name: str
+
+
+class ListVolumeGroups(Request[VolumeGroups], tag="disks.lvm"):
+    user: str
+
+
+class ListDirectories(Request[list[DirectoryRow]], tag="disks.directory"):
     user: str
 
 

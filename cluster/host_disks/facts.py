@@ -15,7 +15,7 @@ from cluster.control.disk_requests import Smart
 from cluster.errors import Unavailable
 from cluster.host_disks import inventory, smart
 from cluster.host_disks.inventory import Device, Facts
-from cluster.storage import mount_table, programs
+from cluster.storage import fstab, mount_table, programs
 from cluster.storage.scanning import Scanner
 from cluster.storage.subprocesses import Subprocesses
 
@@ -27,6 +27,10 @@ _FILES = ("size", "dev", "serial", "hidden", "queue/rotational", "device/vendor"
 
 def is_installed(program: str) -> bool:
     return shutil.which(program, path=programs.ENVIRONMENT["PATH"]) is not None
+
+
+def mount_units() -> dict[str, str]:
+    return {str(each): _text(each) for each in fstab.UNITS.glob("*.mount")}
 
 
 class Collector:

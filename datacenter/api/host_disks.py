@@ -47,8 +47,11 @@ class SmartParameters(OneDisk, kw_only=True):
     healthonly: bool = False
 
 
-class NewOnDisks(OfNode, kw_only=True):
+class OnePool(OfNode, kw_only=True):
     name: StorageId
+
+
+class NewOnDisks(OnePool, kw_only=True):
     add_storage: bool = False
 
 
@@ -80,47 +83,21 @@ _DISKS = "/nodes/{node}/disks"
 _MODIFY = perm("/", "Sys.Modify")
 _ALSO = " With `add_storage`, which requires Datastore.Allocate on /storage, it is also added as a storage."
 
+
+def _get(
+    path: str, summary: str, request: type[Request], returns: Any, parameters: type[Parameters] = OfNode
+) -> Endpoint:
+    return Endpoint("GET", _DISKS + path, summary, asks(request, LOOK_S), AUDIT, parameters, returns, on_node=True)
+
+
 ENDPOINTS: tuple[Endpoint, ...] = (
-    Endpoint(
-        "GET",
-        f"{_DISKS}/list",
-        "List the node's disks.",
-        asks(requests.ListDisks, LOOK_S),
-        AUDIT,
-        DiskListParameters,
-        list[requests.HostDisk],
-        on_node=True,
-    ),
-    Endpoint(
-        "GET",
-        f"{_DISKS}/smart",
-        "Get the SMART health of a disk.",
-        asks(requests.DiskSmart, LOOK_S),
-        AUDIT,
-        SmartParameters,
-        requests.Smart,
-        on_node=True,
-    ),
-    Endpoint(
-        "GET",
-        f"{_DISKS}/lvmthin",
-        "List the LVM thin pools.",
-        asks(requests.ListThinPools, LOOK_S),
-        AUDIT,
-        OfNode,
-        list[requests.ThinPoolRow],
-        on_node=True,
-    ),
-    Endpoint(
-        "GET",
-        f"{_DISKS}/zfs",
-        "List the ZFS pools.",
-        asks(requests.ListZfsPools, LOOK_S),
-        AUDIT,
-        OfNode,
-        list[requests.ZfsPoolRow],
-        on_node=True,
-    ),
+    _get("/list", "List the node's disks.", requests.ListDisks, list[requests.HostDisk], DiskListParameters),
+    _get("/smart", "Get the SMART health of a disk.", requests.DiskSmart, requests.Smart, SmartParameters),
+    _get("/lvm", "List the LVM volume groups.", requests.ListVolumeGroups, requests.VolumeGroups),
+    _get("/lvmthin", "List the LVM thin pools.", requests.ListThinPools, list[requests.ThinPoolRow]),
+    _get("/directory", "List the mount units for /mnt/pve.", requests.ListDirectories, list[requests.DirectoryRow]),
+    _get("/zfs", "List the ZFS pools.", requests.ListZfsPools, list[requests.ZfsPoolRow]),
+    _get("/zfs/{name}", "Get the state of a ZFS pool's disks.", requests.ShowZfsPool, requests.ZfsPoolStatus, OnePool),
     Endpoint(
         "POST",
         f"{_DISKS}/zfs",

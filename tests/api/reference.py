@@ -192,6 +192,7 @@ TEXT = """
 /nodes/{node}/disks/lvmthin POST name device add_storage
 /nodes/{node}/disks/smart GET disk healthonly
 /nodes/{node}/disks/zfs POST name devices raidlevel ashift compression add_storage
+/nodes/{node}/disks/zfs/{name} GET
 /nodes/{node}/dns GET
 /nodes/{node}/dns -PUT
 /nodes/{node}/execute -POST

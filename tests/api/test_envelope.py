@@ -107,7 +107,7 @@ async def test_a_daemon_that_does_not_answer_is_503_and_signs_nobody_out(api: Ap
 
 
 async def test_a_refusal_is_told_to_who_asked_and_not_to_the_log(api: Api, caplog: pytest.LogCaptureFixture) -> None:
-    for path in ("/nodes/beta/version", "/nodes/alpha/disks/zfs/tank"):
+    for path in ("/nodes/beta/version", "/nodes/alpha/disks/initgpt"):
         assert (await api.get(path)).status_code >= 500
     assert caplog.records == []
 

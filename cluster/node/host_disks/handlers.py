@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
+
 from cluster.control import disk_requests as requests
 from cluster.control.responses import TaskStarted
-from cluster.errors import Conflict, wrong_field
+from cluster.errors import Conflict, NotFound, wrong_field
 from cluster.guests.ownership import references
-from cluster.host_disks import inventory
-from cluster.host_disks.facts import Collector, is_installed
+from cluster.host_disks import inventory, pools
+from cluster.host_disks.facts import Collector, is_installed, mount_units
 from cluster.host_disks.inventory import Facts
 from cluster.message import Message
 from cluster.node.access import require
@@ -56,44 +58,25 @@ class HostDiskHandlers:
 
     @handles(requests.ListThinPools, require.audit)
     async def thin_pools(self, request: requests.ListThinPools) -> list[requests.ThinPoolRow]:
-        if not self._is_real or not is_installed("lvs"):
-            return []
-        fields = "lv_name,vg_name,lv_attr,lv_size,data_percent,lv_metadata_size,metadata_percent"
-        return [
-            {
-                "lv": row["lv_name"],
-                "vg": row["vg_name"],
-                "lv_size": int(row["lv_size"]),
-                "used": int(int(row["lv_size"]) * float(row["data_percent"] or 0) / 100),
-                "metadata_size": int(row["lv_metadata_size"]),
-                "metadata_used": int(int(row["lv_metadata_size"]) * float(row["metadata_percent"] or 0) / 100),
-            }
-            for row in await self._collector.scanner.lvm_report("lvs", fields)
-            if row["lv_attr"].startswith("t")
-        ]
+        return pools.thin_pools(await self._lvm_report("lvs", pools.THIN_FIELDS))
+
+    @handles(requests.ListVolumeGroups, require.audit)
+    async def volume_groups(self, request: requests.ListVolumeGroups) -> requests.VolumeGroups:
+        return pools.volume_groups(await self._lvm_report("pvs", pools.GROUP_FIELDS))
+
+    @handles(requests.ListDirectories, require.audit)
+    async def directories(self, request: requests.ListDirectories) -> list[requests.DirectoryRow]:
+        return pools.directories(await asyncio.to_thread(mount_units)) if self._is_real else []
 
     @handles(requests.ListZfsPools, require.audit)
     async def zfs_pools(self, request: requests.ListZfsPools) -> list[requests.ZfsPoolRow]:
-        if not self._is_real or not is_installed("zpool"):
-            return []
-        output = await self._collector.scanner.run(
-            "zpool", "list", "-Hp", "-o", "name,health,size,alloc,free,frag,dedup"
-        )
-        rows: list[requests.ZfsPoolRow] = []
-        for name, health, *figures in (line.split("\t") for line in output.splitlines()):
-            size, alloc, free, frag, dedup = (each.strip("-%x") or "0" for each in figures)  # a faulted pool has none
-            rows.append(
-                {
-                    "name": name,
-                    "health": health,
-                    "size": int(size),
-                    "alloc": int(alloc),
-                    "free": int(free),
-                    "frag": int(frag),
-                    "dedup": float(dedup),
-                }
-            )
-        return rows
+        return await self._zfs_pools()
+
+    @handles(requests.ShowZfsPool, require.audit)
+    async def zfs_pool(self, request: requests.ShowZfsPool) -> requests.ZfsPoolStatus:
+        if request.name not in (each["name"] for each in await self._zfs_pools()):
+            raise NotFound(f"ZFS pool '{request.name}' does not exist")
+        return pools.zfs_status(await self._collector.scanner.run("zpool", "status", "-Pp", request.name))
 
     @handles(requests.CreateZfsPool, _may_create)
     async def create_zfs_pool(self, request: requests.CreateZfsPool) -> TaskStarted:
@@ -110,6 +93,16 @@ class HostDiskHandlers:
     @handles(requests.WipeDisk, require.root)
     async def wipe(self, request: requests.WipeDisk) -> TaskStarted:
         return {"upid": await self._changing().wipe(request)}
+
+    async def _lvm_report(self, program: str, fields: str) -> pools.Report:
+        if not self._is_real or not is_installed(program):
+            return []
+        return await self._collector.scanner.lvm_report(program, fields)
+
+    async def _zfs_pools(self) -> list[requests.ZfsPoolRow]:
+        if not self._is_real or not is_installed("zpool"):
+            return []
+        return pools.zfs_pools(await self._collector.scanner.run("zpool", "list", "-Hp", "-o", pools.ZFS_FIELDS))
 
     def _changing(self) -> DiskProvisioning:
         if not self._is_real:

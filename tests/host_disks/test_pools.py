@@ -1,0 +1,46 @@
+"""Reports that the host tests cannot easily produce."""
+
+from cluster.host_disks import pools
+
+RESILVERING = """\
+  pool: tank
+ state: DEGRADED
+status: One or more devices is currently being resilvered.  The pool will
+\tcontinue to function, possibly in a degraded state.
+action: Wait for the resilver to complete.
+  scan: resilver in progress since Tue Dec 29 03:20:00 2026
+\t12G resilvered, 10.00% done, 00:10:00 to go
+config:
+
+\tNAME             STATE     READ WRITE CKSUM
+\ttank             DEGRADED     0     0     0
+\t  mirror-0       DEGRADED     0     0     0
+\t    replacing-0  DEGRADED     0     0     0
+\t      123456789  UNAVAIL      0  1200     0  was /dev/sda1
+\t      /dev/sdc1  ONLINE       0     0     0  (resilvering)
+\t    /dev/sdb1    ONLINE       0     0     3
+\tlogs\t
+\t  /dev/sdd1      ONLINE       0     0     0
+\tspares
+\t  /dev/sde1      AVAIL
+
+errors: No known data errors
+"""
+
+
+def test_a_degraded_pool_names_its_failed_disk_its_log_and_its_spares():
+    status = pools.zfs_status(RESILVERING)
+    assert status["state"] == "DEGRADED" and status["scan"].endswith("2026 12G resilvered, 10.00% done, 00:10:00 to go")
+    tank, logs, spares = status["children"]
+    replacing, healthy = tank["children"][0]["children"]
+    failed = replacing["children"][0]
+    assert (failed["state"], failed["write"], failed["msg"], healthy["cksum"]) == ("UNAVAIL", 1200, "was /dev/sda1", 3)
+    assert (logs["name"], logs["leaf"], "state" in logs) == ("logs", 0, False)
+    assert spares["children"] == [{"name": "/dev/sde1", "state": "AVAIL", "msg": "", "leaf": 1}]
+
+
+def test_a_mount_unit_is_read_as_systemd_reads_it():
+    unit = "[Mount]\r\n#What=/dev/old\r\n What = /dev/sdb1 \r\n\r\nOptions=\r\nWhere=/mnt/pve/data\r\nType=xfs"
+    assert pools.directories({"data.mount": unit, "masked.mount": ""}) == [
+        {"unitfile": "data.mount", "path": "/mnt/pve/data", "device": "/dev/sdb1", "type": "xfs", "options": ""}
+    ]
