@@ -67,6 +67,7 @@ class BackupOptions:
     compress: str
     threads: int
     limit_kib_s: int
+    workers: int
     ionice: int
     lock_wait_s: int
     stop_wait_s: int
@@ -139,6 +140,7 @@ def options_of(values: Given) -> BackupOptions:
         compress={"0": "", "1": "lzo"}.get(values["compress"], values["compress"]),
         threads=int(values["zstd"]),
         limit_kib_s=int(values["bwlimit"]),
+        workers=int(parse_properties(values.get("performance", "")).get("max-workers", 0)),
         ionice=int(values["ionice"]),
         lock_wait_s=int(values["lockwait"]) * 60,
         stop_wait_s=int(values["stopwait"]) * 60,

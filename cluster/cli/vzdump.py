@@ -50,7 +50,7 @@ BACKUP_OPTIONS = (
     option("mailto", "Ignored: configure notification targets instead"),
     option("mailnotification", "Ignored: always or failure"),
     option("notification-mode", "Ignored: auto, legacy-sendmail or notification-system"),
-    option("performance", "Ignored: tuning options such as max-workers=16"),
+    option("performance", "Concurrent requests of a VM's full backup, such as max-workers=16"),
     option("pigz", "Ignored: number of pigz threads"),
     option("pbs-change-detection-mode", "Ignored: legacy, data or metadata"),
 )

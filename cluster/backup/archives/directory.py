@@ -62,7 +62,9 @@ class DirectoryArchives:
         for left in self._folder.glob(f".vzdump-*-{guest}-*.partial"):
             _remove(left)
 
-    def write_machine(self, name: str, texts: dict[str, str], disks: Rows, compress: str, limit_kib_s: int) -> Any:
+    def write_machine(
+        self, name: str, texts: dict[str, str], disks: Rows, compress: str, limit_kib_s: int, workers: int = 0
+    ) -> Any:
         """Returns `size`, `written`, and in `whole` the keys of the disks that were read in full."""
         folder, made = self._partial(name), {}
         folder.mkdir(mode=0o700)
@@ -74,7 +76,7 @@ class DirectoryArchives:
             def progress(share: float, number: int = number) -> None:
                 self._progress((number + share) / len(disks))
 
-            made[disk["key"]] = layers.save(folder, disk, compress, limit_kib_s, progress)
+            made[disk["key"]] = layers.save(folder, disk, compress, limit_kib_s, progress, workers)
         for path in (*made.values(), *folder.glob("qemu-server.*")):
             path.chmod(0o400)
             flush(path)

@@ -17,9 +17,10 @@ from pathlib import Path
 from typing import Any
 
 from cluster.backup.archives.programs import Progress, output, running
+from cluster.backup.archives.request_sizes import LOCAL_WORKERS, WORKERS, WORKERS_MAX, is_local, split
 from cluster.errors import TaskFailed
 from cluster.message import Message
-from cluster.storage import untrusted
+from cluster.storage import images, untrusted
 from cluster.storage.durable import flush
 from cluster.storage.headers import HEAD_BYTES, Head, read_head
 from cluster.storage.images import INTO_NEW_VOLUME, limited
@@ -62,28 +63,47 @@ def described(layers: list[Path]) -> dict[str, Any]:
     return {"driver": "qcow2", "file": {"driver": "file", "filename": str(layers[-1])}, "backing": below}
 
 
-def save(folder: Path, disk: Mapping[str, Any], compress: str, limit_kib_s: int, progress: Progress) -> Path:
-    """`disk` has `key`, and `path` and `format`, or an export of `cluster/hypervisor/backups.py`. → the file."""
-    key = disk["key"]
-    if "socket" in disk:
-        source = _exported(disk["socket"], key)
-        if disk["base"] and (changed := _changed(disk)) and (below := _linked(folder, disk["base"], key, changed[0])):
-            target = folder / f"{key}.{len(below)}.qcow2"
-            _save_changes(source, target, *changed, limit_kib_s, progress)
-            output("qemu-img", "rebase", "-u", "-f", "qcow2", "-F", "qcow2", "-b", below[-1].name, "--", str(target))
-            return target
-    elif disk["path"].startswith("rbd:"):
-        source = disk["path"]
-    else:
-        driver = "host_device" if Path(disk["path"]).is_block_device() else "file"
-        source = _named({"driver": disk["format"], "file": {"driver": driver, "filename": disk["path"]}})
+def save(
+    folder: Path, disk: Mapping[str, Any], compress: str, limit_kib_s: int, progress: Progress, workers: int = 0
+) -> Path:
+    """`disk` has `key`, `path`, `format`, `shared` and, for a running VM, the fields of its `Export`.
+
+    Returns the new file. `workers` is the number of concurrent requests of a full backup, or 0 for the default."""
+    key, is_live = disk["key"], "socket" in disk
+    if (
+        is_live
+        and disk["base"]
+        and (changed := _changed(disk))
+        and (below := _linked(folder, disk["base"], key, changed[0]))
+    ):
+        target = folder / f"{key}.{len(below)}.qcow2"
+        _save_changes(_named(_exported(disk["socket"], key)), target, *changed, limit_kib_s, progress)
+        output("qemu-img", "rebase", "-u", "-f", "qcow2", "-F", "qcow2", "-b", below[-1].name, "--", str(target))
+        return target
     target = folder / f"{key}.0.qcow2"
-    packed = ["-c", "-W", "-o", f"compression_type={'zlib' if compress == 'gzip' else 'zstd'}"] if compress else []
-    cache = "writeback" if compress else _cache_for(folder)
+    splits_reads = is_live and not disk["shared"] and is_local(disk["path"])
+    source, written = _source(disk, splits_reads), str(target)
+    options = ["-t", _cache_for(folder)]
+    if compress:
+        options = ["-c", "-W", "-t", "writeback", "-o", f"compression_type={'zlib' if compress == 'gzip' else 'zstd'}"]
+    elif splits_reads and is_local(folder):
+        images.create(target, "qcow2", images.size_of(source, "raw"))
+        options += ["-n", "--target-is-zero"]
+        written, workers = _named({"file": split({"driver": "file", "filename": written})}), workers or LOCAL_WORKERS
+    options += ["-m", str(min(workers or WORKERS, WORKERS_MAX)), "-f", "raw" if is_live else disk["format"]]
     # Without a lock: a process that hangs at its target must not keep the machine from starting.
-    formats = [*(("-f", "raw") if source.startswith("rbd:") else ()), "-O", "qcow2"]
-    _convert([*_converting(limit_kib_s), "-U", *packed, "-t", cache, *formats, "--", source, str(target)], progress)
+    _convert([*_converting(limit_kib_s), "-U", *options, "-O", "qcow2", "--", source, written], progress)
     return target
+
+
+def _source(disk: Mapping[str, Any], splits_reads: bool) -> str:
+    path: str = disk["path"]
+    if "socket" in disk:
+        export = _exported(disk["socket"], disk["key"])
+        return _named({"file": split(export) if splits_reads else export})
+    if path.startswith("rbd:"):
+        return path
+    return _named({"file": {"driver": "host_device" if images.is_device(path) else "file", "filename": path}})
 
 
 def restore(layers: list[Path], target: str, format: str, limit_kib_s: int, progress: Progress) -> None:
@@ -145,14 +165,16 @@ def _named(options: Mapping[str, Any]) -> str:
     return f"json:{json.dumps(options)}"
 
 
-def _exported(socket: str, name: str, **more: str) -> str:
-    return _named({"driver": "nbd", "server": {"type": "unix", "path": socket}, "export": name, **more})
+def _exported(socket: str, name: str) -> dict[str, Any]:
+    return {"driver": "nbd", "server": {"type": "unix", "path": socket}, "export": name}
 
 
 def _changed(disk: Mapping[str, Any]) -> tuple[int, list[tuple[int, int]]]:
     """The disk's size and its dirty extents. qemu-img reports those as `data: false`."""
     marks = {"x-dirty-bitmap": f"qemu:dirty-bitmap:{disk['bitmap']}"}
-    found = json.loads(output("qemu-img", "map", "--output=json", _exported(disk["socket"], disk["changes"], **marks)))
+    found = json.loads(
+        output("qemu-img", "map", "--output=json", _named(_exported(disk["socket"], disk["changes"]) | marks))
+    )
     return sum(each["length"] for each in found), [(one["start"], one["length"]) for one in found if not one["data"]]
 
 

@@ -49,11 +49,11 @@ class GuestBackup:
     hook: Callable[[str], Awaitable[None]]
 
     async def machine(self) -> Any:
-        disks = {}
+        disks: dict[str, dict[str, Any]] = {}
         for key, volume in contents.saved_disks(self.config).items():
             source, options = await self.guests.disks.source(volume), parse_properties(self.config.main[key], "file")
             format = options.get("format", "raw") if adoption.is_adopted(self.config) else source.format
-            disks[key] = {"key": key, "path": source.path, "format": format}
+            disks[key] = {"key": key, "path": source.path, "format": format, "shared": source.shared}
         if not await self.guests.power.is_up(self.guest_id):
             return await self._write_disks(disks, {})
         is_kept = False
@@ -92,7 +92,7 @@ class GuestBackup:
             await self._resumed()
         return exports
 
-    async def _write_disks(self, disks: dict[str, dict[str, str]], exports: dict[str, Export]) -> Any:
+    async def _write_disks(self, disks: dict[str, dict[str, Any]], exports: dict[str, Export]) -> Any:
         await self.guests.power.firmware.save(self.guest_id)
         for key, export in exports.items():
             disks[key] |= asdict(export) | {"base": export.base.rpartition("/")[2]}
@@ -105,6 +105,7 @@ class GuestBackup:
             disks=[*disks.values()],
             compress=self.options.compress,
             limit_kib_s=self.options.limit_kib_s,
+            workers=self.options.workers,
         )
         for key in disks:
             self.task.log(f"{key}: full backup" if key in written["whole"] else f"{key}: incremental backup")
