@@ -32,7 +32,9 @@ def decode(request: Request[R], result: Any) -> R:
 
 
 @cache
-def _has_classes(hint: Any) -> bool:
+def _has_classes(hint: Any, within: tuple[Any, ...] = ()) -> bool:
+    """`within` are the enclosing types, because a type may contain itself."""
     if is_dataclass(hint) or hasattr(hint, "__struct_fields__"):
         return True
-    return any(map(_has_classes, get_type_hints(hint).values() if is_typeddict(hint) else get_args(hint)))
+    parts = get_type_hints(hint).values() if is_typeddict(hint) else get_args(hint)
+    return any(_has_classes(each, (*within, hint)) for each in parts if each not in within)

@@ -1,5 +1,7 @@
 """Reports that the host tests cannot easily produce."""
 
+from cluster.control.disk_requests import ShowZfsPool
+from cluster.control.responses import decode
 from cluster.host_disks import pools
 
 RESILVERING = """\
@@ -29,7 +31,7 @@ errors: No known data errors
 
 
 def test_a_degraded_pool_names_its_failed_disk_its_log_and_its_spares():
-    status = pools.zfs_status(RESILVERING)
+    status = decode(ShowZfsPool("root@pam", "tank"), pools.zfs_status(RESILVERING))
     assert status["state"] == "DEGRADED" and status["scan"].endswith("2026 12G resilvered, 10.00% done, 00:10:00 to go")
     tank, logs, spares = status["children"]
     replacing, healthy = tank["children"][0]["children"]
