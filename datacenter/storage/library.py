@@ -15,7 +15,9 @@ from django.utils.translation import gettext_noop as _
 
 from cluster import codec
 from cluster.errors import InvalidInput, QuireError
+from cluster.message import joined
 from datacenter.api import internal_call
+from datacenter.pages import load_picture
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
@@ -29,31 +31,49 @@ ENDS = {
 ALGORITHMS = {32: "md5", 40: "sha1", 56: "sha224", 64: "sha256", 96: "sha384", 128: "sha512"}
 
 
-async def places(request: Any) -> list[dict[str, str]]:
-    """Each storage for such files with a node that has it; a shared one once."""
+async def _places(request: Any) -> list[dict[str, str]]:
+    """Each storage for such files, with a node that has it. `problem` is why no node can list it."""
     resources = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "storage"}))
     found: dict[tuple[str, str], dict[str, str]] = {}
-    for row in resources:
-        kinds = set(row.get("content", "").split(",")) & set(KINDS)
-        if row["status"] == "available" and kinds:
+    for row in sorted(resources, key=lambda row: row["status"] != "available"):
+        if set(row.get("content", "").split(",")) & set(KINDS):
             of = "" if row.get("shared") else row["node"]
-            found.setdefault((row["storage"], of), {"node": row["node"], "storage": row["storage"], "of": of})
+            problem = "" if row["status"] == "available" else row.get("reason") or row["status"]
+            found.setdefault(
+                (row["storage"], of), {"node": row["node"], "storage": row["storage"], "of": of, "problem": problem}
+            )
     return list(found.values())
 
 
-async def files(request: Any) -> list[dict[str, Any]]:
-    """A storage that cannot be asked, or not by this caller, has none to show."""
+async def _listing(request: Any) -> tuple[list[dict[str, Any]], list[str]]:
+    """The files, and a note for each storage that cannot be listed. The storages are queried once per request."""
 
     async def of(place: dict[str, str]) -> list[dict[str, Any]]:
-        asked = {key: place[key] for key in ("node", "storage")}
+        if place["problem"]:
+            return []
         try:
-            volumes = await internal_call.ask(request, "GET", CONTENT, asked)
-        except QuireError:
+            volumes = await internal_call.ask(request, "GET", CONTENT, {key: place[key] for key in ("node", "storage")})
+        except QuireError as error:
+            place["problem"] = error.message
             return []
         return [_row(place, each) for each in codec.to_builtins(volumes) if each["content"] in KINDS]
 
-    found = await asyncio.gather(*map(of, await places(request)))
-    return sorted((row for rows in found for row in rows), key=lambda row: (row["file"].lower(), row["volume"]))
+    if not hasattr(request, "image_listing"):
+        places = await _places(request)
+        rows = [row for rows in await asyncio.gather(*map(of, places)) for row in rows]
+        notes = [joined((_words(each), each["problem"]), ": ") for each in places if each["problem"]]
+        request.image_listing = sorted(rows, key=lambda row: (row["file"].lower(), row["volume"])), notes
+    listing: tuple[list[dict[str, Any]], list[str]] = request.image_listing
+    return listing
+
+
+async def files(request: Any) -> list[dict[str, Any]]:
+    return (await _listing(request))[0]
+
+
+async def _notes(request: Any, _own: Own) -> list[str]:
+    is_simulated = (await load_picture()).cluster.engine == "simulated"  # its other nodes have no API
+    return [] if is_simulated else (await _listing(request))[1]
 
 
 def _row(place: dict[str, str], volume: dict[str, Any]) -> dict[str, Any]:
@@ -67,7 +87,7 @@ def _row(place: dict[str, str], volume: dict[str, Any]) -> dict[str, Any]:
 
 
 async def _choices(request: Any) -> dict[str, Choices]:
-    found = await places(request)
+    found = (each for each in await _places(request) if not each["problem"])
     return {"places": tuple((f"{one['node']}/{one['storage']}", _words(one)) for one in found)}
 
 
@@ -172,5 +192,7 @@ LIBRARY = Sheet(
     acts=(DOWNLOAD, UPLOAD, PULL),
     of_row=(DELETE,),
     choices=_choices,
+    notes=_notes,
+    noted=_("This list is incomplete:"),
     sortable=True,
 )

@@ -63,6 +63,13 @@ async def test_an_image_is_fetched_by_its_address_and_removed(node: Alone, tmp_p
     assert "No images" in await root.page(PLACE)
 
 
+async def test_the_images_page_names_a_storage_that_it_cannot_list(node: Alone, tmp_path: Path) -> None:
+    await node.write("storage.cfg", f"dir: nas\n\tpath {tmp_path}\n\tcontent iso\n\tshared 1\n\tis_mountpoint 1\n")
+    root = Reader(node, "root@pam")
+    assert "This list is incomplete" in await shown(root, "nas: Nothing is mounted")
+    assert "alpha/nas" not in await root.page(f"{PLACE}/fetch")
+
+
 async def test_a_directory_storage_and_its_backup_retention_are_edited(node: Alone) -> None:
     root, url = Reader(node, "root@pam"), "/datacenter/storage/storages/edit-dir"
 
