@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from cluster.errors import wrong_field
+from cluster.formats.text import read_text
 from cluster.message import Message
 from cluster.storage.definition import REPOSITORY, Storage
 
@@ -56,12 +57,14 @@ def with_secrets(storage: Storage, read: Callable[[str], bytes | None], runtime:
     """Everything that a worker process needs to reach the storage. `read` returns a file of the store."""
     found = {}
     for key, path in files_of(storage.kind, storage.properties).items():
-        text = (read(path.format(storage.name)) or b"").decode("utf-8-sig", errors="replace").rstrip("\r\n")
+        data = read(path.format(storage.name)) or b""
         if key == KEYRING:
-            text = ceph_key(text, ceph_user(storage.properties))
+            text = ceph_key(read_text(data).text, ceph_user(storage.properties))
+        else:
+            text = data.decode("utf-8-sig", errors="replace").rstrip("\r\n")
         found[key] = text.removeprefix("password=") if storage.kind == "cifs" else text
     if KEYRING in found and not storage.properties.get("monhost"):
-        found["monhost"] = _monitors_in((read(CEPH_CONF) or b"").decode(errors="replace"))
+        found["monhost"] = _monitors_in(read_text(read(CEPH_CONF) or b"").text)
     return replace(storage, properties={**storage.properties, **found}, runtime=runtime)
 
 

@@ -4,7 +4,8 @@ import pytest
 
 from cluster.errors import InvalidInput
 from cluster.formats.ceph_monitors import mon_host
-from cluster.storage.secrets import KEYRING, stored_form
+from cluster.storage.definition import storages
+from cluster.storage.secrets import KEYRING, stored_form, with_secrets
 
 KEY, OTHER = "AQAAAAAAAAAAABAAAQIDBAUGBwgJCgsMDQ4PEA==", "AQAAAAAAAAAAABAAERERERERERERERERERERER=="
 OWN = f'[client.quire]\n\tkey = {KEY}\n\tcaps mon = "profile rbd"\n'
@@ -52,3 +53,11 @@ def test_monitors(typed, expected):
 def test_invalid_monitors(typed):
     with pytest.raises(ValueError, match=r".*"):
         mon_host(typed)
+
+
+@pytest.mark.parametrize(("encoding", "line_end"), [("utf-8", "\r"), ("utf-16", "\r\n")])
+def test_files_that_were_copied_from_another_system_are_read(encoding, line_end):
+    texts = {"ceph.conf": "[global]\nmon_host = 192.0.2.1\nfsid = 1\n", "priv/ceph/vms.keyring": OWN}
+    files = {path: text.replace("\n", line_end).encode(encoding) for path, text in texts.items()}
+    found = with_secrets(storages(b"rbd: vms\n\tusername quire\n")[1], files.get, "").properties
+    assert (found[KEYRING], found["monhost"]) == (KEY, "192.0.2.1")
