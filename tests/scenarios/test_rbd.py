@@ -2,8 +2,6 @@
 
 import itertools
 import signal
-import time
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from playwright.sync_api import expect
@@ -132,6 +130,15 @@ def test_a_disk_moves_onto_the_pool_and_back_under_a_running_vm(web, ceph):
     assert web.ask() == ("two", 0) and images_of(ceph, web) == []
 
 
+def test_a_live_move_that_would_fill_the_pool_is_refused(web, ceph):
+    web.create(scsi1="local:16,format=qcow2").ask("one")
+    upid = web.node.post(f"{web.path}/move_disk", disk="scsi1", storage="ceph")
+    assert "takes its full 16384 MiB" in web.node.task_end(upid)
+    assert web.ask() == ("one", 1) and images_of(ceph, web) == [] and "lock" not in web.config()
+    web.do("status/stop")
+    web.do("move_disk", disk="scsi1", storage="ceph")
+
+
 def test_a_local_disk_migrates_onto_the_pool_with_its_snapshots(web, hosts):
     web.create().ask("then")
     with pytest.raises(Refused, match="Move the disk first"):
@@ -210,24 +217,26 @@ def test_in_the_browser_a_pool_is_found_tested_added_and_cleaned_up(hosts, ceph,
     hosts.first.delete("/storage/second")
 
 
-def test_calls_name_the_storage_while_the_monitors_are_silent(web, hosts, ceph, tell):
+def test_calls_and_pages_name_the_storage_while_the_monitors_are_silent(web, hosts, ceph, visitor):
     def answer(path):
-        started_s = time.monotonic()
         try:
-            return str(web.node.get(path)), time.monotonic() - started_s
+            return str(web.node.get(path))
         except Refused as refused:
-            return refused.message, time.monotonic() - started_s
+            return refused.message
 
+    page = at(visitor, hosts, "alpha", "/datacenter/summary")
     on_ceph(web).ask("one")
     status = "/nodes/alpha/storage/ceph/status"
     paths = [status, "/nodes/alpha/storage/ceph/content", "/cluster/ceph/status", "/nodes/alpha/storage"]
-    with ceph.silenced("mon.a"), ThreadPoolExecutor() as threads:
-        early = list(threads.map(answer, paths))
+    with ceph.silenced("mon.a"):
         eventually("it is inactive", lambda: not web.node.get(status)["active"], SOON_S)
-        late = list(threads.map(answer, paths))
+        answers = list(map(answer, paths))
+        for path in ("/storage/alpha/ceph", "/datacenter/storage", "/datacenter/ceph"):
+            go(page, hosts.first.url + path)
+            expect(page.locator("#content")).to_contain_text("not responding", timeout=SOON_MS)
+            expect(page.locator("#content")).to_contain_text("ceph")
         assert web.ask("two") == ("two", 2)
-    assert all("not responding" in text for text, _ in late) and all("ceph" in text for text, _ in late[1:])
-    tell(f"slowest API call with silent Ceph monitors: {max(took_s for _, took_s in early + late):.2f} s")
+    assert all("not responding" in text for text in answers) and all("ceph" in text for text in answers[1:])
     await_storage(hosts)
 
 

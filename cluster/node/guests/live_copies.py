@@ -10,13 +10,16 @@ import contextlib
 from collections.abc import Mapping
 from functools import partial
 
-from cluster.errors import NotFound, TaskFailed, Unavailable
+from cluster.errors import Conflict, NotFound, TaskFailed, Unavailable
 from cluster.guests import snapshots, unfinished
 from cluster.guests.disk_xml import device_name
 from cluster.guests.machine import Node, describe
+from cluster.guests.migration import storage_of
+from cluster.guests.properties import parse_properties
 from cluster.guests.source import Source
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of
+from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.live_snapshots import snapshot_running
@@ -74,6 +77,7 @@ class LiveCopies:
         key = next(key for key, each in (await self.in_use(guest_id)).items() if each == device)
         config = self._files.here(guest_id).config
         volume = dict(snapshots.volumes(config, config.main)).get(key)
+        await self._check_space(key, config.main[key], copy)
         if volume and on_pool(copy) and (size := await self._disks.size(copy)) > await self._disks.size(volume):
             await grow_running(self._hypervisor, self._disks, guest_id, key, volume, size)
         target = await self._disks.for_vm(copy)
@@ -101,6 +105,24 @@ class LiveCopies:
                     await delete_snapshot(self._hypervisor, source_id, nodes[key], SNAPSHOT.format(clone_id))
                 else:
                     await self._disks.act(volume, "snapshot", act="delete", snapshot=SNAPSHOT.format(clone_id))
+
+    async def _check_space(self, key: str, drive: str, copy: str) -> None:
+        """A mirror writes its zeros to these pools. Filling one would stop all of its guests."""
+        storage = self._disks.storage(storage_of(copy))
+        discards = parse_properties(drive, "file").get("discard") == "on"
+        if self._hypervisor.opens_disks and (storage.kind == "lvmthin" or (storage.kind == "rbd" and not discards)):
+            size, usage = await self._disks.size(copy), await self._disks.on_storage(storage.name, "usage")
+            if usage["total"] and size > usage["available"]:
+                raise Conflict(
+                    Message(
+                        "While the VM runs, a copy of {disk} takes its full {size} MiB, and {storage} has {free} MiB "
+                        "left. Shut down the VM to copy only the used space.",
+                        disk=key,
+                        size=size >> 20,
+                        storage=storage.name,
+                        free=usage["available"] >> 20,
+                    )
+                )
 
     async def _note(self, task: Task, clone_id: int, key: str, source_id: int) -> None:
         entry = {key: str(source_id)}
