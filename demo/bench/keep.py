@@ -6,9 +6,7 @@ QEMU's monitor, and QEMU's own counters say how long each took.
 
 from __future__ import annotations
 
-import json
 import random
-import shlex
 import statistics
 import tempfile
 import time
@@ -18,12 +16,14 @@ from typing import Any
 
 from cluster.control.blocking import BlockingClient
 from demo import backups
+from demo.bench import monitors
 from demo.bench.ui import Line, Readings
 from demo.machines import LOCAL, Machine, furnish
 from demo.noise import noise
 from demo.visitor import Visit, Visited, visit
 
-DISK_GIB, DATA_MIB, PLACES, ROUNDS, WRITES = 10, 2048, 80, 3, 300
+DISK_GIB, DATA_MIB, PLACES, ROUNDS, WRITES = 10, 2048, 80, 3, 1000
+WRITE_PAUSE_S = 0.002
 CHANGE_KIB = DATA_MIB * 1024 // 100 // PLACES
 DISK = f"{LOCAL}/images/100/vm-100-disk-1.qcow2"
 BOUNDS_NS = [round(20_000 * 1.15**step) for step in range(90)]
@@ -72,13 +72,10 @@ def _readings(here: Visit) -> Readings:
     yield "full backup, rate beside qemu-img", plain_s / first_s, "×", 0.8, f"{first_s:.2f} s and {plain_s:.2f} s"
     yield "second backup, 1 % changed", 100 * second_s / first_s, "%", 10, f"{second_s:.2f} s"
 
-    alone_ms, count = _p99_ms(machine, chance, lambda done: done >= WRITES)
-    upid = backups.begin(machine)
-    beside_ms, during = _p99_ms(machine, chance, lambda done: _has_ended(node, upid))
-    machine.done(upid)
-    _remove_backups(machine)
-    told = f"{beside_ms:.2f} ms of {during} writes, {alone_ms:.2f} ms of {count}"
-    yield "guest's writes meanwhile, p99", beside_ms / alone_ms, "×", 3, told
+    alone_ms, beside_ms = map(
+        statistics.median, zip(*(_latencies_ms(machine, chance) for _ in range(ROUNDS)), strict=True)
+    )
+    yield "guest's writes meanwhile, p99", beside_ms / alone_ms, "×", 3, f"{beside_ms:.2f} ms and {alone_ms:.2f} ms"
 
     vault = {"path": f"{LOCAL}/vault", "restic-repository": f"{LOCAL}/repository", "password": "for the bench"}
     node.post("/storage", storage="vault", type="dir", content="backup", **vault)
@@ -111,25 +108,29 @@ def _remove_backups(machine: Machine) -> None:
         machine.done(machine.node.delete(f"/nodes/{machine.node.name}/storage/local/content/{volume}"))
 
 
-def _p99_ms(machine: Machine, chance: random.Random, is_enough: Callable[[int], bool]) -> tuple[float, int]:
-    """Of single writes of 4 KiB all over the data. → also how many there were."""
-    monitor(machine, "block-latency-histogram-set", {"id": "ua-scsi1", "boundaries": BOUNDS_NS})
-    done = 0
-    while not is_enough(done):
-        places = [chance.randrange(DATA_MIB << 8) << 12 for _ in range(25)]
-        backups.write(machine, "scsi1", *(word for each in places for word in (f"aio_write -q {each} 4k", "aio_flush")))
-        done += len(places)
-    disk = next(each for each in monitor(machine, "query-blockstats", {}) if each.get("qdev") == "ua-scsi1")
-    bins = disk["stats"]["wr_latency_histogram"]["bins"]
+def _latencies_ms(machine: Machine, chance: random.Random) -> tuple[float, float]:
+    """Without a backup, and during one."""
+    _sh(machine.node, "sync")
+    with monitors.of_vm(machine) as monitor:
+        alone_ms = _p99_ms(monitor, chance, lambda done: done >= WRITES)
+        upid = backups.begin(machine)
+        beside_ms = _p99_ms(monitor, chance, lambda done: done % 50 == 0 and _has_ended(machine.node, upid))
+    machine.done(upid)
+    _remove_backups(machine)
+    return alone_ms, beside_ms
+
+
+def _p99_ms(monitor: monitors.Monitor, chance: random.Random, is_enough: Callable[[int], bool]) -> float:
+    """Of random 4 KiB writes, one at a time. `aio_flush` would also wait for the backup's requests, and delay them."""
+    monitor.execute("block-latency-histogram-set", {"id": monitors.DISK, "boundaries": BOUNDS_NS})
+    bins = [0]
+    while not is_enough(done := sum(bins)):
+        monitor.io(f"aio_write -q {chance.randrange(DATA_MIB << 8) << 12} 4k")
+        while sum(bins) == done:
+            time.sleep(WRITE_PAUSE_S)
+            bins = monitor.counters()["wr_latency_histogram"]["bins"]
     step = next(step for step in range(len(bins)) if sum(bins[: step + 1]) >= 0.99 * sum(bins))
-    return BOUNDS_NS[min(step, len(BOUNDS_NS) - 1)] / 1e6, sum(bins)
-
-
-def monitor(machine: Machine, command: str, arguments: dict[str, Any]) -> Any:
-    asked = shlex.quote(json.dumps({"execute": command, "arguments": arguments}))
-    return json.loads(_sh(machine.node, f"virsh -c qemu:///system qemu-monitor-command quire-{machine.vmid} {asked}"))[
-        "return"
-    ]
+    return BOUNDS_NS[min(step, len(BOUNDS_NS) - 1)] / 1e6
 
 
 def _sh(node: Visited, script: str) -> str:

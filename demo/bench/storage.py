@@ -5,31 +5,29 @@ The lab's guest cannot time its I/O. Requests go to its disk through QEMU's moni
 
 from __future__ import annotations
 
-import contextlib
-import json
 import statistics
-import subprocess
 import tempfile
-from collections.abc import Callable, Iterator
+import time
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 from cluster.storage.ceph.connection import binding
-from demo.bench.keep import finish, monitor, timed
+from demo.bench import monitors
+from demo.bench.keep import finish, timed
+from demo.bench.silent_storage import response_times
 from demo.bench.ui import Line, Readings
 from demo.machines import Machine, furnish, lab_of
 from demo.noise import noise
 from demo.visitor import Visited, eventually, visit
 from lab.ceph import POOL, USER, Ceph
 
-ROUNDS, VOLUMES = 7, 1000
+ROUNDS, VOLUMES, PAUSE_S = 7, 1000, 0.01
 LOADS = {
     "4 MiB writes": ("wr", [f"aio_write -q -P 1 {each * 4}M 4M" for each in range(32)]),
     "4 MiB reads": ("rd", [f"aio_read -q {each * 4}M 4M" for each in range(32)]),
     "4 KiB writes": ("wr", [f"aio_write -q -P 2 {each * 37 % 128}M 4k" for each in range(100)]),
 }
-Monitor = Callable[[str, dict[str, Any]], Any]
 
 
 def run_storage(first_address: str) -> list[Line]:
@@ -45,16 +43,17 @@ def run_storage(first_address: str) -> list[Line]:
         node.post("/storage", storage="ceph", type="rbd", pool=POOL, **access)
         eventually("it is active", lambda: node.get("/nodes/alpha/storage/ceph/status")["active"], 60)
         with noise(f"QUIRE_DEMO={here.state}") as during:
-            rates, times = list(_guest_io(node, ceph)), list(_operations(node, ceph))
+            rates, times = [*_guest_io(node, ceph)], [*response_times(node, ceph), *_operations(node, ceph)]
     return [Line(*each[:4], during.foreign_share, each[4], at_least=each in rates) for each in (*rates, *times)]
 
 
 def _guest_io(node: Visited, ceph: Ceph) -> Readings:
     machine = Machine(node, 100).create(scsi1="ceph:1")
-    with _plain_qemu(ceph, "vm-100-disk-0") as plain:
+    drive = f"file=rbd:{POOL}/vm-100-disk-0:conf={ceph.conf},format=raw,cache=none,if=none,id=disk"
+    devices = ("-device", "virtio-scsi-pci", "-device", f"scsi-hd,drive=disk,id={monitors.DISK}")
+    with monitors.of_vm(machine) as ours, monitors.plain_qemu("-drive", drive, *devices) as plain:
         for name, (counter, commands) in LOADS.items():
-            both = (partial(monitor, machine), plain)
-            rounds = [[_io_time_s(each, counter, commands) for each in both] for _ in range(ROUNDS)]
+            rounds = [[_io_time_s(each, counter, commands) for each in (ours, plain)] for _ in range(ROUNDS)]
             ours_s, its_s = map(statistics.median, zip(*rounds, strict=True))
             yield f"{name}, rate beside QEMU", its_s / ours_s, "×", 0.95, f"{ours_s:.3f} s and {its_s:.3f} s"
     machine.do("status/stop")
@@ -91,36 +90,13 @@ def _operations(node: Visited, ceph: Ceph) -> Readings:
     )
 
 
-def _io_time_s(ask: Monitor, counter: str, commands: list[str]) -> float:
-    def run(command: str) -> None:
-        for each in (command, "aio_flush"):
-            ask("human-monitor-command", {"command-line": f'qemu-io -d ua-scsi1 "{each}"'})
+def _io_time_s(monitor: monitors.Monitor, counter: str, commands: list[str]) -> float:
+    def run(*commands: str) -> float:
+        for command in commands:
+            monitor.io(command)
+            time.sleep(PAUSE_S)  # so that the next command, which passes through libvirt, does not compete with it
+            monitor.io("aio_flush")
+        return float(monitor.counters()[f"{counter}_total_time_ns"]) / 1e9
 
-    def total_s() -> float:
-        disk = next(each for each in ask("query-blockstats", {}) if each.get("qdev") == "ua-scsi1")
-        return float(disk["stats"][f"{counter}_total_time_ns"]) / 1e9
-
-    run("aio_write -q 512M 4k")  # takes the image's lock from the other QEMU
-    before_s = total_s()
-    for command in commands:
-        run(command)
-    return total_s() - before_s
-
-
-@contextlib.contextmanager
-def _plain_qemu(ceph: Ceph, image: str) -> Iterator[Monitor]:
-    drive = f"file=rbd:{POOL}/{image}:conf={ceph.conf},format=raw,cache=none,if=none,id=disk"
-    devices = ("-device", "virtio-scsi-pci", "-device", "scsi-hd,drive=disk,id=ua-scsi1")
-    command = ["qemu-system-x86_64", "-nodefaults", "-display", "none", "-m", "32", "-qmp", "stdio", "-drive", drive]
-    with subprocess.Popen([*command, *devices], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as qemu:
-
-        def ask(name: str, arguments: dict[str, Any]) -> Any:
-            print(json.dumps({"execute": name, "arguments": arguments}), file=qemu.stdin, flush=True)
-            answers = (json.loads(line) for line in qemu.stdout or ())
-            return next(each for each in answers if {"return", "error"} & each.keys())["return"]
-
-        try:
-            ask("qmp_capabilities", {})
-            yield ask
-        finally:
-            qemu.terminate()
+    before_s = run("aio_write -q 512M 4k")  # takes the image's lock from the other QEMU
+    return run(*commands) - before_s
