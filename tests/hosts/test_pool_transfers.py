@@ -66,6 +66,26 @@ def test_a_vm_migrates_with_its_snapshots_and_back_live(nodes, source, target):
 
 
 @pytest.mark.parametrize("storage", ["tank", "thin"])
+def test_efi_tpm_and_cloud_init_volumes_migrate_live(nodes, storage):
+    def content(node, key):
+        volume = node.api.get(f"/nodes/{node.name}{path}/config")[key].partition(",")[0].partition(":")[2]
+        device = node.api.get(f"/nodes/{node.name}/storage/{storage}/content/{volume}")["path"]
+        return node.run("cat", device).replace("\0", "")
+
+    alpha, beta = nodes
+    path = f"/qemu/{(vmid := next(IDS))}"
+    volumes = {"efidisk0": "1,efitype=4m", "tpmstate0": "1,version=v2.0", "ide2": "cloudinit", "virtio0": "0.004"}
+    settings = SMALL_VM | {key: f"{storage}:{value}" for key, value in volumes.items()}
+    # Paused, because firmware in a twice emulated VM would take all of the host's time.
+    alpha.task("/qemu", vmid=vmid, name="on-a-pool", bios="ovmf", machine="q35", freeze=1, start=1, **settings)
+    in_parallel(Node.set_clock, nodes)
+    alpha.task(f"{path}/migrate", target="beta", online=1, **{"with-local-disks": 1})
+    beta.task(f"{path}/status/stop")
+    assert "on-a-pool" in content(beta, "ide2") and "_FVH" in content(beta, "efidisk0") and content(beta, "tpmstate0")
+    assert alpha.api.get(f"/nodes/alpha/storage/{storage}/content", vmid=vmid) == []
+
+
+@pytest.mark.parametrize("storage", ["tank", "thin"])
 def test_a_container_migrates_with_its_snapshots(nodes, storage):
     alpha, beta = nodes
     path = f"/lxc/{(vmid := next(IDS))}"

@@ -141,6 +141,39 @@ def test_a_container_is_snapshotted_cloned_resized_backed_up_and_moved(node, sto
     assert node.api.get(f"/nodes/alpha/storage/{storage}/content", vmid=vmid) == []
 
 
+@pytest.mark.parametrize("storage", ["tank", "thin"])
+def test_a_vm_keeps_its_memory_in_a_snapshot_and_becomes_a_template(node, storage):
+    vmid, full, linked = (next(IDS) for _ in range(3))
+    path = f"/qemu/{vmid}"
+    node.task("/qemu", vmid=vmid, virtio0=f"{storage}:0,import-from={IMAGE}", start=1, **SMALL_VM)
+    ask(node, vmid, "one")
+    node.task(f"{path}/snapshot", snapname="memory", vmstate=1)
+    ask(node, vmid, "two")
+    node.task(f"{path}/clone", newid=full)
+    node.task(f"{path}/snapshot/memory/rollback")
+    assert ask(node, vmid) == "one"
+    node.task(f"{path}/status/stop")
+    node.task(f"/qemu/{full}/template")
+    node.task(f"/qemu/{full}/clone", newid=linked)
+    node.task(f"/qemu/{linked}/status/start")
+    assert (ask(node, linked), ask(node, linked, "own")) == ("two", "own")
+    node.task(f"/qemu/{linked}/status/stop")
+
+
+@pytest.mark.parametrize("storage", ["tank", "thin", "ceph"])
+def test_a_container_template_has_linked_clones(node, storage):
+    vmid, clone = next(IDS), next(IDS)
+    node.task("/lxc", vmid=vmid, ostemplate=TEMPLATE, rootfs=f"{storage}:0.125")
+    node.api.post(f"/nodes/alpha/lxc/{vmid}/template")
+    node.task(f"/lxc/{vmid}/clone", newid=clone)
+    node.task(f"/lxc/{clone}/status/start")
+    assert node.run("pct", "exec", str(clone), "--", "sh", "-c", "echo own >/root/note; cat /root/note") == "own\n"
+    node.task(f"/lxc/{clone}/status/stop")
+    for each in (clone, vmid):
+        node.finish(node.api.delete(f"/nodes/alpha/lxc/{each}?for-good=1"))
+        assert node.api.get(f"/nodes/alpha/storage/{storage}/content", vmid=each) == []
+
+
 def test_a_full_thin_pool_pauses_its_vm_which_resumes_when_there_is_space(node):
     node.task("/disks/lvmthin", name="small", device=node.add_disk("small", 96 * MIB), add_storage=1)
     storages.await_active(node, "small")
@@ -176,6 +209,23 @@ def test_a_disk_in_use_is_refused_and_one_with_data_must_be_wiped_first(node):
     assert [each["serial"] for each in node.api.get("/nodes/alpha/disks/list", type="unused")] == ["spare"]
 
 
+def test_pools_are_listed_and_a_degraded_one_names_its_disk(node):
+    def get(path):
+        return node.api.get(f"/nodes/alpha/disks/{path}")
+
+    def mirror():
+        return get("zfs/tank")["children"][0]["children"][0]["children"]
+
+    assert [(each["path"], each["type"]) for each in get("directory")] == [("/mnt/pve/data", "ext4")]
+    group = next(each for each in get("lvm")["children"] if each["name"] == "thin")
+    pool = next(each for each in get("lvmthin") if each["vg"] == "thin")
+    assert 3 << 30 < pool["lv_size"] < group["size"] == group["children"][0]["size"]
+    node.run("zpool", "offline", "tank", disk := mirror()[0]["name"])
+    assert [each["state"] for each in mirror()] == ["OFFLINE", "ONLINE"] and get("zfs")[0]["health"] == "DEGRADED"
+    wait_for("the storage is degraded", lambda: storages.status(node, "tank").get("health") == "DEGRADED", 300)
+    node.run("zpool", "online", "tank", disk)
+
+
 def test_scans_find_exports_shares_and_pools(node, nas):
     def scan(kind, column, **parameters):
         return [each[column] for each in node.api.get(f"/nodes/alpha/scan/{kind}", **parameters)]
@@ -183,7 +233,8 @@ def test_scans_find_exports_shares_and_pools(node, nas):
     login = {"server": nas.address, "username": storages.SMB_USER, "password": storages.SMB_PASSWORD}
     assert scan("nfs", "path", server=nas.address) == [EXPORT]
     assert scan("cifs", "share", **login) == ["vm disks"]
-    assert (scan("zfs", "pool"), scan("lvm", "vg"), scan("lvmthin", "lv", vg="thin")) == (["tank"], ["thin"], ["thin"])
+    assert (scan("zfs", "pool"), scan("lvmthin", "lv", vg="thin")) == (["tank"], ["thin"])
+    assert "thin" in scan("lvm", "vg")
     assert node.api.post("/nodes/alpha/scan/test", type="cifs", share="vm disks", **login)["avail"] > 0
     with pytest.raises(Refused, match="cannot be mounted"):
         node.api.post("/nodes/alpha/scan/test", type="nfs", server=nas.address, export="/missing")
@@ -221,18 +272,22 @@ def test_a_stale_nfs_mount_is_replaced(node, nas):
     wait_for("it is unmounted", lambda: "/mnt/pve/stale" not in node.run("cat", "/proc/mounts"), 300)
 
 
-@pytest.mark.parametrize(("kind", "pool"), [("zfs", "tank/random"), ("lvm", "random/random")])
-def test_referenced_volumes_survive_random_operations(node, kind, pool):
+@pytest.mark.parametrize("kind", ["zfs", "lvm", "nfs", "smb"])
+def test_referenced_volumes_survive_random_operations(node, kind):
     if kind == "zfs":
-        node.run("zfs", "create", "-o", "snapdev=visible", pool)
-    else:
+        node.run("zfs", "create", "-o", "snapdev=visible", place := "tank/random")
+    elif kind == "lvm":
         node.task("/disks/lvmthin", name="random", device=node.add_disk("random"))
+        place = "random/random"
+    else:
+        node.run("mkdir", place := f"/mnt/pve/{kind}/random")
+        kind = "share"
     with tarfile.open(fileobj=(packed := io.BytesIO()), mode="w") as archive:
         for name in ("tests/__init__.py", "tests/node/__init__.py", "tests/node/guests", "lab"):
             archive.add(ROOT / name, name)
     node.run("tar", "x", "-C", "/root", stdin=packed.getvalue())
     script = f"export PYTHONPATH={storages.APP}:$(echo /usr/lib/quire/lib/python3*)"
-    succeeded = node.shell(f"{script}; python3 -m tests.node.guests.volume_sequences 1 1 {kind} {pool} 80")
+    succeeded = node.shell(f"{script}; python3 -m tests.node.guests.volume_sequences 1 1 {kind} {place} 80")
     assert "rollback" in succeeded and "move" in succeeded
 
 

@@ -1,6 +1,6 @@
 """What every storage driver must do on the real component. A subclass provides the fixture `driver`.
 
-`test_contract.py` runs it on what works on any machine, and `tests/hosts/test_storage_contract.py` on the rest.
+`test_contract.py` runs it on what works on any machine, and `tests/hosts/test_storage.py` on the rest.
 """
 
 import base64

@@ -9,6 +9,7 @@ from cluster.storage import definition, secrets
 from cluster.storage.shares import mounting
 from cluster.storage.subprocesses import Subprocesses
 from tests.ceph import cephfs_settings, rbd_settings, running_ceph
+from tests.node.guests.volume_sequences import Sequence
 from tests.storage.contract import DiskContract, FileContract
 from tests.storage.driver import Driver
 
@@ -70,3 +71,9 @@ class TestCephFs(FileContract):
                 yield driver
         finally:
             assert asyncio.run(run(mounting.unmount, storage.path))
+
+    async def test_referenced_volumes_survive_random_operations(self, driver, tmp_path):
+        """The type holds no disks, but a directory storage on its mount does."""
+        os.mkdir(share := f"{driver.storage.path}/random")
+        succeeded = await Sequence(tmp_path, 1, share=share).run(80)
+        assert succeeded.keys() >= {"snapshot", "move"}

@@ -80,7 +80,7 @@ class Pair:
 
     def __init__(self, folder, files=None):
         self.folder, self.tree, self._lines = folder, Tree(), []
-        (folder / "nas").mkdir(parents=True)
+        (folder / "nas").mkdir(parents=True, exist_ok=True)
         storage = f"dir: nas\n\tpath {folder}/nas\n\tcontent images,rootdir,backup\n\tshared 1\n"
         self.files = {path: text.encode() for path, text in ({"storage.cfg": storage} | (files or {})).items()}
         self.tree.apply(Command("r", 1, 0, ROOT, "api", (Write("storage.cfg", self.files["storage.cfg"]),)))

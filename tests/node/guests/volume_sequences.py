@@ -1,7 +1,7 @@
 """Seeded random sequences of disk operations, checked after each step against the volumes themselves.
 
 The checker reads the config files with its own parser, so that it shares no mistake with the ownership code.
-To run more seeds: `python -m tests.node.guests.volume_sequences FIRST COUNT [zfs|lvm POOL STEPS]`.
+To run more seeds: `python -m tests.node.guests.volume_sequences FIRST COUNT [zfs|lvm|share PLACE STEPS]`.
 """
 
 from __future__ import annotations
@@ -67,9 +67,11 @@ class Disk(NamedTuple):
 
 
 class Sequence:
-    """With a reader from `pool_readers.py`, the storage `nas` is that pool."""
+    """The storage `nas` is the pool of a reader from `pool_readers.py`, or the empty directory `share`."""
 
-    def __init__(self, folder, seed, pool=None):
+    def __init__(self, folder, seed, pool=None, share=None):
+        if share:
+            (folder / "nas").symlink_to(share)
         self.pair, self.random, self.seed = Pair(folder, pool and pool.files), random.Random(seed), seed
         self._pool = pool
         self.disks, self.history, self.succeeded = {}, [], Counter()
@@ -297,8 +299,8 @@ class Sequence:
 
 if __name__ == "__main__":
     first, count = map(int, sys.argv[1:3])
-    reader = {"zfs": ZfsReader, "lvm": ThinReader}[sys.argv[3]](sys.argv[4]) if sys.argv[3:] else None
-    steps = int(sys.argv[5]) if reader else 150
+    kind, place, steps = sys.argv[3:] or ("share", None, 150)
+    where = {"share": place} if kind == "share" else {"pool": {"zfs": ZfsReader, "lvm": ThinReader}[kind](place)}
     for seed in range(first, first + count):
         with tempfile.TemporaryDirectory() as name:
-            print(seed, dict(asyncio.run(Sequence(Path(name), seed, reader).run(steps))))
+            print(seed, dict(asyncio.run(Sequence(Path(name), seed, **where).run(int(steps)))))
