@@ -34,6 +34,14 @@ with socket.socket(socket.AF_UNIX) as serial:
     serial.connect(sys.argv[1])
     print(ask(serial, sys.argv[2], 300)[0])
 """
+WRITE_NOTE = """
+import socket, sys
+with socket.socket(socket.AF_UNIX) as serial:
+    serial.settimeout(300)
+    serial.connect(sys.argv[1])
+    serial.sendall(f"{sys.argv[2]}\\r".encode())
+    next(line for line in serial.makefile() if f"disk={sys.argv[2]}" in line)
+"""
 
 
 def add_guest_files(node):
@@ -51,6 +59,11 @@ def add_guest_files(node):
 def ask(node, vmid, note=""):
     """The note on the running VM's disk, after `note` was written."""
     return node.run("python3", "-c", ASK_GUEST, f"/run/quire/guests/{vmid}/serial0", note).strip()
+
+
+def write_note(node, vmid, note):
+    """For a booted VM that may pause meanwhile. `ask` would keep typing until the socket is full."""
+    node.run("python3", "-c", WRITE_NOTE, f"/run/quire/guests/{vmid}/serial0", note)
 
 
 def add_zfs(node, name="tank"):

@@ -107,8 +107,9 @@ def test_a_running_vm_is_snapshotted_resized_backed_up_and_moved(node, storage):
     node.task("/qemu", vmid=vmid, archive=newest_backup(node, "local", vmid), storage=storage, force=1, start=1)
     assert ask(node, vmid) == "two"
     node.task(f"{path}/status/stop")
-    # QEMU probes the queue settings of every block device, and libvirt's profile denies that without harm.
-    assert [each for each in node.apparmor_denials() if "/queue/" not in each] == []
+    # AppArmor denies these probes without harm: QEMU's of a device's queue, and libvirt's helper's of an RBD device.
+    harmless = ("/queue/", 'profile="virt-aa-helper" name="/dev/rbd')
+    assert [each for each in node.apparmor_denials() if not any(probe in each for probe in harmless)] == []
 
 
 @pytest.mark.parametrize("storage", ["tank", "thin", "ceph"])
@@ -175,21 +176,23 @@ def test_a_container_template_has_linked_clones(node, storage):
 
 
 def test_a_full_thin_pool_pauses_its_vm_which_resumes_when_there_is_space(node):
-    node.task("/disks/lvmthin", name="small", device=node.add_disk("small", 96 * MIB), add_storage=1)
+    node.task("/disks/lvmthin", name="small", device=node.add_disk("tiny", 96 * MIB), add_storage=1)
     storages.await_active(node, "small")
     path = f"/qemu/{(vmid := next(IDS))}"
     node.task("/qemu", vmid=vmid, virtio0=f"small:0,import-from={IMAGE}", start=1, **SMALL_VM)
+    ask(node, vmid)
     node.task(f"{path}/snapshot", snapname="before")  # the next write needs a new chunk
     node.shell("lvchange --errorwhenfull y small/small; lvcreate -V 128m -n filler --thinpool small/small")
     node.run("dd", "if=/dev/zero", "of=/dev/small/filler", "bs=1M", "oflag=direct", check=False)
     with ThreadPoolExecutor() as beside:
-        written = beside.submit(ask, node, vmid, "kept")
+        written = beside.submit(storages.write_note, node, vmid, "kept")
         wait_for(
             "it is paused", lambda: node.api.get(f"/nodes/alpha{path}/status/current")["qmpstatus"] == "io-error", 300
         )
-        assert storages.status(node, "small")["health"] == "out of data space"
+        wait_for("it is full", lambda: storages.status(node, "small").get("health") == "out of data space", 300)
         node.run("lvremove", "--force", "small/filler")
-        assert written.result() == "kept"
+        written.result()
+    assert ask(node, vmid) == "kept"
     node.task(f"{path}/status/stop")
 
 
@@ -277,8 +280,8 @@ def test_referenced_volumes_survive_random_operations(node, kind):
     if kind == "zfs":
         node.run("zfs", "create", "-o", "snapdev=visible", place := "tank/random")
     elif kind == "lvm":
-        node.task("/disks/lvmthin", name="random", device=node.add_disk("random"))
-        place = "random/random"
+        node.task("/disks/lvmthin", name="seeded", device=node.add_disk("seeded"))
+        place = "seeded/seeded"
     else:
         node.run("mkdir", place := f"/mnt/pve/{kind}/random")
         kind = "share"
@@ -286,8 +289,7 @@ def test_referenced_volumes_survive_random_operations(node, kind):
         for name in ("tests/__init__.py", "tests/node/__init__.py", "tests/node/guests", "lab"):
             archive.add(ROOT / name, name)
     node.run("tar", "x", "-C", "/root", stdin=packed.getvalue())
-    script = f"export PYTHONPATH={storages.APP}:$(echo /usr/lib/quire/lib/python3*)"
-    succeeded = node.shell(f"{script}; python3 -m tests.node.guests.volume_sequences 1 1 {kind} {place} 80")
+    succeeded = node.shell(f"/usr/lib/quire/bin/python -m tests.node.guests.volume_sequences 1 1 {kind} {place} 80")
     assert "rollback" in succeeded and "move" in succeeded
 
 
