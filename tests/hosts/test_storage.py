@@ -289,7 +289,7 @@ def test_referenced_volumes_survive_random_operations(node, kind):
         for name in ("tests/__init__.py", "tests/node/__init__.py", "tests/node/guests", "lab"):
             archive.add(ROOT / name, name)
     node.run("tar", "x", "-C", "/root", stdin=packed.getvalue())
-    succeeded = node.shell(f"/usr/lib/quire/bin/python -m tests.node.guests.volume_sequences 1 1 {kind} {place} 80")
+    succeeded = node.shell(f"/usr/lib/quire/bin/python -m tests.node.guests.volume_sequences 1 1 {kind} {place} 150")
     assert "rollback" in succeeded and "move" in succeeded
 
 
