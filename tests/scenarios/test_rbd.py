@@ -214,6 +214,7 @@ def test_in_the_browser_a_pool_is_found_tested_added_and_cleaned_up(hosts, ceph,
     expect(page.locator(".table-sheet tbody tr")).to_contain_text("Unreferenced")
     send(opened(page, "Delete"))
     eventually("it is deleted", lambda: not ceph.rbd("ls", "second").strip(), SOON_S)
+    page.close()  # it would refresh, and find its storage gone
     hosts.first.delete("/storage/second")
 
 
