@@ -24,14 +24,14 @@ DIALOG_WIDTHS = (360, 1440)  # dialogs have a maximum width, so 1024 would show 
 THEMES = ("light", "dark")
 DATACENTER = (
     "summary", "cluster", "what-if", "options", "options/compatibility", "machines",
-    "machines/removed", "networks", "machines/foreign", "storage", "ceph", "images",
+    "machines/removed", "networks", "machines/foreign", "storage", "images",
     "backup", "backup/guests", "backup/archives", "backup/calendar", "replication",
     "permissions", "permissions/groups", "permissions/pools", "permissions/roles", "permissions/bridges",
     "permissions/acl", "permissions/tokens", "permissions/two-factor", "permissions/realms",
     "permissions/rights?userid=root@pam", "tasks", "log", "events", "alerts", "alerts/history", "alerts/rules",
     "alerts/targets", "alerts/silences", "config", "api",
 )  # fmt: skip
-NODE = ("", "/network", "/storage", "/disks", "/time", "/services", "/journal", "/certificates", "/updates", "/tasks")
+NODE = ("", "/network", "/storage", "/time", "/services", "/journal", "/certificates", "/updates", "/tasks")
 PAGES = [f"/datacenter/{name}" for name in DATACENTER] + [f"/nodes/alpha{tab}" for tab in NODE] + ["/account"]
 # Of a machine that `furnished.py` makes.
 MACHINE = [f"/machines/100{tab}" for tab in (
