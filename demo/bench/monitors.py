@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from demo.machines import Machine
+from demo.visitor import Visited
 
 DISK = "ua-scsi1"
 
@@ -46,14 +47,26 @@ def of_vm(machine: Machine) -> contextlib.AbstractContextManager[Monitor]:
 
 
 @contextlib.contextmanager
-def plain_qemu(*options: str) -> Iterator[Monitor]:
-    command = ("qemu-system-x86_64", "-nodefaults", "-display", "none", "-m", "32", "-qmp", "stdio", *options)
+def plain_qemu(node: Visited, *options: str) -> Iterator[Monitor]:
+    """On the node, so that it reaches a storage over the same network as the node's VMs."""
+    command = (
+        *node.enter,
+        "qemu-system-x86_64",
+        "-nodefaults",
+        "-display",
+        "none",
+        "-m",
+        "32",
+        "-qmp",
+        "stdio",
+        *options,
+    )
     with _connected(command, str) as monitor:
         try:
             monitor.execute("qmp_capabilities")
             yield monitor
         finally:
-            monitor.process.terminate()
+            monitor.execute("quit")
 
 
 @contextlib.contextmanager

@@ -51,7 +51,7 @@ def _guest_io(node: Visited, ceph: Ceph) -> Readings:
     machine = Machine(node, 100).create(scsi1="ceph:1")
     drive = f"file=rbd:{POOL}/vm-100-disk-0:conf={ceph.conf},format=raw,cache=none,if=none,id=disk"
     devices = ("-device", "virtio-scsi-pci", "-device", f"scsi-hd,drive=disk,id={monitors.DISK}")
-    with monitors.of_vm(machine) as ours, monitors.plain_qemu("-drive", drive, *devices) as plain:
+    with monitors.of_vm(machine) as ours, monitors.plain_qemu(node, "-drive", drive, *devices) as plain:
         for name, (counter, commands) in LOADS.items():
             rounds = [[_io_time_s(each, counter, commands) for each in (ours, plain)] for _ in range(ROUNDS)]
             ours_s, its_s = map(statistics.median, zip(*rounds, strict=True))
