@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Literal
 
 CONTENT = ("backup", "images", "import", "iso", "rootdir", "snippets", "vztmpl")
 DISKS = ("images", "rootdir")
@@ -24,6 +25,7 @@ class Kind:
     rolls_back_to_any: bool = True  # otherwise only to the newest snapshot
     size_step: int = 1  # volumes are a multiple of this many bytes
     replicates: bool = False
+    mirror_fills: Literal["never", "without discard", "always"] = "never"  # a live copy allocates its zeros
 
 
 KINDS = {
@@ -33,7 +35,7 @@ KINDS = {
     "cephfs": Kind(
         ("backup",), ("raw",), tuple(each for each in CONTENT if each not in DISKS), is_shared=True, is_mounted=True
     ),
-    "rbd": Kind(("images",), ("raw",), DISKS, is_shared=True, is_pool=True),
+    "rbd": Kind(("images",), ("raw",), DISKS, is_shared=True, is_pool=True, mirror_fills="without discard"),
     "zfspool": Kind(
         DISKS,
         ("raw", "subvol"),
@@ -44,5 +46,5 @@ KINDS = {
         size_step=1 << 20,
         replicates=True,
     ),
-    "lvmthin": Kind(DISKS, ("raw",), DISKS, is_pool=True, names_base=False, size_step=4 << 20),
+    "lvmthin": Kind(DISKS, ("raw",), DISKS, is_pool=True, names_base=False, size_step=4 << 20, mirror_fills="always"),
 }

@@ -83,9 +83,9 @@ def save(
     target = folder / f"{key}.0.qcow2"
     splits_reads = is_live and not disk["shared"] and is_local(disk["path"])
     source, written = _source(disk, splits_reads), str(target)
-    options = ["-t", _cache_for(folder)]
+    options = ["-t", "writeback" if compress else _cache_for(folder)]
     if compress:
-        options = ["-c", "-W", "-t", "writeback", "-o", f"compression_type={'zlib' if compress == 'gzip' else 'zstd'}"]
+        options += ["-c", "-W", "-o", f"compression_type={'zlib' if compress == 'gzip' else 'zstd'}"]
     elif splits_reads and is_local(folder):
         images.create(target, "qcow2", images.size_of(source, "raw"))
         options += ["-n", "--target-is-zero"]

@@ -77,9 +77,11 @@ class LiveCopies:
         key = next(key for key, each in (await self.in_use(guest_id)).items() if each == device)
         config = self._files.here(guest_id).config
         volume = dict(snapshots.volumes(config, config.main)).get(key)
-        await self._check_space(key, config.main[key], copy)
-        if volume and on_pool(copy) and (size := await self._disks.size(copy)) > await self._disks.size(volume):
-            await grow_running(self._hypervisor, self._disks, guest_id, key, volume, size)
+        if on_pool(copy):
+            size = await self._disks.size(copy)
+            await self._check_space(key, config.main[key], copy, size)
+            if volume and size > await self._disks.size(volume):
+                await grow_running(self._hypervisor, self._disks, guest_id, key, volume, size)
         target = await self._disks.for_vm(copy)
         await self._hypervisor.mirror(guest_id, device, target, limit_kib_s)
         return target
@@ -106,12 +108,13 @@ class LiveCopies:
                 else:
                     await self._disks.act(volume, "snapshot", act="delete", snapshot=SNAPSHOT.format(clone_id))
 
-    async def _check_space(self, key: str, drive: str, copy: str) -> None:
+    async def _check_space(self, key: str, drive: str, copy: str, size: int) -> None:
         """A mirror writes its zeros to these pools. Filling one would stop all of its guests."""
         storage = self._disks.storage(storage_of(copy))
         discards = parse_properties(drive, "file").get("discard") == "on"
-        if self._hypervisor.opens_disks and (storage.kind == "lvmthin" or (storage.kind == "rbd" and not discards)):
-            size, usage = await self._disks.size(copy), await self._disks.on_storage(storage.name, "usage")
+        fills = storage.can.mirror_fills == "always" or (storage.can.mirror_fills == "without discard" and not discards)
+        if self._hypervisor.opens_disks and fills:
+            usage = await self._disks.on_storage(storage.name, "usage")
             if usage["total"] and size > usage["available"]:
                 raise Conflict(
                     Message(
