@@ -46,7 +46,8 @@ class NodeVolumes(NodeService):
 
     async def work(self, storage: str, name: str, /, **given: Any) -> Any:
         """The same, for an operation that may take hours. Once begun, it is not canceled if the storage is slow."""
-        await self._storages.check_responding(storage)
+        if name != "free":  # a rollback must not give up on a storage that is only busy
+            await self._storages.check_responding(storage)
         return await self._ask(storage, name, given, WORK_S)
 
     def simulated(self, storage: Storage) -> SimulatedVolumes | None:
