@@ -195,6 +195,7 @@ class NodeState:
     waiting: tuple[tuple[int, str], ...] = ()  # guests that are due to start after a boot, and what each waits for
     maintenance: bool = False  # until maintenance mode has been exited completely
     simulates: bool = False  # its guests are simulated
+    is_witness: bool = False  # it votes and stores the configuration, but runs no guests
 
     def storage(self, name: str) -> StorageState | None:
         return next((each for each in self.storages if each.name == name), None)
@@ -330,6 +331,10 @@ class ClusterState:
     @property
     def in_cluster(self) -> bool:
         return bool(self.name or self.configuration_fault)
+
+    @property
+    def guest_nodes(self) -> tuple[NodeState, ...]:
+        return tuple(node for node in self.nodes if not node.is_witness)
 
     def node(self, name: str) -> NodeState | None:
         return next((node for node in self.nodes if node.name == name), None)

@@ -61,6 +61,13 @@ class JoinCluster(Request[TaskStarted], tag="cluster.join"):
     cluster_uuid: str = ""
     brings: bool = False
     user: str = "root@pam"
+    witness: bool = False
+
+
+class SetRole(Request[None], tag="node.role"):
+    node: str
+    witness: bool
+    user: str = "root@pam"
 
 
 class InvitedLink(TypedDict):

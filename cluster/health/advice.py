@@ -18,6 +18,7 @@ CERTIFICATE_S = 28 * DAY_S  # a daemon renews its certificate at 30 days, so thi
 CLOCK_APART_S = 3
 NAMED_MAX = 4
 QDEVICE = Message("A QDevice keeps one half quorate, but configuration changes still need more than half of the nodes.")
+WITNESS_NODE = Message("Add a third node. A small machine is enough if it joins as a witness node.")
 SAME_NETWORK_BITS = {4: 24, 6: 64}  # assumed, because only the host knows the real prefix length
 
 
@@ -45,14 +46,20 @@ def _has_witness(cluster: ClusterState) -> bool:
 def _votes(cluster: ClusterState) -> Iterator[Advice]:
     voters = [node for node in cluster.nodes if node.votes]
     total = sum(node.votes for node in voters)
+    if _has_witness(cluster) and len(voters) == 2:
+        sentence = Message(
+            "The QDevice stores no configuration. If either node fails, the other becomes read-only and guests do not "
+            "fail over."
+        )
+        yield Advice("two-nodes", Message("Two-node cluster"), sentence, WITNESS_NODE)
     if _has_witness(cluster) or len(voters) < 2 or total % 2:
         return
     if len(voters) == 2:
         yield Advice(
             "two-nodes",
             Message("Two-node cluster"),
-            Message("If either node fails, the other loses quorum and the configuration becomes read-only."),
-            Message("Add a third node. {qdevice}", qdevice=QDEVICE),
+            Message("If either node fails, the other loses quorum and becomes read-only, and guests do not fail over."),
+            WITNESS_NODE,
         )
         return
     yield Advice(

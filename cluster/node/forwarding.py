@@ -53,8 +53,9 @@ class Forwarding:
         return found
 
     def others(self, *, offline_too: bool = False) -> list[str]:
+        """Without witness nodes."""
         state = self._state()
-        nodes = state.nodes if state is not None else ()
+        nodes = state.guest_nodes if state is not None else ()
         return [node.name for node in nodes if (node.online or offline_too) and not node.local]
 
     async def carry(

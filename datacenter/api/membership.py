@@ -15,12 +15,14 @@ from cluster.control.membership_requests import (
     JoinCluster,
     JoinInfo,
     JoinInformation,
+    SetRole,
     UndoAddNode,
 )
 from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, OpenRow, Parameters, Row
+from datacenter.api.pass_through import asks
 from datacenter.api.permission import AUDIT, PUBLIC, ROOT
 from datacenter.api.types import (
     Address,
@@ -73,6 +75,12 @@ class JoiningParameters(LinkParameters, kw_only=True):
     votes: Votes | None = None
     force: bool = False
     brings: bool = msgspec.field(default=False, name="import")
+    witness: bool = False
+
+
+class RoleParameters(Parameters, kw_only=True):
+    node: NodeName
+    witness: bool
 
 
 class JoinParameters(JoiningParameters, kw_only=True):
@@ -152,6 +160,7 @@ async def join_at(peer: JoinCluster, call: Call, params: JoiningParameters) -> s
         votes=params.votes,
         force=params.force,
         brings=params.brings,
+        witness=params.witness,
         user=call.user,
     )
     return (await gateway.call(request))["upid"]
@@ -196,6 +205,14 @@ async def qdevice(_call: Call, _params: NoParameters) -> dict[str, str]:
 
 
 ENDPOINTS = (
+    Endpoint(
+        "PUT",
+        "/cluster/config/nodes/{node}/role",
+        "Make a node a witness node, which runs no guests, or a full node.",
+        asks(SetRole),
+        ROOT,
+        RoleParameters,
+    ),
     Endpoint("GET", "/cluster/config/qdevice", "Get the QDevice status.", qdevice, AUDIT, returns=dict[str, str]),
     Endpoint(
         "POST",

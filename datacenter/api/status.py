@@ -45,6 +45,7 @@ class NodeRow(Row):
     node: str
     status: Literal["online", "offline", "unknown"]
     level: str
+    witness: Flag | UnsetType = UNSET
     maxcpu: int | UnsetType = UNSET
     maxmem: int | UnsetType = UNSET
     maxdisk: int | UnsetType = UNSET
@@ -60,6 +61,7 @@ class ResourceRow(Row):
     id: str
     type: Literal["node", "storage", "pool", "qemu", "lxc", "sdn"]
     node: str | UnsetType = UNSET
+    witness: Flag | UnsetType = UNSET
     status: str | UnsetType = UNSET
     level: str | UnsetType = UNSET
     maxcpu: int | UnsetType = UNSET
@@ -141,7 +143,8 @@ async def node_rows(call: Call) -> list[dict[str, Any]]:
 
 
 def node_row(node: NodeState) -> dict[str, Any]:
-    return {"id": f"node/{node.name}", "type": "node", "node": node.name, "status": status_word(node), "level": ""}
+    row = {"id": f"node/{node.name}", "type": "node", "node": node.name, "status": status_word(node), "level": ""}
+    return {**row, "witness": 1} if node.is_witness else row
 
 
 def status_word(node: NodeState) -> str:

@@ -15,6 +15,7 @@ from datacenter.api.ha import PATH
 from datacenter.availability.common import change, overview
 from datacenter.cells import status_cell
 from datacenter.firewall.places import guest_of
+from datacenter.pages import load_picture
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 
 PRIORITY = "priority-"  # followed by a node's name
@@ -57,7 +58,8 @@ async def _with_nodes(request: Any, act: Act, keys: Values) -> Act:
     """Adds a priority field for each node, including former nodes that the rule still names."""
     rule = await internal_call.ask(request, "GET", act.path, {"rule": keys["rule"]}) if act.keys else {}
     priorities = dict(entry.partition(":")[::2] for entry in rule.get("nodes", "").split(",") if entry)
-    nodes = sorted({*priorities, *(each["node"] for each in (await overview(request))["nodes"])})
+    witnesses = {each.name for each in (await load_picture()).cluster.nodes if each.is_witness}
+    nodes = sorted({each["node"] for each in (await overview(request))["nodes"]} - witnesses | set(priorities))
     values = {**rule, "nodes": ",".join(priorities)}
     fields = [Field("name", _("Name"), "info", value=rule["rule"])] if rule else []
     for field in act.fields:

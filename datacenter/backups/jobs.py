@@ -146,7 +146,7 @@ async def _choices(request: Any, job: Values) -> dict[str, Choices]:
         return tuple(({one: one for one in listed.tags_of(job.get(key, ""))} | dict(choices)).items())
 
     guests = sorted((each["vmid"], each["name"]) for each in resources if "vmid" in each)
-    nodes = sorted(each["node"] for each in resources if each["type"] == "node")
+    nodes = sorted(each["node"] for each in resources if each["type"] == "node" and "witness" not in each)
     return {
         "guests": with_own(((str(vmid), f"{vmid} {name}") for vmid, name in guests), "vmid"),
         "excludable": with_own(((str(vmid), f"{vmid} {name}") for vmid, name in guests), "exclude"),

@@ -50,7 +50,9 @@ async def _dialog(request: Any, act: Act) -> HttpResponse:
 async def _choices(request: Any) -> dict[str, Choices]:
     """The node with the most free memory comes first."""
     resources = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources"))
-    nodes = [each for each in resources if each["type"] == "node" and each["status"] == "online"]
+    nodes = [
+        each for each in resources if each["type"] == "node" and each["status"] == "online" and "witness" not in each
+    ]
     nodes.sort(key=_free_memory, reverse=True)
     library, bridges = await asyncio.gather(files(request), lookups.bridges(request, [each["node"] for each in nodes]))
 

@@ -24,6 +24,7 @@ CONTENT = {"qemu": "images", "lxc": "rootdir"}
 async def nodes(request: Any) -> list[dict[str, Any]]:
     """The API's rows: online nodes first, those with the most free memory first."""
     rows = codec.to_builtins(await internal_call.ask(request, "GET", "/cluster/resources", {"type": "node"}))
+    rows = [row for row in rows if "witness" not in row]
     return sorted(rows, key=lambda row: (row["status"] != "online", (row.get("mem") or 0) - (row.get("maxmem") or 0)))
 
 

@@ -72,6 +72,7 @@ def read_join(form: QueryDict, invitation: DecodedInvitation | None, user: str) 
         token=Secret(token),
         cluster_uuid=invitation["cluster_uuid"] if invitation else "",
         brings=form.get("brings") == "1",
+        witness=form.get("role") == "witness",
         user=user,
     )
 

@@ -65,7 +65,7 @@ async def load(request: Any, *, with_usage: bool = False) -> list[Host]:
             return Host(node.name, error=Message("The request timed out."))
         return Host(node.name, own.holds("Sys.Modify", f"/nodes/{node.name}"), status, usage)
 
-    nodes = sorted((await load_picture()).cluster.nodes, key=lambda node: node.node_id)
+    nodes = sorted((await load_picture()).cluster.guest_nodes, key=lambda node: node.node_id)
     return list(await asyncio.gather(*(host(each) for each in nodes if own.holds("Sys.Audit", f"/nodes/{each.name}"))))
 
 

@@ -32,7 +32,8 @@ async def bridges(request: Any) -> Choices:
 
 
 async def _choices(request: Any) -> dict[str, Choices]:
-    nodes = sorted(each["node"] for each in await ask(request, "GET", "/cluster/resources", {"type": "node"}))
+    rows = await ask(request, "GET", "/cluster/resources", {"type": "node"})
+    nodes = sorted(each["node"] for each in rows if "witness" not in each)
     return {"bridges": await bridges(request), "node_names": tuple((each, each) for each in nodes)}
 
 

@@ -41,7 +41,7 @@ def _may_migrate(own: Own, _node: Values) -> bool:
 
 
 async def _targets(_request: Any, values: Values) -> Values:
-    nodes = (await load_picture()).cluster.nodes
+    nodes = (await load_picture()).cluster.guest_nodes
     names = sorted(node.name for node in nodes if node.online and not node.maintenance and node.name != values["node"])
     return {"targets": tuple((name, name) for name in names)}
 

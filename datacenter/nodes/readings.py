@@ -57,6 +57,7 @@ def totals(nodes: Iterable[NodeState]) -> Totals:
     """The CPU's share is weighted by cores, so that a large busy node counts for more than a small one."""
     nodes = list(nodes)
     states = [node.online for node in nodes]
+    nodes = [node for node in nodes if not node.is_witness]  # guests cannot use their capacity
     cores = _sum(of(node, "maxcpu") for node in nodes)
     busy = _sum(_times(of(node, "cpu"), of(node, "maxcpu")) for node in nodes)
     return Totals(

@@ -64,7 +64,7 @@ async def _to_add(request: Any, about: Values) -> Values:
     }
     vmid = int(about.get("vmid") or 0)
     used = {about.get("node"), *(job["target"] for job in jobs if job["guest"] == vmid)}
-    nodes = sorted({each["node"] for each in await _resources(request, "node")} - used)
+    nodes = sorted({each["node"] for each in await _resources(request, "node") if "witness" not in each} - used)
     if not vmid and guests and nodes and nodes[0] == guests[0]["node"]:
         nodes.append(nodes.pop(0))  # the dialog opens with a choice that works
     named = ((ids[each["vmid"]], f"{each['vmid']} {each.get('name', '')} ({each['node']})") for each in guests)

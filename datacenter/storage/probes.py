@@ -66,7 +66,7 @@ async def _nodes(request: Any) -> list[str]:
     """Those that the form has selected, or else all; the online ones first."""
     rows = sorted(await internal_call.ask(request, "GET", "/nodes"), key=lambda row: row["status"] != "online")
     chosen = request.POST.getlist("nodes")
-    return [row["node"] for row in rows if not chosen or row["node"] in chosen]
+    return [row["node"] for row in rows if "witness" not in row and (not chosen or row["node"] in chosen)]
 
 
 async def _on_each(nodes: list[str], ask: Callable[[str], Awaitable[Any]]) -> dict[str, Any]:

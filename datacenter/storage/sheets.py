@@ -79,7 +79,8 @@ def _row(storage: dict[str, Any], states: list[dict[str, Any]]) -> dict[str, Any
 
 
 async def _nodes(request: Any) -> dict[str, Choices]:
-    return {"nodes": tuple((each["node"], each["node"]) for each in await internal_call.ask(request, "GET", "/nodes"))}
+    nodes = await internal_call.ask(request, "GET", "/nodes")
+    return {"nodes": tuple((each["node"], each["node"]) for each in nodes if "witness" not in each)}
 
 
 def _may(own: Own, _row: Values) -> bool:

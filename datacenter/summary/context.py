@@ -43,7 +43,7 @@ def build(cluster: ClusterState, facts: Facts, failed: str = "", preview: Previe
     items = attention.items(cluster, guests, facts.storages, time.time())
     shown = ATTENTION_SHOWN + (len(items) == ATTENTION_SHOWN + 1)  # "1 more" would take as much room as the item
     failure = guest_map.failure(preview.node, guests, preview.fates) if preview else None
-    rows = guest_map.rows(cluster.nodes, guests, failure)
+    rows = guest_map.rows(cluster.guest_nodes, guests, failure)
     return {
         "facts": facts,
         "totals": readings.totals(cluster.nodes),

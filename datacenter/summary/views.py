@@ -102,6 +102,6 @@ async def history(request: Any) -> HttpResponse:
             {"time": row["time"]} | {name: row[key] for name, key in HISTORY_FIELDS.items() if key in row}
             for row in await gateway.call(NodeHistory(node.name, timeframe))
         ]
-        for node in (await load_picture()).cluster.nodes
+        for node in (await load_picture()).cluster.guest_nodes
     ]
     return JsonResponse({"data": total_history(histories)})

@@ -35,6 +35,7 @@ class JoinPlan:
     token: Secret = NO_TOKEN
     cluster_uuid: str = ""
     brings: bool = False  # import this node's configuration
+    witness: bool = False
 
 
 def plan_join(
@@ -49,6 +50,7 @@ def plan_join(
     token: Secret = NO_TOKEN,
     cluster_uuid: str = "",
     brings: bool = False,
+    witness: bool = False,
 ) -> JoinPlan:
     """A join token replaces the password. Raises InvalidInput."""
     loopback = host.engine_name != "corosync"
@@ -70,4 +72,5 @@ def plan_join(
         token,
         cluster_uuid,
         brings,
+        witness,
     )

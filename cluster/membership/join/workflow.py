@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from cluster.control.membership_requests import Preview
 from cluster.errors import Conflict, PeerError, PeerRefused
 from cluster.health import preflight as checks
-from cluster.membership import create, waiting
+from cluster.membership import create, roles, waiting
 from cluster.membership.create import engine_word
 from cluster.membership.host import Host
 from cluster.membership.join import guests as join_guests
@@ -26,7 +26,8 @@ from cluster.membership.join.plan import JoinPlan
 from cluster.membership.join.token_session import signed_in
 from cluster.membership.join.undo import Joined, JoinMemory
 from cluster.membership.preflight import local as preflight
-from cluster.membership.references import guests_in
+from cluster.membership.references import guests_in, own_paths
+from cluster.membership.tree_change import TreeChange
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.dry_run import preview
 from cluster.membership.workflow.journal import Journal
@@ -136,6 +137,8 @@ class _Joining:
             Step("quorum", Message("Wait for quorum"), self._quorate, QUORATE_S + 5, _NETWORK_ADVICE),
             Step("synchronise", Message("Synchronize the cluster configuration"), self._sync, SYNCHRONISED_S + 5),
         ]
+        if self._plan.witness:
+            steps.append(Step("role", Message("Make this node a witness node"), self._set_role, 30.0))
         finishing = [
             Step("import", Message("Import this node's configuration"), self._import, 60.0, _IMPORT_ADVICE),
             Step("certificate", Message("Issue this node's certificate"), self._certify, 60.0, _CERTIFICATE_ADVICE),
@@ -146,6 +149,8 @@ class _Joining:
         return Workflow("join", steps, finishing, undo_steps(host, self._peers), done, facts)
 
     async def _check(self, run: Run) -> None:
+        if self._plan.witness and guests_in(own_paths(await self._host.store_paths(), self._host.name)):
+            raise Conflict(Message("A witness node runs no guests. Delete this node's guests, or join as a full node."))
         findings = await preflight.inspect_join(self._host, self._plan.links)
         if self._plan.brings:  # the import renumbers guests whose IDs are in use
             findings = [one for one in findings if one.code not in ("guests-present", "content-replaced")]
@@ -298,6 +303,9 @@ class _Joining:
         await waiting.until_synchronised(self._host, run, self._clock, SYNCHRONISED_S)
         if self._own:  # a join token does not reveal the cluster's IDs earlier, and the join can still be undone here
             self._imported = self._to_import(await import_content.content_in_use(self._host))
+
+    async def _set_role(self, run: Run) -> None:
+        await self._host.store_clean(TreeChange(written={roles.witness_path(self._host.name): b""}))
 
     async def _import(self, run: Run) -> str | None:
         if not self._imported:

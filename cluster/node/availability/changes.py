@@ -134,7 +134,11 @@ class Changes:
         if sid not in placing.services:
             raise Conflict(Message("HA ignores {sid}, or its guest does not exist.", sid=sid))
         if node not in placing.open:
-            raise Conflict(Message("{node} cannot take HA guests: it is offline or in maintenance mode.", node=node))
+            raise Conflict(
+                Message(
+                    "{node} cannot take HA guests: it is offline, in maintenance mode or a witness node.", node=node
+                )
+            )
         return placing.bundle(sid)[1:], placing.blocking(sid, node)
 
     async def command(self, command: str, user: str) -> None:

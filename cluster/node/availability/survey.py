@@ -61,8 +61,9 @@ def survey(files: Files, nodes: Iterable[NodeState], online: Set[str]) -> tuple[
 def _host(node: NodeState, is_online: bool, tree: Tree) -> Host:
     values = node.sample.values if node.sample else {}
     cores, free = values.get("maxcpu", 0.0), values.get("memavailable")
+    is_closed = node.is_witness or tree.find(f"nodes/{node.name}/maintenance") is not None
     return Host(
-        is_online, tree.find(f"nodes/{node.name}/maintenance") is not None, cores, int(values.get("memtotal", 0)),
+        is_online, is_closed, cores, int(values.get("memtotal", 0)),
         round(values.get("cpu", 0.0) * cores, 3), int(values.get("memused", 0)), None if free is None else int(free),
     )  # fmt: skip
 
@@ -79,7 +80,7 @@ def _places(
 ) -> tuple[tuple[str, ...] | None, str, dict[str, int]]:
     if its.tie:
         return (), its.tie, {}
-    able, tie, copied = [name for name in nodes if name != node], "", {}
+    able, tie, copied = [name for name in nodes if name != node and not nodes[name].is_witness], "", {}
     if local := present_disks(tree, guest_of(sid)):
         copied = replica_times(tree, guest_of(sid))
         able = [name for name in able if name in copied]

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import secrets
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 
 from cluster.errors import Busy, PeerError, Unavailable
@@ -111,6 +112,9 @@ class HostChecks:
     async def _report(self, request: HostChecksRequest) -> HostReport:
         if self._options.machines_by == "simulated":
             return _simulated(request, self._options.name)
+        if any(each.local and each.is_witness for each in self._nodes()):
+            facts = replace(await self._collector.facts(), guests=None)
+            return HostReport(request.id, Platform("", ""), tuple(check_host(facts)))
         if self._options.name not in request.nodes:
             return HostReport(request.id, await self._collector.platform())
         platform, facts = await asyncio.gather(self._collector.platform(), self._collector.facts())

@@ -27,7 +27,7 @@ class VnetStatusHandlers:
     @handles(ZoneStatuses, require.active_user)
     async def statuses(self, request: ZoneStatuses) -> list[ZoneStatusRow]:
         nodes = sorted(self.reports.nodes())
-        if request.node and request.node not in nodes:
+        if request.node and request.node not in nodes and not self.reports.is_witness(request.node):
             raise NotFound(Message("Node {node} is not a member of this cluster.", node=request.node))
         return [row for node in nodes if request.node in ("", node) for row in self._zones(request.user, node)]
 

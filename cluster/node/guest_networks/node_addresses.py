@@ -25,7 +25,7 @@ class NodeAddresses:
     def current(self) -> dict[str, str]:
         """By node name. A node that has never announced an IP address is missing."""
         state = self._state()
-        announced = {each.name: each.address for each in state.nodes} if state else self._known
+        announced = {each.name: each.address for each in state.guest_nodes} if state else self._known
         found = {
             name: _canonical(address) or self._known.get(name, "")
             for name, address in (announced | {self._node: self._address}).items()

@@ -26,9 +26,14 @@ class VnetReports:
         board.member_joined.connect(self._share)
 
     def nodes(self) -> dict[str, bool]:
-        """Whether each node is online, by name."""
+        """Whether each node is online, by name. Witness nodes have no VNets."""
         state = self._state()
-        return {each.name: bool(each.online) for each in (state.nodes if state else ())} | {self._node: True}
+        nodes = state.nodes if state else ()
+        online = {each.name: bool(each.online) for each in nodes} | {self._node: True}
+        return {name: online[name] for name in online if not self.is_witness(name)}
+
+    def is_witness(self, name: str) -> bool:
+        return bool((state := self._state()) and (node := state.node(name)) and node.is_witness)
 
     def all(self) -> dict[str, NodeReport]:
         """By node name. A node that has not reported, such as one with release 0.2.0, is missing."""

@@ -13,6 +13,7 @@ from cluster.guests import adoption
 from cluster.guests.config import GuestConfig
 from cluster.guests.container import series
 from cluster.guests.vlans import vlans_of
+from cluster.membership import roles
 from cluster.message import Message
 from cluster.network.sdn import files
 from cluster.network.sdn.applied import applied
@@ -55,6 +56,8 @@ class Vnets:
             if not self._is_trustworthy():
                 return
             sdn = self.running()
+            if roles.is_witness(self._store.tree, self._node):
+                sdn = Sdn(sdn.version)
             if self._host is None:
                 self._reports.publish(simulated_report(self._node, sdn))
                 return

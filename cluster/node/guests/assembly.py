@@ -186,6 +186,9 @@ class Guests(NodeService):
             self.containers.volumes.settle,
         )
 
+    async def check_start(self, _guest_id: int) -> None:
+        self.files.check_role(self.files.node)
+
     def busy(self) -> set[int]:
         """The guests that run here, or that a task works on."""
         return {*self.watcher.running(), *self.tasks.held()}

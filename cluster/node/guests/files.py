@@ -12,6 +12,7 @@ from cluster.guests import adoption, creation
 from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.identifiers import allowed
 from cluster.guests.keys import Kind
+from cluster.membership import roles
 from cluster.message import Message
 from cluster.node.guests.address_changes import ANY, FULL, NOTHING, AddressChanges
 from cluster.node.guests.address_changes import Store as Store
@@ -114,6 +115,10 @@ class GuestFiles:
         if self.is_container(guest_id):
             raise Conflict(Message("This action is not supported for containers."))
 
+    def check_role(self, node: str) -> None:
+        """Raises Conflict for a witness node."""
+        roles.check_runs_guests(self._store.tree, node)
+
     def check_native(self, guest_id: int) -> None:
         """Raises Conflict for an adopted guest, whose hardware its config does not define."""
         adoption.check_native(self.find(guest_id).config)
@@ -164,6 +169,7 @@ class GuestFiles:
         """Copies the firewall config of `model_id`. Raises Conflict if the ID is in use.
 
         A clone has the static addresses of its model, so only a full DHCP range refuses it."""
+        self.check_role(self._node)
         path = path_of(self._node, config.kind, guest_id)
         operations: list[AnyOperation] = [
             Mkdir(path.rpartition("/")[0], parents=True),

@@ -123,6 +123,7 @@ class ProvisioningHandlers:
         """A clone's target; None for this node. Raises NotFound, Conflict."""
         if not name or self.forwarding.locate(name).local:
             return None
+        self.files.check_role(name)
         if name not in self.forwarding.others():
             raise Conflict(Message("node '{node}' is offline: choose another target for the clone", node=name))
         shared = (each.name for each in self.storages.all() if each.shared and (not each.nodes or name in each.nodes))

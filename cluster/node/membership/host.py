@@ -16,6 +16,7 @@ from cluster.engine.base import EngineStatus
 from cluster.errors import Conflict, InvalidInput, StoreRefusal
 from cluster.formats.addresses import resolved
 from cluster.health.releases import is_before
+from cluster.membership import roles
 from cluster.membership.configuration import CHANGED_MEANWHILE
 from cluster.membership.host import StoredFile
 from cluster.membership.keys import KEY_BYTES
@@ -203,6 +204,7 @@ class NodeHost:
         files = first_start.shared_files(tree)
         files.update(first_start.node_files(tree, self.name, self.address, time.time(), renew=True, pending=files))
         await self.store_clean(tombstone.own_again(await self.store_paths(), self.name))
+        await self.store_clean(TreeChange(removed=(roles.witness_path(self.name), f"{own}/maintenance")))
         await self.store_write_all(files)
         self._renew_certificate()
 

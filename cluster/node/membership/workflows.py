@@ -128,6 +128,7 @@ class Workflows(NodeService):
             token=full.token,
             cluster_uuid=full.cluster_uuid,
             brings=full.brings,
+            witness=full.witness,
         )
 
     async def undo_join(self, request: UndoJoin) -> str:

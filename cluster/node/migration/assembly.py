@@ -124,6 +124,7 @@ class Migration:
                 await self.leftovers.clear_all()
 
     async def _survey(self, request: messages.Survey) -> Host:
+        self._files.check_role(self._files.node)
         left = self.leftovers.of(request.guest_id)
         if left is not None and not self.leftovers.coming(request.guest_id, left.task):
             await self.leftovers.clear(request.guest_id)

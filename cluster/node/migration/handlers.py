@@ -155,6 +155,7 @@ class MigrationHandlers:
         if self.forwarding.locate(name).local:
             fields = {"target": Message("must be another node")}
             raise InvalidInput(Message("The guest is already on this node."), fields=fields)
+        self.files.check_role(name)
         return name
 
     async def _estimate(self, migrant: Migrant, planned: Plan) -> requests.Estimate | None:

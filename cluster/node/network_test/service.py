@@ -15,6 +15,7 @@ from cluster.corosync.conf.document import Document
 from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError
 from cluster.formats.transport import read_transports
+from cluster.membership import roles
 from cluster.message import Message
 from cluster.network.host.model import Layout
 from cluster.network.probes.diagnosis import diagnose
@@ -77,7 +78,8 @@ class NetworkTest(NodeService):
             warnings.append(NodeWarning(node=own, message=Message("There is no other node to send probes to.")))
 
         opening = OpenProbes(test_id, wanted.tags, wanted.everywhere, wanted.overlays)
-        opened = await self._step([own, *online], opening, warnings)
+        tested = online if roles.is_witness(self._store.tree, own) else [own, *online]
+        opened = await self._step(tested, opening, warnings)
         facts = codec.unpack_json(codec.pack_json(opened), dict[str, Facts])
         sent = await self._step(facts, SendProbes(test_id, tuple(facts), _addresses(facts)), warnings)
         arrivals = await self._step(facts, CloseProbes(test_id), warnings, quiet=facts.keys() - sent.keys())

@@ -13,10 +13,8 @@ from cluster.storage.definition import Storage
 
 
 class RequiredMounts(NodeService):
-    def __init__(
-        self, name: str, store: LocalStore, storages: StorageWatch, files: GuestFiles, *, has_systemd: bool
-    ) -> None:
-        self._name, self._store, self._storage_watch, self._files = name, store, storages, files
+    def __init__(self, store: LocalStore, storages: StorageWatch, files: GuestFiles, *, has_systemd: bool) -> None:
+        self._store, self._storage_watch, self._files = store, storages, files
         self._guest_paths, self._has_systemd = files.cached(self._scan_guest_paths), has_systemd
 
     async def watch(self) -> None:
@@ -24,8 +22,8 @@ class RequiredMounts(NodeService):
             await Mounts(self._paths, lambda: filter(None, (each.must_be_mounted for each in self._storages()))).watch()
 
     def _storages(self) -> list[Storage]:
-        storages = self._storage_watch.all() if self._store.is_open else ()
-        return [each for each in storages if each.path and not each.disabled and each.is_for(self._name)]
+        storages = self._storage_watch.enabled() if self._store.is_open else ()
+        return [each for each in storages if each.path]
 
     def _paths(self) -> set[str]:
         of_guests = self._guest_paths() if self._store.is_open else ()

@@ -75,6 +75,7 @@ class Edits:
             raise wrong_field("target", Message("must not be the guest's own node"))
         if target not in self._nodes():
             raise wrong_field("target", Message("is not a node of this cluster"))
+        self._files.check_role(target)
         storages = {each.name: each for each in definition.storages(tree.read(definition.PATH) or b"")}
         disks = volumes.copied_disks(found.config, found.guest_id, shared(tree))
         for disk in disks:

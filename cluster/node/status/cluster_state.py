@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from cluster.corosync.conf import Document
+from cluster.membership import roles
 from cluster.message import Message, joined
 from cluster.model import ClusterState, Node, NodeState, Revision, StoreState, Trends
 from cluster.node.status.board import Board
@@ -110,6 +111,7 @@ def _node_state(node: Node, me: Self, board: Board, trends: Trends, replica: Rep
         simulates=card.simulates,
         waiting=card.waiting,
         maintenance=replica.machine.tree.find(f"nodes/{node.name}/maintenance") is not None,
+        is_witness=roles.is_witness(replica.machine.tree, node.name),
     )
 
 

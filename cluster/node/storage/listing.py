@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from cluster.control.storage_requests import StorageStatus
+from cluster.membership import roles
 from cluster.message import Message
 from cluster.model import NodeState
 from cluster.storage.definition import Storage
@@ -28,7 +29,7 @@ def _row(storage: Storage, node: NodeState) -> StorageStatus:
         "content": ",".join(storage.content),
         "shared": storage.shared,
         "enabled": not storage.disabled,
-        "here": storage.is_for(node.name),
+        "here": storage.is_for(node.name) and not node.is_witness,
         "active": active,
         "reason": reason,
         "since_s": state.since_s if state is not None else None,
@@ -49,6 +50,8 @@ def _row(storage: Storage, node: NodeState) -> StorageStatus:
 
 
 def _obstacle(storage: Storage, node: NodeState) -> str:
+    if node.is_witness:
+        return roles.runs_no_guests(node.name)
     if not storage.is_for(node.name):
         return Message("The storage is not enabled on this node.")
     if storage.disabled:

@@ -16,6 +16,7 @@ from weakref import WeakSet
 
 from cluster.deadline import wait_for_event
 from cluster.errors import NotFound, Unavailable
+from cluster.membership import roles
 from cluster.message import Message
 from cluster.model import StorageState
 from cluster.node.lifecycle import NodeService
@@ -57,8 +58,9 @@ class StorageWatch(NodeService):
         look: Callable[[Storage], Looks],
         with_secrets: Callable[[Storage], Storage] = lambda storage: storage,
         history: UsageHistory | None = None,
+        is_witness: Callable[[], bool] = lambda: False,
     ) -> None:
-        self.with_secrets, self._history = with_secrets, history
+        self.with_secrets, self._history, self.is_witness = with_secrets, history, is_witness
         self._node, self._local_path, self._data, self._say, self._look = node, local_path, data, say, look
         self._looks: dict[str, tuple[Storage, Looks]] = {}
         self._looking: dict[str, asyncio.Task[None]] = {}
@@ -73,6 +75,11 @@ class StorageWatch(NodeService):
     def all(self) -> tuple[Storage, ...]:
         return _defined(self._data() or b"", self._local_path)
 
+    def enabled(self) -> list[Storage]:
+        """On this node."""
+        defined = () if self.is_witness() else self.all()
+        return [each for each in defined if not each.disabled and each.is_for(self._node)]
+
     def one(self, name: str) -> Storage:
         """Raises NotFound."""
         found = next((each for each in self.all() if each.name == name), None)
@@ -83,6 +90,8 @@ class StorageWatch(NodeService):
     def here(self, name: str) -> Storage:
         """A storage that is usable on this node now. Raises NotFound, or Unavailable with the reason."""
         found = self.one(name)
+        if self.is_witness():
+            raise self._unavailable(name, roles.runs_no_guests(self._node))
         if found.disabled:
             raise Unavailable(f"storage '{name}' is disabled")
         if not found.is_for(self._node):
@@ -177,11 +186,7 @@ class StorageWatch(NodeService):
 
     async def _begin(self) -> None:
         self._read = self._data()
-        wanted = {
-            each.name: self.with_secrets(each)
-            for each in self.all()
-            if each.is_used and not each.disabled and each.is_for(self._node)
-        }  # fmt: skip
+        wanted = {each.name: self.with_secrets(each) for each in self.enabled() if each.is_used}
         for name, (storage, _) in list(self._looks.items()):
             if wanted.get(name) != storage:
                 await self._drop(name)

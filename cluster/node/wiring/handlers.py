@@ -44,6 +44,7 @@ from cluster.node.host_network.handlers import HostNetworkHandlers
 from cluster.node.links.handlers import LinkHandlers
 from cluster.node.membership.handlers import MembershipHandlers
 from cluster.node.membership.join_handlers import JoinHandlers
+from cluster.node.membership.role_handlers import RoleHandlers
 from cluster.node.membership.status_handlers import MembershipStatusHandlers
 from cluster.node.membership.vote_handlers import VoteHandlers
 from cluster.node.metrics.handlers import MetricsHandlers
@@ -154,6 +155,7 @@ def _membership(node: Services) -> list[object]:
             options, store, host, workflows, node.access.rotation, node.served, node.collector.configuration_fault
         ),
         JoinHandlers(store, host, workflows, node.publisher),
+        RoleHandlers(store),
         MembershipStatusHandlers(store, node.keys),
         VoteHandlers(node.witness, node.expected, node.publisher),
         LinkHandlers(options.name, store, node.board, node.links, node.link_history, node.link_changes),

@@ -9,6 +9,7 @@ import asyncio
 import time
 
 from cluster.availability.files import Files
+from cluster.membership import roles
 from cluster.netconfig import kernel
 from cluster.node import state_folder
 from cluster.node.access.assembly import Access
@@ -235,6 +236,7 @@ class Services:
             self.environment.storage_probe,
             lambda storage: with_secrets(storage, store.tree.read, str(options.storage_runtime)),
             UsageHistory(options.state_dir / "storage-history.json"),
+            is_witness=lambda: roles.is_witness(store.tree, options.name),
         )
         store.committed.connect(lambda _changes, _whole: self.storages.committed())
         self.board.member_joined.connect(self.storages.tell)
@@ -322,7 +324,7 @@ class Services:
         store.committed.connect(self.availability.committed)
         store.phase_changed.connect(self.availability.driver.wake)
         has_systemd = options.engine == "corosync" and systemd.is_running()
-        self.mounts = RequiredMounts(options.name, store, storages, guests.files, has_systemd=has_systemd)
+        self.mounts = RequiredMounts(store, storages, guests.files, has_systemd=has_systemd)
         self.shutdown = HostShutdown(
             options.name,
             store,
@@ -346,6 +348,7 @@ class Services:
             self.shutdown.has_begun,
         )
         # Each may refuse the start.
+        self.guest_starting.connect(guests.check_start)
         self.guest_starting.connect(self.shutdown.check_start)
         self.guest_starting.connect(lambda guest_id: self.replication.take_over(guest_id, self.cluster_log.write))
         self.guest_starting.connect(self.sdn.addresses.before_start)

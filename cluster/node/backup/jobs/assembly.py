@@ -16,6 +16,7 @@ from cluster.control.job_requests import NodeRun
 from cluster.control.line import Line
 from cluster.deadline import wait_for_event
 from cluster.errors import Conflict, NoQuorum, NotFound, QuireError
+from cluster.membership import roles
 from cluster.message import Message, joined
 from cluster.model import TaskState
 from cluster.node.access.rights import Rights
@@ -129,7 +130,8 @@ class Jobs(NodeService):
     def _nodes(self) -> list[str]:
         """In a simulated cluster only this node runs jobs."""
         members = () if self._options.engine == "simulated" else self._store.nodes()
-        return sorted(each.name for each in members) or [self._options.name]
+        names = (each.name for each in members if not roles.is_witness(self._store.tree, each.name))
+        return sorted(names) or [self._options.name]
 
     def _task_changed(self, what: TaskState) -> None:
         if what.end_time_s is not None and what.type in FOLLOWED_TASKS:
@@ -151,7 +153,8 @@ class BackupWork:
         async def save_store(task: TaskContext) -> None:
             await self.config_backups.save(task, self._backups.in_force(values))
 
-        upids = [self._tasks.start(STORE_TASK, "", user, save_store)] if job.is_on(STORE) else []
+        saves_store = job.is_on(STORE) and not self._storages.is_witness()
+        upids = [self._tasks.start(STORE_TASK, "", user, save_store)] if saves_store else []
         if guest_ids and (upid := self._save_guests(values | {"vmid": ",".join(map(str, guest_ids))}, user)):
             upids.append(upid)
         return upids
