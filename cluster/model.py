@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from typing import Any, NotRequired, TypedDict
 
 LINKS_MAX = 8  # links 0..7, corosync.conf(5)
+# With this TLS server name, a node presents the certificate that a custom one replaced, from this file beside its own.
+PREVIOUS_SERVER_NAME, PREVIOUS_CERTIFICATE = "previous.quire.invalid", "previous.pem"
 
 
 @dataclass(frozen=True, slots=True, order=True)

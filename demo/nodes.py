@@ -31,6 +31,7 @@ from lab import processes
 ROOT = Path(__file__).resolve().parent.parent
 NAMES = ("alpha", "beta", "gamma", "delta", "epsilon", "zeta", "eta", "theta")
 USER = "root@pam"
+SIMULATED_SYSTEM = "QUIRE_SIMULATED_SYSTEM"  # a demo must not update or reboot the machine that it runs on
 CHEAP_HASH = "LAB_CHEAP_HASH"  # in the environment of tests, where a fifth of a second for each sign-in adds up
 END_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 READY_S = 90.0
@@ -160,7 +161,7 @@ class Demo:
         reboot = f"{enter} rm -f {shlex.quote(str(place.boot_marker))}\n" if self._simulates_guests else ""
         script.write_text(
             f"#!/bin/sh\n# Restarts {place.name} with the options of the demo.\n{reboot}"
-            f"cd {shlex.quote(str(ROOT))} && exec env {shlex.quote(self._tag)} "
+            f"cd {shlex.quote(str(ROOT))} && exec env {shlex.quote(self._tag)} {SIMULATED_SYSTEM}=1 "
             f"{enter} {shlex.join(command[len(place.enter) :])}\n"
         )
         script.chmod(0o755)
@@ -168,7 +169,7 @@ class Demo:
     def _environment(self) -> dict[str, str]:
         """This process's environment without settings meant for another node, with the tag that finds what we start."""
         kept = {name: value for name, value in os.environ.items() if not name.startswith("QUIRE_")}
-        return kept | dict([self._tag.split("=", 1)])
+        return kept | dict([self._tag.split("=", 1)]) | {SIMULATED_SYSTEM: "1"}
 
     def _wait_until_all_answer(self) -> None:
         deadline = time.monotonic() + max(READY_S, READY_EACH_S * len(self.nodes))

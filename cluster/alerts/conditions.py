@@ -33,6 +33,8 @@ KINDS = {
     "replication-failed": Message("Replication failed"),
     "ha-failed": Message("HA guest not running"),
     "ha-unprotected": Message("HA failover not possible"),
+    "update-failed": Message("Rolling update stopped"),
+    "renewal-failed": Message("Certificate renewal failed"),
 }
 DISK_EASED_PERCENT = 2.0  # hysteresis: the alert ends this far below its threshold
 THRESHOLDS = {"latency": 10, "disk": 95, "storage-full": 90, "certificate": 14, "clock": 10}  # ms, %, %, days, s

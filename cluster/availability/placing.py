@@ -34,7 +34,8 @@ class Placing:
 
     def __init__(self, now: Situation, status: Status) -> None:
         self._now, self.services = now, status.service_status
-        self.online = [name for name, state in sorted(status.node_status.items()) if state == "online"]
+        online = (name for name, state in sorted(status.node_status.items()) if state == "online")
+        self.online = [name for name in online if not now.hosts[name].witness]
         self.open = frozenset(name for name in self.online if _takes_guests(now, name))
         self.rules: Affinities = affinities(now.rules, now.hosts)
         self.loads = Loads(now, self.online)

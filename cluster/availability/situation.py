@@ -22,6 +22,7 @@ class Host(msgspec.Struct, frozen=True, omit_defaults=True):
     cores_used: float = 0.0
     memory_used: int = 0
     memory_free: int | None = None
+    witness: bool = False
 
 
 class Guest(msgspec.Struct, frozen=True, omit_defaults=True):

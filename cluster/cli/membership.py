@@ -24,7 +24,7 @@ from cluster.cli.arguments import (
     pick,
 )
 from cluster.cli.output import present, show_plan
-from cluster.cli.task import run_task
+from cluster.cli.task import follow, run_task
 from cluster.cli.terminal import print_error, printable, prompt, prompt_password
 from cluster.control.blocking import BlockingClient
 from cluster.errors import Conflict, InvalidInput
@@ -43,6 +43,8 @@ LINK_OPTIONS = tuple(
 )
 NODE_ID = number("nodeid", "Node ID (default: the lowest free ID)", minimum=1)
 VOTES = number("votes", "Number of votes for the node (default: 1)")
+EVACUATE = flag("evacuate", "First migrate the node's guests and replication jobs to other nodes")
+EVACUATION_S = 48 * 3600.0
 JOIN_OPTIONS = (
     *LINK_OPTIONS,
     flag("import", "Import this node's guests and configuration; preview the result with --dry-run"),
@@ -145,13 +147,17 @@ def refuse_inside_mount() -> None:
     "Remove this node from its cluster and make it standalone.",
     FORCE_LEAVE,
     flag("even-if-alive", "With --force, leave even if a missing node responds"),
+    EVACUATE,
     DRY_RUN,
     FORMAT,
     failed=1,
 )
 def leave(values: Values, daemon: BlockingClient) -> int:
     refuse_inside_mount()
-    return run_or_plan(values, daemon, {"method": "cluster.leave", **flags(values, "force", "even-if-alive")})
+    request = {"method": "cluster.leave", **flags(values, "force", "even-if-alive"), **pick(values, "evacuate")}
+    if values.get("evacuate") and not values.get("dry-run"):
+        return follow(values, daemon, daemon.call(request, REQUEST_S)["upid"], EVACUATION_S)
+    return run_or_plan(values, daemon, request)
 
 
 @COMMANDS.add(

@@ -6,8 +6,9 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flag
-from cluster.cli.membership import REQUEST_S
+from cluster.cli.membership import EVACUATE, EVACUATION_S, REQUEST_S
 from cluster.cli.output import numbered, present, show, show_plan, style_of
+from cluster.cli.task import follow
 from cluster.control.blocking import BlockingClient
 
 if TYPE_CHECKING:
@@ -22,6 +23,7 @@ NODE = argument("node", "Node name")
     "Remove another node, online or offline, from the cluster.",
     NODE,
     flag("gone-for-good", "Declare the node and its disk permanently lost, so that half of the votes suffice"),
+    EVACUATE,
     DRY_RUN,
 )
 def delnode(values: Values, daemon: BlockingClient) -> int:
@@ -30,9 +32,17 @@ def delnode(values: Values, daemon: BlockingClient) -> int:
         plan = daemon.call({"method": "cluster.removal-plan", "node": node}, REQUEST_S)
         if gone and plan["declarable"]:
             plan["obstacle"] = ""
+        if values.get("evacuate"):
+            moves = plan["evacuation"] = daemon.call({"method": "cluster.evacuation-plan", "node": node}, REQUEST_S)
+            plan["obstacle"] = plan["obstacle"] or moves["obstacle"]
+            plan["warnings"] = [*plan["warnings"], *moves["warnings"]]
         present(plan, values, _plan_lines(plan), [plan["obstacle"], *plan["warnings"]])
         return 1 if plan["obstacle"] else 0
-    result: RemovalResult = daemon.call({"method": "cluster.remove-node", "node": node, "gone": gone}, REQUEST_S)
+    request = {"method": "cluster.remove-node", "node": node, "gone": gone}
+    if values.get("evacuate"):
+        started = daemon.call({**request, "task": True, "evacuate": True}, REQUEST_S)
+        return follow(values, daemon, started["upid"], EVACUATION_S)
+    result: RemovalResult = daemon.call(request, REQUEST_S)
     present({"node": node, "warnings": result["warnings"]}, values, warnings=result["warnings"])
     return 0
 
@@ -44,6 +54,10 @@ def _plan_lines(plan: dict[str, Any]) -> Iterator[str]:
         votes = f"{state['present_votes']:>7}{state['needed_votes']:>8}"
         yield f"{label:<10}{state['nodes']:>7}{state['online']:>8}{votes}  {'yes' if state['quorate'] else 'no'}"
     yield from (f"{each['path']}: {each['what']}. {each['becomes']}" for each in plan["references"])
+    if moves := plan.get("evacuation"):
+        yield from (f"guest {each['vmid']}: {each['target'] or 'cannot be migrated'}" for each in moves["guests"])
+        yield from (f"replication job {each['id']}: {each['target'] or 'ends'}" for each in moves["jobs"])
+        yield from (f"stays on {plan['node']}: {each['volid']}" for each in moves["data"])
     yield from numbered(plan["order"])
 
 

@@ -1,4 +1,4 @@
-"""Requests about guest consoles. Any node handles them for any guest."""
+"""Requests about guest consoles and node shells. Any node handles them for any guest or node."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from cluster.control.responses import TaskStarted
 from cluster.secret import Secret
 
 
-class ConsoleOffer(TaskStarted):
+class TerminalOffer(TaskStarted):
     port: int
     ticket: str
+
+
+class ConsoleOffer(TerminalOffer):
     cert: str
 
 
@@ -40,6 +43,27 @@ class OpenConsole(Request[Line], tag="console.open"):
     vmid: int
     text: bool = False
     serial: str = ""
+    user: str = "root@pam"
+
+
+class OpenShell(Request[Line], tag="shell.open"):
+    """Input has the framing of `cluster/guests/terminal.py`, without the greeting."""
+
+    node: str
+    user: str = "root@pam"
+
+
+class OfferShell(Request[TerminalOffer], tag="shell.offer"):
+    """Open a shell that waits ten seconds for `TakeShell`."""
+
+    node: str
+    user: str = "root@pam"
+
+
+class TakeShell(Request[Line], tag="shell.take"):
+    node: str
+    port: int
+    ticket: Secret
     user: str = "root@pam"
 
 

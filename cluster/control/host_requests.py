@@ -29,7 +29,11 @@ class Service(_UnitStates):
     state: Literal["running", "dead"]
 
 
-class PackageRow(TypedDict):
+class _SecurityMark(TypedDict, total=False):
+    Security: Literal[1]
+
+
+class PackageRow(_SecurityMark):
     """A package. `Version` is the version that apt would install; `OldVersion` is the installed version."""
 
     Package: str
@@ -75,6 +79,60 @@ class HostTime(Request[Clock], tag="host.time"):
 
 class HostDns(Request[dict[str, str]], tag="host.dns"):
     """`search` and `dns1` to `dns3`, from resolv.conf."""
+
+
+class SetTimeZone(Request[None], tag="host.time-set"):
+    timezone: str
+    user: str = "root@pam"
+
+
+class SetDns(Request[None], tag="host.dns-set"):
+    search: str = ""
+    dns1: str = ""
+    dns2: str = ""
+    dns3: str = ""
+    user: str = "root@pam"
+
+
+class SetNodeConfig(Request[None], tag="node.config-set"):
+    """An empty value deletes its key."""
+
+    node: str
+    values: dict[str, str]
+    digest: str = ""
+    user: str = "root@pam"
+
+
+class AffectedGuest(TypedDict):
+    vmid: int
+    name: str
+    effect: str
+
+
+class PowerPlan(TypedDict):
+    """The effect of a reboot or shutdown. `quorum` is a sentence, and is empty for a standalone node."""
+
+    keeps_quorum: bool
+    quorum: str
+    warnings: list[str]
+    guests: list[AffectedGuest]
+
+
+class PlanHostPower(Request[PowerPlan], tag="host.power-plan"):
+    command: Literal["reboot", "shutdown"]
+    user: str = "root@pam"
+
+
+class HostPower(Request[None], tag="host.power"):
+    command: Literal["reboot", "shutdown"]
+    user: str = "root@pam"
+
+
+class WakeNode(Request[str], tag="node.wake"):
+    """Returns the MAC address."""
+
+    node: str
+    user: str = "root@pam"
 
 
 class HostNames(Request[Names], tag="host.names"):

@@ -7,6 +7,7 @@ from typing import Annotated, Literal, TypedDict
 
 import msgspec
 
+from cluster.control.migration_requests import PlannedMigration
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
 from cluster.secret import Secret
@@ -127,6 +128,7 @@ class LeaveCluster(Request[TaskStarted], tag="cluster.leave"):
     force: bool = False
     even_if_alive: bool = False
     user: str = "root@pam"
+    evacuate: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,6 +183,40 @@ class RemoveNode(Request[RemovalResult], tag="cluster.remove-node"):
     node: str
     task: bool = False
     gone: bool = False
+    user: str = "root@pam"
+    evacuate: bool = False  # requires `task`
+
+
+class LocalData(TypedDict):
+    volid: str
+    content: str
+    size: int
+
+
+class MovedJob(TypedDict):
+    """A replication job that needs another target. `target` is empty if no node can take the replica."""
+
+    id: str
+    target: str
+
+
+class EvacuationPlan(TypedDict):
+    """The evacuation of a node. `data` lists the first of the `data_count` volumes that stay on its local storages.
+    `obstacle` is the reason why the evacuation would be refused."""
+
+    guests: list[PlannedMigration]
+    jobs: list[MovedJob]
+    data: list[LocalData]
+    data_count: int
+    warnings: list[str]
+    obstacle: str
+
+
+class PlanEvacuation(Request[EvacuationPlan], tag="cluster.evacuation-plan"):
+    """Without `evacuate`, only the data that stays on the node, including its guests' disks."""
+
+    node: str
+    evacuate: bool = True
     user: str = "root@pam"
 
 

@@ -25,6 +25,7 @@ from typing import Any, BinaryIO
 from cluster.errors import FingerprintMismatch, InvalidInput, PeerError
 from cluster.formats.addresses import unbracketed
 from cluster.message import Message
+from cluster.model import PREVIOUS_SERVER_NAME
 
 PORT = 8006
 DEADLINE_S = 30.0
@@ -245,12 +246,21 @@ class _PinnedConnection(http.client.HTTPConnection):
         super().request(*args, **options)
 
     def connect(self) -> None:
-        line = _tls_line(self.host, self.port, self._bounds)
-        shown = fingerprint_of(line.getpeercert(binary_form=True) or b"")
-        if not hmac.compare_digest(shown, self._fingerprint):
-            line.close()
+        shown = self._connect_if_pinned("")
+        if self.sock is None:
+            with contextlib.suppress(OSError, PeerError):  # the certificate may have been renewed since it was pinned
+                self._connect_if_pinned(PREVIOUS_SERVER_NAME)
+        if self.sock is None:
             raise mismatch(self._bounds.where, self._fingerprint, shown)
-        self.sock = line
+
+    def _connect_if_pinned(self, server_name: str) -> str:
+        line = _tls_line(self.host, self.port, self._bounds, server_name)
+        shown = fingerprint_of(line.getpeercert(binary_form=True) or b"")
+        if hmac.compare_digest(shown, self._fingerprint):
+            self.sock = line
+        else:
+            line.close()
+        return shown
 
 
 def tls_context() -> ssl.SSLContext:
@@ -270,13 +280,13 @@ def mismatch(where: str, expected: str, shown: str) -> FingerprintMismatch:
     )
 
 
-def _tls_line(address: str, port: int, bounds: _Bounds) -> _BoundedLine:
+def _tls_line(address: str, port: int, bounds: _Bounds, server_name: str = "") -> _BoundedLine:
     context = tls_context()
     context.sslsocket_class = _BoundedLine
     plain = _tcp_line(address, port, bounds)
     try:
         plain.settimeout(min(HANDSHAKE_S, bounds.time_left_s()))
-        line = context.wrap_socket(plain, server_hostname=None if _is_literal(address) else address)
+        line = context.wrap_socket(plain, server_hostname=server_name or (None if _is_literal(address) else address))
     except OSError:
         plain.close()
         raise

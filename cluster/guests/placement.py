@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from cluster.guests.migration import Host, Migrant, Plan, plan
@@ -11,6 +11,7 @@ from cluster.message import Message
 
 FULL, ROOMY = 0.8, 0.7  # shares of a node's memory; between them nothing moves, so nothing moves back
 ALONE = Hindrance(Message("There is no other node."))
+PINNED = Hindrance(Message("An HA rule does not allow the guest on any other node."))
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,12 +25,19 @@ def share(host: Host, more: int = 0) -> float:
     return (host.memory - host.memory_free + more) / host.memory if host.memory else 1.0
 
 
-def emptying(migrants: Iterable[Migrant], source: Host, others: Sequence[Host]) -> dict[int, Plan]:
+def emptying(
+    migrants: Iterable[Migrant],
+    source: Host,
+    others: Sequence[Host],
+    required: Mapping[int, Collection[str]] | None = None,
+) -> dict[int, Plan]:
     """By guest. The largest choose first, each the node that is then least full. Of one that can go nowhere it is the
-    plan that comes nearest."""
+    plan that comes nearest. `required` has the only nodes that some guests may run on."""
     hosts, found = {each.name: each for each in others}, {}
     for migrant in sorted(migrants, key=lambda each: (not each.running, -each.memory, each.guest_id)):
-        best = found[migrant.guest_id] = _best(migrant, source, hosts.values())
+        allowed = [each for name, each in hosts.items() if name in (required or {}).get(migrant.guest_id, hosts)]
+        best = Plan("", hindrances=(PINNED,)) if hosts and not allowed else _best(migrant, source, allowed)
+        found[migrant.guest_id] = best
         if not best.hindrances:
             hosts[best.target] = _after(hosts[best.target], migrant, best)
     return found

@@ -10,15 +10,21 @@ import re
 from cluster.errors import InvalidInput
 
 TYPED_BYTES_MAX = 1 << 20
-_HEAD = re.compile(rb"0:([0-9]{1,7}):|1:[0-9]{1,5}:[0-9]{1,5}:|2")
+_HEAD = re.compile(rb"0:([0-9]{1,7}):|1:([0-9]{1,5}):([0-9]{1,5}):|2")
 _HEAD_BYTES_MAX = 14
+CELLS_MAX = 9999
+
+
+def encode(typed: bytes, size: tuple[int, int] | None) -> bytes:
+    return (b"1:%d:%d:" % size if size else b"") + (b"0:%d:%b" % (len(typed), typed) if typed else b"")
 
 
 class TerminalMessages:
-    """Bytes in as they arrive, typed bytes out."""
+    """Bytes in as they arrive, typed bytes out. `size` is the latest number of columns and rows."""
 
-    def __init__(self, greeting: str) -> None:
-        self._greeting: bytes | None = greeting.encode() + b"\n"
+    def __init__(self, greeting: str = "") -> None:
+        self._greeting = greeting.encode() + b"\n" if greeting else None
+        self.size: tuple[int, int] | None = None
         self._received = bytearray()
 
     @property
@@ -45,6 +51,8 @@ class TerminalMessages:
                 if len(self._received) > _HEAD_BYTES_MAX or not re.match(rb"[01](:|$)", self._received):
                     raise InvalidInput("The terminal sent an invalid message.")
                 return b""
+            if head[2]:
+                self.size = min(int(head[2]), CELLS_MAX), min(int(head[3]), CELLS_MAX)
             size = int(head[1] or 0)
             end = head.end() + size
             if size > TYPED_BYTES_MAX:

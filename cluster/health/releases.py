@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 
+from cluster.health import spare_votes
 from cluster.message import Message
 from cluster.model import ClusterState, NodeState
-from cluster.replica.electorate import needed
 
 DECLARES_GONE = "0.2.0"  # the first release that can continue without a node that was declared permanently lost
 
@@ -31,12 +31,10 @@ def next_step(cluster: ClusterState) -> str:
     if not online:
         return Message("Upgrade {names} before rejoining the cluster.", names=_names(older)) if older else ""
     node = min(online, key=_running)
-    votes = {one.node_id: one.votes for one in cluster.nodes if one.votes}
-    lagging = cluster.store.lagging if cluster.store is not None else ()
-    away = [one for one in cluster.nodes if one.votes and one is not node and (not one.online or one.name in lagging)]
-    if sum(votes.values()) - node.votes - sum(one.votes for one in away) >= needed(votes):
+    remaining, required = spare_votes.votes_without(cluster, node.name)
+    if remaining >= required:
         return Message("Upgrade {name} next.", name=node.name)
-    if away:
+    if away := spare_votes.unavailable(cluster, node.name):
         return Message(
             "Upgrade {name} next, but wait until {names} can write again: the cluster has no spare vote.",
             name=node.name,

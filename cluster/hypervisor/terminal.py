@@ -12,13 +12,13 @@ from cluster.control.line import Line, StreamLine
 
 async def open_terminal(path: str) -> Line:
     """Raises OSError."""
-    return await _line_of(os.open(path, os.O_RDWR | os.O_NOCTTY | os.O_NONBLOCK))
+    return await line_of(os.open(path, os.O_RDWR | os.O_NOCTTY | os.O_NONBLOCK))
 
 
 async def run_at_terminal(command: list[str], environment: dict[str, str]) -> Line:
     """Closing the line hangs the program up, and so does the end of this process."""
     near, far = os.openpty()
-    line = await _line_of(near)
+    line = await line_of(near)
     try:
         termios.tcsetwinsize(far, (24, 80))
         await asyncio.create_subprocess_exec(
@@ -29,7 +29,7 @@ async def run_at_terminal(command: list[str], environment: dict[str, str]) -> Li
     return line
 
 
-async def _line_of(device: int) -> Line:
+async def line_of(device: int) -> Line:
     loop, reader = asyncio.get_running_loop(), asyncio.StreamReader()
     reading, _ = await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), FileIO(device))
     writing, flow = await loop.connect_write_pipe(

@@ -60,7 +60,7 @@ def parent_folders(paths: Iterable[str]) -> list[str]:
 
 def _of_its_folder(path: str, node: str) -> Reference:
     if guest := GUEST.fullmatch(path):
-        becomes = Message("Archived; migrate or clone the guest first to keep using it.")
+        becomes = Message("Archived, unless the guest is migrated first.")
         return Reference(path, "guest", f"guest {guest[2]}", becomes)
     if path.endswith((".pem", ".key", ".crt")):
         return Reference(path, "certificate", path.rsplit("/", 1)[1], Message("Archived and no longer trusted."))

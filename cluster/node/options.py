@@ -38,6 +38,7 @@ class Options:
     seed: int = 1
     hypervisor: str = ""
     watchdog: str = ""
+    simulated_system: bool = False
 
     @property
     def machines_by(self) -> str:

@@ -17,6 +17,8 @@ from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.dispatch import handles
+from cluster.node.evacuation.local import LocalEvacuation
+from cluster.node.evacuation.messages import EvacuationCall
 from cluster.node.guests.consoles import Consoles
 from cluster.node.migration.assembly import Migration
 from cluster.node.migration.calls import Answer
@@ -27,7 +29,10 @@ from cluster.node.network_test.messages import ProbeCall
 from cluster.node.network_test.responder import Responder
 from cluster.node.replication.assembly import Replication
 from cluster.node.replication.messages import CopyCall
+from cluster.node.shell.sessions import Shells
 from cluster.node.storage.peer_images import PeerImages
+from cluster.node.updates.local import LocalUpdates
+from cluster.node.updates.messages import DescribeUpdates
 
 
 @dataclass(frozen=True)
@@ -41,6 +46,9 @@ class PeerLineHandlers:
     keys: Keys
     rights: Rights
     rollout: Member
+    shells: Shells
+    updates: LocalUpdates
+    evacuation: LocalEvacuation
     seen: ReplayCache = field(default_factory=ReplayCache)
 
     @handles(PeerLine, require.no_user)
@@ -54,15 +62,22 @@ class PeerLineHandlers:
             demand_read(self.rights, wanted.user, wanted.volume)
         if isinstance(wanted, peer_lines.ImageWanted):
             return await self.images.give(wanted.volume)
-        if isinstance(wanted, peer_lines.JobWanted):
-            return self.backup_jobs.line_for(wanted)
-        if isinstance(wanted, ProbeCall):
-            return Answer(self.probes.answer(wanted))
-        if isinstance(wanted, RolloutCall):
-            return Answer(self.rollout.respond(wanted))
-        if isinstance(wanted, CopyCall):
-            return self.replication.line_for(wanted)
+        if isinstance(wanted, peer_lines.ShellWanted):
+            return await self.shells.open(wanted.user)
         if not isinstance(wanted, peer_lines.ConsoleWanted):
-            return self.migration.line_for(wanted)
+            return self._answer(wanted)
         self.rights.demand(wanted.user, f"/vms/{wanted.guest_id}", "VM.Console")
         return await self.consoles.open_here(wanted.guest_id, text=wanted.text, device=wanted.device)
+
+    def _answer(self, call: peer_lines.Call) -> Line:
+        if isinstance(call, peer_lines.JobWanted):
+            return self.backup_jobs.line_for(call)
+        if isinstance(call, ProbeCall):
+            return Answer(self.probes.answer(call))
+        if isinstance(call, RolloutCall):
+            return Answer(self.rollout.respond(call))
+        if isinstance(call, DescribeUpdates):
+            return Answer(self.updates.describe(call))
+        if isinstance(call, EvacuationCall):
+            return Answer(self.evacuation.respond(call))
+        return self.replication.line_for(call) if isinstance(call, CopyCall) else self.migration.line_for(call)

@@ -14,12 +14,14 @@ from cluster.control.peer import LINE_PATH, NODE_HEADER, PROOF_HEADER
 from cluster.control.peer_line import open_line
 from cluster.control.proof import proof
 from cluster.errors import InvalidInput
+from cluster.node.evacuation.messages import EvacuationCall
 from cluster.node.forwarding import CONNECT_S, Forwarding
 from cluster.node.migration.messages import Message
 from cluster.node.network_rollout.messages import RolloutCall
 from cluster.node.network_test.messages import ProbeCall
 from cluster.node.replication.messages import CopyCall
 from cluster.node.status.messages import Announcement
+from cluster.node.updates.messages import DescribeUpdates
 
 ASKED_HEADER = "Quire-Asked"
 DEADLINE_S = 8.0
@@ -30,6 +32,10 @@ class ConsoleWanted(msgspec.Struct, frozen=True, tag="console"):
     user: str
     text: bool
     device: str
+
+
+class ShellWanted(msgspec.Struct, frozen=True, tag="shell"):
+    user: str
 
 
 class ImageWanted(msgspec.Struct, frozen=True, tag="image"):
@@ -44,7 +50,8 @@ class JobWanted(msgspec.Struct, frozen=True, tag="backup-job"):
     user: str
 
 
-Wanted = ConsoleWanted | ImageWanted | JobWanted | Message | CopyCall | ProbeCall | RolloutCall
+Call = JobWanted | Message | CopyCall | ProbeCall | RolloutCall | DescribeUpdates | EvacuationCall
+Wanted = ConsoleWanted | ShellWanted | ImageWanted | Call
 OpenLine = Callable[[str, Wanted], Awaitable[Line]]  # from the node of that name
 
 

@@ -17,6 +17,7 @@ from twisted.internet.interfaces import IOpenSSLServerConnectionCreator
 from zope.interface import implementer
 
 from cluster.errors import Unavailable
+from cluster.model import PREVIOUS_CERTIFICATE, PREVIOUS_SERVER_NAME
 
 logger = logging.getLogger(__name__)
 
@@ -37,7 +38,7 @@ class CertificateFiles:
         self._stamp = self._stamp_now()
         self._refused: Stamp | None = None
         try:
-            self._context = _context(certificate, key)
+            self._context = self._load()
         except (SSL.Error, OSError) as error:
             raise Unavailable(f"the certificate in {certificate} cannot be used: {_words(error)}") from None
 
@@ -54,13 +55,27 @@ class CertificateFiles:
         if stamp in (self._stamp, self._refused):
             return False
         try:
-            context = _context(self.certificate, self.key)
+            context = self._load()
         except (SSL.Error, OSError) as error:
             self._refused = stamp
             logger.warning("keeping the former certificate; %s cannot be used: %s", self.certificate, _words(error))
             return False
         self._context, self._stamp, self._refused = context, stamp, None
         return True
+
+    def _load(self) -> SSL.Context:
+        context, file = _context(self.certificate, self.key), self.certificate.with_name(PREVIOUS_CERTIFICATE)
+        try:
+            previous = _context(file, file)
+        except (SSL.Error, OSError):
+            return context
+
+        def select(connection: SSL.Connection) -> None:
+            if connection.get_servername() == PREVIOUS_SERVER_NAME.encode():
+                connection.set_context(previous)
+
+        context.set_tlsext_servername_callback(select)
+        return context
 
     def _stamp_now(self) -> Stamp:
         try:

@@ -46,7 +46,7 @@ def read_join_information(data: Any, fingerprint: str) -> PeerCluster:
         if not isinstance(listed, list) or not 0 < len(listed) <= NODES_MAX:
             raise PeerError("The peer lists no nodes, or too many.")
         entries = {names.node_name(_mapping(entry).get("name")): _mapping(entry) for entry in listed}
-        reported = entries[preferred].get("pve_fp")
+        reported, previous = map(entries[preferred].get, ("pve_fp", "previous_fp"))
         name = names.cluster_name(totem.get("cluster_name"))
         links = {
             number: names.link_address(address, allow_loopback=True)
@@ -55,7 +55,7 @@ def read_join_information(data: Any, fingerprint: str) -> PeerCluster:
         }
     except (KeyError, TypeError, InvalidInput) as error:
         raise PeerError("The peer's join information is invalid.") from error
-    if not isinstance(reported, str) or reported.upper() != fingerprint.upper():
+    if not isinstance(reported, str) or fingerprint.upper() not in (reported.upper(), previous):
         raise PeerError(f"The peer reports the certificate {str(reported)[:100]!r}, but presents a different one.")
     return PeerCluster(name, frozenset(entries), links)
 

@@ -32,7 +32,7 @@ def order_of(plan: RemovalPreview) -> tuple[str, ...]:
     if guests:
         one = Message("Migrate or stop the 1 guest of {node}.", node=plan.node)
         many = Message("Migrate or stop the {count} guests of {node}.", count=guests, node=plan.node)
-        first = (joined([one if guests == 1 else many, Message("Maintenance mode migrates them for you.")]),)
+        first = (joined([one if guests == 1 else many, Message("Evacuating the node migrates them for you.")]),)
     if plan.online:
         return (
             *first,

@@ -14,6 +14,10 @@ class ForUser(Protocol):
     user: str
 
 
+class ForNode(ForUser, Protocol):
+    node: str
+
+
 class ForGuest(ForUser, Protocol):
     vmid: int
 
@@ -47,6 +51,10 @@ def audit(rights: Rights, request: ForUser) -> None:
 
 def privilege(name: str, path: str) -> Callable[[Rights, ForUser], None]:
     return lambda rights, request: rights.demand(request.user, path, name)
+
+
+def on_node(name: str) -> Callable[[Rights, ForNode], None]:
+    return lambda rights, request: rights.demand(request.user, f"/nodes/{request.node}", name)
 
 
 def on_guest(*privileges: str) -> Callable[[Rights, ForGuest], None]:

@@ -53,7 +53,8 @@ class ProtectedGuests:
     def before(self, kind: type[Request], handler: Handler) -> Handler:
         async def intercept(request: Any) -> Any:
             if isinstance(request, RemoveNode | Rename):
-                self._check_node(request.node)
+                if isinstance(request, Rename) or not request.evacuate:
+                    self._check_node(request.node)
             elif (sid := self._files.sid(request.vmid)) in self._files.resources:
                 self._guest_files.here(request.vmid)
                 return await self._of_resource(request, sid or "", lambda: handler(request))

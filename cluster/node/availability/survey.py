@@ -65,6 +65,7 @@ def _host(node: NodeState, is_online: bool, tree: Tree) -> Host:
     return Host(
         is_online, is_closed, cores, int(values.get("memtotal", 0)),
         round(values.get("cpu", 0.0) * cores, 3), int(values.get("memused", 0)), None if free is None else int(free),
+        node.is_witness,
     )  # fmt: skip
 
 

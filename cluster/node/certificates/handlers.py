@@ -11,7 +11,6 @@ from cluster.control.session_requests import ClusterMark, Mark, TlsFiles, WebFil
 from cluster.errors import Conflict, InvalidInput, Unauthenticated, Unavailable
 from cluster.node.access import require
 from cluster.node.access.keys import TICKET_KEY
-from cluster.node.access.rights import Rights
 from cluster.node.certificates import custom, first_start
 from cluster.node.certificates.listing import certificate_row, list_certificates
 from cluster.node.certificates.served import ServedCertificate
@@ -24,10 +23,6 @@ MARK_DIGITS = 16
 NO_KEYS = "The configuration store has no keys yet. Try again in a moment."
 
 
-def _may_modify_node(rights: Rights, request: CustomCertificateSet | CustomCertificateRemove) -> None:
-    rights.demand(request.user, f"/nodes/{request.node}", "Sys.Modify")
-
-
 @dataclass(frozen=True)
 class CertificateHandlers:
     node: str
@@ -38,7 +33,7 @@ class CertificateHandlers:
     async def list_all(self, request: NodeCertificates) -> list[Certificate]:
         return list_certificates(self.store.tree, self.node)
 
-    @handles(CustomCertificateSet, _may_modify_node)
+    @handles(CustomCertificateSet, require.on_node("Sys.Modify"))
     async def set_custom(self, request: CustomCertificateSet) -> Certificate:
         path, key_path = custom.certificate_paths(request.node)
         tree = self.store.tree
@@ -52,7 +47,7 @@ class CertificateHandlers:
         await self.store.driver.propose(writes({path: certificates, key_path: key}), user=request.user, door="api")
         return certificate_row(path, certificates)
 
-    @handles(CustomCertificateRemove, _may_modify_node)
+    @handles(CustomCertificateRemove, require.on_node("Sys.Modify"))
     async def remove_custom(self, request: CustomCertificateRemove) -> None:
         operations = [Remove(path, missing_ok=True) for path in custom.certificate_paths(request.node)]
         await self.store.driver.propose(operations, user=request.user, door="api")

@@ -95,7 +95,7 @@ class OwnFiles(NodeService):
     def serve_stored_certificate(self) -> None:
         pair = self._stored_certificate()
         if pair is not None and not self._busy():
-            self._served.serve(*pair)
+            self._served.serve(*pair, keep=pair == custom.given(self._local_store.tree, self._options.name))
 
     def serve_renewed_certificate(self) -> str:
         """Serve what the tree holds now, after the grace delay; returns its fingerprint."""

@@ -10,6 +10,7 @@ import asyncio
 import os
 from pathlib import Path
 
+from cluster.model import PREVIOUS_CERTIFICATE
 from cluster.node.certificates.certificate_authority import belongs_together, ends_s, fingerprint
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.options import WebUser
@@ -23,6 +24,7 @@ class ServedCertificate:
 
     def __init__(self, directory: Path, web_user: WebUser | None = None) -> None:
         self.certificate, self.key = directory / "cert.pem", directory / "key.pem"
+        self._previous = directory / PREVIOUS_CERTIFICATE
         self.changed: Signal[[]] = Signal()
         self._group_id = None if web_user is None else web_user.group_id
         self._later: asyncio.TimerHandle | None = None
@@ -38,6 +40,13 @@ class ServedCertificate:
         """When (unix) the certificate served now ends; None before there is one."""
         return self._now()[1]
 
+    @property
+    def previous_fingerprint(self) -> str:
+        try:
+            return fingerprint(self._previous.read_bytes())
+        except (OSError, ValueError):
+            return ""
+
     def _now(self) -> tuple[str, float | None]:
         """Asked often: the file is read when it differs."""
         try:
@@ -50,13 +59,14 @@ class ServedCertificate:
         except FileNotFoundError:
             return "", None
 
-    def serve(self, certificate: bytes, key: bytes, *, after_s: float = 0.0) -> None:
-        """Serve this pair now, or after a delay during which the former one stays."""
+    def serve(self, certificate: bytes, key: bytes, *, after_s: float = 0.0, keep: bool = False) -> None:
+        """Serve this pair now, or after a delay during which the former one stays. With `keep`, clients that have
+        pinned the former one can still request it."""
         self.stop()
         if after_s > 0 and self.certificate.exists():
-            self._later = asyncio.get_running_loop().call_later(after_s, self._write, certificate, key)
+            self._later = asyncio.get_running_loop().call_later(after_s, self._write, certificate, key, keep)
         else:
-            self._write(certificate, key)
+            self._write(certificate, key, keep)
 
     def stop(self) -> None:
         """Forget a change that is still waiting."""
@@ -70,13 +80,17 @@ class ServedCertificate:
             for path in (self.key.parent, self.key):
                 os.chown(path, -1, self._group_id)
 
-    def _write(self, certificate: bytes, key: bytes) -> None:
+    def _write(self, certificate: bytes, key: bytes, keep: bool) -> None:
         self._later = None
         if self.certificate.exists() and self.certificate.read_bytes() == certificate:
             return
         if not belongs_together(certificate, key):
             return
         self.certificate.parent.mkdir(parents=True, mode=0o750, exist_ok=True)
+        self._previous.unlink(missing_ok=True)
+        if keep and self.certificate.exists():
+            pair = self.certificate.read_bytes() + b"\n" + self.key.read_bytes()
+            write_durably(self._previous, pair, 0o640, self._group_id)
         write_durably(self.key, key, 0o640, self._group_id)
         write_durably(self.certificate, certificate, 0o644)
         self.open_to_web()

@@ -1,42 +1,25 @@
-"""Guest consoles: from QEMU's sockets for a local guest, otherwise through the guest's node.
-
-An API client requests a console and connects within seconds. Until then the open stream waits under a number that the
-API calls a port. Nothing listens on that port.
-"""
+"""Guest consoles: from QEMU's sockets for a local guest, otherwise through the guest's node."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
 from cluster.control.line import Line
-from cluster.deadline import time_limit
-from cluster.errors import Busy, Conflict, NotFound, NotRunning, TaskFailed
+from cluster.errors import Conflict, NotRunning
 from cluster.guests.console import screen_of, serial_of
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
+from cluster.node.console_offers import Offer, Offers
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.shared_line import SharedLine
 from cluster.node.guests.terminal_line import TerminalLine
 from cluster.node.peer_lines import ConsoleWanted, OpenLine
 from cluster.node.tasks.task_runner import TaskRunner
-
-PORTS = range(5900, 6000)
-WAIT_S = 10.0  # for the client
-
-
-@dataclass(slots=True)
-class _Offer:
-    guest_id: int
-    user: str
-    line: Line
-    text: bool
-    taken: asyncio.Event = field(default_factory=asyncio.Event)
 
 
 class Consoles:
@@ -51,42 +34,20 @@ class Consoles:
         folder: Path,
         open_line: OpenLine,
     ) -> None:
-        self._files, self._tasks, self._hypervisor, self._folder = files, tasks, hypervisor, folder
+        self._files, self._hypervisor, self._folder = files, hypervisor, folder
         self._containers, self._open_line = containers, open_line
-        self._offers: dict[int, _Offer] = {}
-        self._port = PORTS[-1]
+        self._offers = Offers(tasks, "vncproxy")
         self._shared: dict[Path, SharedLine] = {}
         self._opening = asyncio.Lock()
 
     async def offer(self, guest_id: int, user: str, *, text: bool, device: str = "") -> tuple[int, str]:
         """Returns the port, and the UPID of the task that waits for the client."""
-        if len(self._offers) == len(PORTS):
-            raise Busy("Too many console tickets are pending. Try again in a few seconds.")
         line = await self.open(guest_id, user, text=text, device=device)
-        offer, port = _Offer(guest_id, user, line, text), self._next_port()
-        self._offers[port] = offer
-
-        async def wait(_task: object) -> None:
-            try:
-                async with time_limit(WAIT_S):
-                    await offer.taken.wait()
-            except TimeoutError:
-                raise TaskFailed(f"no client connected to the console within {WAIT_S:g} s") from None
-            finally:
-                self._withdraw(port, offer)
-
-        try:
-            return port, self._tasks.start("vncproxy", str(guest_id), user, wait)
-        except BaseException:
-            self._withdraw(port, offer)
-            raise
+        return self._offers.add(Offer(str(guest_id), user, line, text))
 
     def take(self, port: int, guest_id: int, user: str, ticket: str) -> Line:
         """An offer can be taken once. `ticket` is already verified; a terminal client sends it again."""
-        offer = self._offers.get(port)
-        if offer is None or (offer.guest_id, offer.user) != (guest_id, user) or offer.taken.is_set():
-            raise NotFound(f"No console is waiting on port {port}. Request a new ticket.")
-        offer.taken.set()
+        offer = self._offers.take(port, str(guest_id), user)
         return TerminalLine(offer.line, user, ticket) if offer.text else offer.line
 
     async def open(self, guest_id: int, user: str, *, text: bool, device: str = "") -> Line:
@@ -124,17 +85,5 @@ class Consoles:
         for shared in tuple(self._shared.values()):
             shared.close()
 
-    def _next_port(self) -> int:
-        while True:
-            self._port = PORTS[(self._port + 1 - PORTS.start) % len(PORTS)]
-            if self._port not in self._offers:
-                return self._port
-
     def _forget(self, socket: Path) -> None:
         self._shared.pop(socket, None)
-
-    def _withdraw(self, port: int, offer: _Offer) -> None:
-        if self._offers.get(port) is offer:
-            del self._offers[port]
-        if not offer.taken.is_set():
-            offer.line.close()

@@ -6,11 +6,14 @@ import asyncio
 
 from cluster.control.line import Line
 from cluster.errors import InvalidInput
-from cluster.guests.terminal import TerminalMessages
+from cluster.guests.terminal import TerminalMessages, encode
 
 
 class TerminalLine:
-    def __init__(self, line: Line, user: str, ticket: str) -> None:
+    """With `resizes`, `line` speaks that protocol too, without the greeting."""
+
+    def __init__(self, line: Line, user: str, ticket: str, *, resizes: bool = False) -> None:
+        self._resizes = resizes
         self._line, self._messages = line, TerminalMessages(f"{user}:{ticket}")
         self._greeted = asyncio.Event()
         self._has_answered = False
@@ -30,8 +33,8 @@ class TerminalLine:
             raise ConnectionAbortedError(error.message) from None
         if self._messages.is_greeted:
             self._greeted.set()
-        if typed:
-            await self._line.write(typed)
+        if sent := encode(typed, self._messages.size) if self._resizes else typed:
+            await self._line.write(sent)
 
     def close(self) -> None:
         self._greeted.set()

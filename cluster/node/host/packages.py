@@ -5,6 +5,7 @@ Neither changes anything or uses the network, so the result is as recent as the 
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import shutil
@@ -13,6 +14,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
+
+import psutil
 
 from cluster.control.host_requests import InstalledPackage, KernelPackage, PackageRow
 from cluster.errors import Unavailable
@@ -26,6 +29,10 @@ DEADLINE_S = 30.0
 _FIELDS = ("binary:Package", "db:Status-Want", "db:Status-Status", "Version", "Architecture", "Section", "Priority",
            "binary:Summary")  # fmt: skip
 _PLACE = re.compile(r" +-?[0-9]+ (\S.* Packages)")
+_SECURITY = re.compile(r"\S+ \S+-security/")  # the suite, after the repository's URI
+# Running code that only a reboot replaces.
+_NEEDS_REBOOT = re.compile(r"linux-image-.*|.*-microcode|.*-dkms|libc6|systemd|dbus")
+REBOOT_REQUIRED = Path("/run/reboot-required")
 _ORIGIN = re.compile(r" +release .*?\bo=([^,]*)")
 
 
@@ -47,6 +54,7 @@ class Candidate:
 
     version: str
     origin: str
+    is_security: bool = False
 
 
 def updates() -> list[PackageRow]:
@@ -56,6 +64,26 @@ def updates() -> list[PackageRow]:
         for name, one in sorted(installed.items())
         if one.wanted == "install" and name in candidates and candidates[name].version not in ("", one.version)
     ]
+
+
+def needs_reboot(package: str) -> bool:
+    return _NEEDS_REBOOT.fullmatch(package) is not None
+
+
+def is_reboot_required() -> bool:
+    """Debian's kernel packages do not create /run/reboot-required, so dpkg's file lists are checked too."""
+    installed, booted_s = _read(_stamp())[0], psutil.boot_time()
+    lists = ((each.stem.partition(":")[0], each) for each in CHANGES[0].parent.glob("info/*.list"))
+    with contextlib.suppress(FileNotFoundError):  # dpkg is running
+        if any(name in installed and needs_reboot(name) and file.stat().st_mtime > booted_s for name, file in lists):
+            return True
+    return REBOOT_REQUIRED.exists()
+
+
+def has_unfinished() -> bool:
+    """Whether an installation failed or was interrupted."""
+    states = _run(["dpkg-query", "--show", "--showformat", "${db:Status-Status}\n"])
+    return not set(states) <= {"installed", "config-files", "not-installed"}
 
 
 def versions() -> list[InstalledPackage]:
@@ -74,7 +102,7 @@ def versions() -> list[InstalledPackage]:
 
 def _row(one: Package, candidate: Candidate | None) -> PackageRow:
     found = candidate or Candidate("", "")
-    return {
+    row: PackageRow = {
         "Package": one.name,
         "Title": one.summary,
         "Description": one.summary,
@@ -85,6 +113,7 @@ def _row(one: Package, candidate: Candidate | None) -> PackageRow:
         "Version": found.version or one.version,
         "OldVersion": one.version,
     }
+    return {**row, "Security": 1} if found.is_security else row
 
 
 def _stamp() -> tuple[int, ...]:
@@ -120,17 +149,21 @@ def _origins(lines: Iterable[str]) -> dict[str, str]:
 def _candidates(lines: Iterable[str], origins: Mapping[str, str]) -> dict[str, Candidate]:
     found: dict[str, Candidate] = {}
     name = version = listed = ""
+    is_pending = False  # versions are listed newest first, and *** marks the installed one
     for line in lines:
         if line.endswith(":") and not line.startswith(" "):
-            name = line[:-1]
+            name, is_pending = line[:-1], False
         elif line.startswith("  Candidate: "):
             version = line.partition(": ")[2].replace("(none)", "")
             found[name] = Candidate(version, "")
         elif place := _PLACE.fullmatch(line):
             if listed == version and not found[name].origin:
-                found[name] = Candidate(version, origins.get(place[1], ""))
+                found[name] = replace(found[name], origin=origins.get(place[1], ""))
+            if is_pending and _SECURITY.match(place[1]):
+                found[name] = replace(found[name], is_security=True)
         elif len(command := line.removeprefix(" ***").split()) == 2:
             listed = command[0]
+            is_pending = (is_pending or listed == version) and not line.startswith(" ***")
     return found
 
 

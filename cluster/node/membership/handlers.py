@@ -7,23 +7,28 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from cluster.control import membership_requests as requests
 from cluster.control.membership_requests import Preview
 from cluster.control.responses import TaskStarted
 from cluster.corosync import conf
-from cluster.errors import NoQuorum, QuireError
+from cluster.errors import NoQuorum, QuireError, wrong_field
 from cluster.membership.host import Host
+from cluster.membership.removal.plan import check_plan
 from cluster.membership.removal.remove_node import read_plan
 from cluster.membership.removal.tombstone import UNDO_S
 from cluster.membership.removal.undo import preview_undo, removed_nodes
 from cluster.membership.workflow.clock import SystemClock
+from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rotation import Rotation
 from cluster.node.certificates import first_start
 from cluster.node.certificates.served import ServedCertificate
 from cluster.node.dispatch import handles
+from cluster.node.evacuation.service import Evacuation
+from cluster.node.guests.tasks import Task
 from cluster.node.membership.preconditions import check_clustered, check_standalone
 from cluster.node.membership.workflows import Workflows
 from cluster.node.options import Options
@@ -39,6 +44,7 @@ class MembershipHandlers:
     rotation: Rotation
     served: ServedCertificate
     configuration_fault: Callable[[], str]
+    evacuation: Evacuation
 
     @handles(requests.ClusterConfig, require.no_user)
     async def configuration(self, request: requests.ClusterConfig) -> requests.ClusterConfiguration:
@@ -74,7 +80,8 @@ class MembershipHandlers:
     @handles(requests.LeaveCluster, require.root)
     async def leave(self, request: requests.LeaveCluster) -> TaskStarted:
         check_clustered(self.store)
-        return {"upid": self.workflows.leave(request)}
+        prepare = partial(self._evacuate, self.host.name) if request.evacuate else None
+        return {"upid": self.workflows.leave(request, prepare)}
 
     @handles(requests.Rename, require.root)
     async def rename(self, request: requests.Rename) -> TaskStarted:
@@ -91,7 +98,11 @@ class MembershipHandlers:
                 check_standalone(self.store)
         except QuireError as error:
             return Preview((), obstacle=error.message)
-        return await self.workflows.preview(operation)
+        preview = await self.workflows.preview(operation)
+        if isinstance(operation, requests.LeaveCluster) and operation.evacuate:
+            obstacle = preview.obstacle or (await self.evacuation.plan(self.host.name))["obstacle"]
+            return Preview((Message("Migrate the guests"), *preview.steps), preview.warnings, obstacle)
+        return preview
 
     @handles(requests.RemovalPlan, require.no_user)
     async def preview_removal(self, request: requests.RemovalPlan) -> requests.RemovalPreview:
@@ -101,7 +112,19 @@ class MembershipHandlers:
     @handles(requests.RemoveNode, require.root)
     async def remove_node(self, request: requests.RemoveNode) -> requests.RemovalResult:
         check_clustered(self.store)
-        return await self.workflows.remove_node(request, self.rotation.after_removal)
+        if request.evacuate and (not request.task or request.node == self.host.name):
+            raise wrong_field("evacuate", "requires a task on another node")
+        prepare = partial(self._evacuate, request.node) if request.evacuate else None
+        return await self.workflows.remove_node(request, self.rotation.after_removal, prepare)
+
+    @handles(requests.PlanEvacuation, require.root)
+    async def preview_evacuation(self, request: requests.PlanEvacuation) -> requests.EvacuationPlan:
+        check_clustered(self.store)
+        return await self.evacuation.plan(request.node, evacuate=request.evacuate)
+
+    async def _evacuate(self, node: str, task: Task) -> None:
+        check_plan(await read_plan(self.host, node))
+        await self.evacuation.run(node, task)
 
     @handles(requests.RemovedNodes, require.no_user)
     async def list_removed(self, request: requests.RemovedNodes) -> list[requests.RemovedNode]:

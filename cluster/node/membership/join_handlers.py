@@ -18,6 +18,7 @@ from cluster.membership.join.link_choice import likely_addresses
 from cluster.membership.join.tokens import JoinTokens
 from cluster.message import Message
 from cluster.node.access import require
+from cluster.node.certificates.served import ServedCertificate
 from cluster.node.dispatch import handles
 from cluster.node.membership.preconditions import check_clustered, cluster_document
 from cluster.node.membership.workflows import Workflows
@@ -31,6 +32,7 @@ class JoinHandlers:
     host: Host
     workflows: Workflows
     publisher: Publisher
+    served: ServedCertificate
 
     @handles(requests.JoinInfo, require.no_user)
     async def join_information(self, request: requests.JoinInfo) -> JoinInformation:
@@ -44,6 +46,8 @@ class JoinHandlers:
             node = state.node(section.get("name", "")) if state is not None else None
             address, fingerprint = (node.address, node.fingerprint) if node is not None else ("", "")
             nodes.append({**section, "pve_addr": address or section.get("ring0_addr", ""), "pve_fp": fingerprint})
+            if node is not None and node.local and (previous := self.served.previous_fingerprint):
+                nodes[-1]["previous_fp"] = previous
         return {
             "preferred_node": preferred,
             "config_digest": conf.digest(document.source),

@@ -55,6 +55,8 @@ CHECKED_NAME = "checked"  # a placeholder: a preflight check has no cluster name
 BUSY = Message("This node is creating, joining or leaving a cluster right now. Wait for that task to end.")
 
 Planned = CreateCluster | JoinCluster | LeaveCluster | AddNode | Rename
+Work = Callable[[TaskContext, Clock], Awaitable[None]]
+Prepare = Callable[[TaskContext], Awaitable[None]]  # runs first in the task, and may take hours
 
 log = logging.getLogger(__name__)
 
@@ -84,9 +86,17 @@ class Workflows(NodeService):
         work = partial(join, self._host, plan, self.peer, self._memory, self._journal)
         return self._begin("clusterjoin", "", request.user, work)
 
-    def leave(self, request: LeaveCluster) -> str:
+    def leave(self, request: LeaveCluster, prepare: Prepare | None = None) -> str:
         work = partial(leave, self._host, request.force, self._journal, even_if_alive=request.even_if_alive)
-        return self._begin("clusterleave", "", request.user, work)
+        if prepare is None:
+            return self._begin("clusterleave", "", request.user, work)
+
+        async def prepared(context: TaskContext) -> None:
+            await prepare(context)
+            self._claim()
+            await self._exclusively(work, context)
+
+        return self._tasks.start("clusterleave", "", request.user, prepared)
 
     async def preview(self, request: Planned) -> Preview:
         if self.busy:
@@ -153,7 +163,9 @@ class Workflows(NodeService):
         work = partial(rename, self._host, plan, self._journal)
         return self._begin("clusterrename", plan.name, request.user, work)
 
-    async def remove_node(self, request: RemoveNode, rotate_keys: Callable[[], Awaitable[None]]) -> RemovalResult:
+    async def remove_node(
+        self, request: RemoveNode, rotate_keys: Callable[[], Awaitable[None]], prepare: Prepare | None = None
+    ) -> RemovalResult:
         if self.busy:
             raise Conflict(BUSY)
         remove = partial(
@@ -161,6 +173,8 @@ class Workflows(NodeService):
         )
 
         async def work(context: TaskContext) -> None:
+            if prepare:
+                await prepare(context)
             context.step(Message("Remove the node"), 0.2)
             for warning in await remove(context.log):
                 context.warn(warning)
@@ -235,22 +249,24 @@ class Workflows(NodeService):
             log.warning("An interrupted workflow: %s", resumed.status)
             self._tasks.conclude(resumed.upid, resumed.lines, resumed.status)
 
-    def _begin(self, type_: str, id_: str, user: str, work: Callable[[TaskContext, Clock], Awaitable[None]]) -> str:
-        if self.busy:
-            raise Conflict(BUSY)
-
-        async def exclusive(context: TaskContext) -> None:
-            try:
-                await work(context, self._clock)
-            finally:
-                self._running.clear()
-
-        self._running.set()
+    def _begin(self, type_: str, id_: str, user: str, work: Work) -> str:
+        self._claim()
         try:
-            return self._tasks.start(type_, id_, user, exclusive)
+            return self._tasks.start(type_, id_, user, partial(self._exclusively, work))
         except QuireError:
             self._running.clear()
             raise
+
+    def _claim(self) -> None:
+        if self.busy:
+            raise Conflict(BUSY)
+        self._running.set()
+
+    async def _exclusively(self, work: Work, context: TaskContext) -> None:
+        try:
+            await work(context, self._clock)
+        finally:
+            self._running.clear()
 
     def peer(self, address: str, fingerprint: str) -> Peer:
         return Peer(address, self._options.port, fingerprint)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import dataclass
 
 from cluster.control import migration_requests as requests
@@ -12,7 +11,6 @@ from cluster.formats.transport import canonical_network
 from cluster.guests.migration import Migrant, Plan, devices_of, is_iso, plan, storage_map
 from cluster.guests.placement import share
 from cluster.guests.processors import common_model
-from cluster.guests.routes import Hindrance
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
@@ -21,7 +19,7 @@ from cluster.node.forwarding import Forwarding
 from cluster.node.guests.files import GuestFiles
 from cluster.node.migration.balance import Balance
 from cluster.node.migration.departure import Departure
-from cluster.node.migration.maintenance import Maintenance
+from cluster.node.migration.maintenance import Maintenance, Selection, blockers
 from cluster.node.migration.planning import Planning, Wish
 
 
@@ -69,8 +67,8 @@ class MigrationHandlers:
                     "node": host.name,
                     "memory_free": host.memory_free,
                     "missing_storages": list(planned.missing_storages),
-                    "hindrances": _blockers(planned.hindrances),
-                    "warnings": _blockers(planned.warnings),
+                    "hindrances": blockers(planned.hindrances),
+                    "warnings": blockers(planned.warnings),
                 }
                 for host, planned in plans
             ],
@@ -119,29 +117,12 @@ class MigrationHandlers:
 
     @handles(requests.PlanMaintenance, require.privilege("VM.Migrate", "/vms"))
     async def plan_maintenance(self, request: requests.PlanMaintenance) -> list[requests.PlannedMigration]:
-        return [
-            {
-                "vmid": migrant.guest_id,
-                "name": migrant.config.main.get(migrant.config.kind.name_key, ""),
-                "running": int(migrant.running),
-                "restarts": int(migrant.restarts),
-                "target": "" if planned.hindrances else planned.target,
-                "size": planned.disk_bytes + (migrant.memory_used if migrant.live else 0),
-                "hindrances": _blockers(planned.hindrances),
-            }
-            for migrant, planned in await self.maintenance.plan(stopped=request.stopped, restart=request.restart)
-        ]
+        return await self.maintenance.preview(Selection(request.stopped, request.restart))
 
     @handles(requests.BeginMaintenance, _may_evacuate)
     async def begin_maintenance(self, request: requests.BeginMaintenance) -> TaskStarted:
-        upid = self.maintenance.begin(
-            request.user,
-            stopped=request.stopped,
-            restart=request.restart,
-            workers=request.workers,
-            deadline_s=request.deadline_s,
-        )
-        return {"upid": upid}
+        selection = Selection(request.stopped, request.restart)
+        return {"upid": self.maintenance.begin(request.user, selection, request.workers, request.deadline_s)}
 
     @handles(requests.EndMaintenance, _may_evacuate)
     async def end_maintenance(self, request: requests.EndMaintenance) -> TaskStarted:
@@ -170,7 +151,3 @@ def _network(text: str) -> str:
     except ValueError:
         fields = {"migration_network": Message("must be like {example}", example="10.1.2.0/24")}
         raise InvalidInput("Parameter verification failed.", fields=fields) from None
-
-
-def _blockers(hindrances: Iterable[Hindrance]) -> list[requests.Blocker]:
-    return [{"cause": each.cause, "way_out": each.way_out} for each in hindrances]

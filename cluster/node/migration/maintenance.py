@@ -7,12 +7,16 @@ request.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from functools import partial
 
 import msgspec
 
 from cluster import codec
+from cluster.availability.files import Files
+from cluster.availability.resources import guest_of
+from cluster.control.migration_requests import Blocker, PlannedMigration
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, Forbidden, QuireError, TaskFailed
 from cluster.guests import placement
@@ -47,6 +51,18 @@ class Noted(msgspec.Struct, frozen=True):
     ending: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class Selection:
+    """The guests to migrate besides running VMs. Those in `may_stay` cause no failure if they have no target.
+
+    With `for_removal`, an HA rule that names only this node is ignored, because it is removed with the node."""
+
+    stopped: bool = False
+    restart: bool = False
+    may_stay: Collection[int] = ()
+    for_removal: bool = False
+
+
 class Maintenance:
     """`may` returns whether a user may migrate a guest."""
 
@@ -72,23 +88,47 @@ class Maintenance:
         except (msgspec.MsgspecError, ValueError):
             return Noted()  # a hand-written file also enables maintenance mode
 
-    async def plan(self, *, stopped: bool, restart: bool = False) -> list[tuple[Migrant, Plan]]:
-        now = await self._planning.situation(self._planning.surveyor.machines())
-        migrants = {each.guest_id: each for each in now.migrants if each.running or stopped}
+    async def preview(self, selection: Selection) -> list[PlannedMigration]:
+        return [
+            {
+                "vmid": migrant.guest_id,
+                "name": migrant.config.main.get(migrant.config.kind.name_key, ""),
+                "running": int(migrant.running),
+                "restarts": int(migrant.restarts),
+                "target": "" if planned.hindrances else planned.target,
+                "size": planned.disk_bytes + (migrant.memory_used if migrant.live else 0),
+                "hindrances": blockers(planned.hindrances),
+            }
+            for migrant, planned in await self._plan(selection)
+        ]
+
+    async def _plan(self, selection: Selection) -> list[tuple[Migrant, Plan]]:
+        if not (guests := self._planning.surveyor.machines()):
+            return []
+        now = await self._planning.situation(guests)
+        migrants = {each.guest_id: each for each in now.migrants if each.running or selection.stopped}
         plans = dict.fromkeys(migrants, Plan("", hindrances=(NO_RESTART,)))
-        going = (each for each in migrants.values() if restart or not each.restarts)
-        plans |= placement.emptying(going, now.source, now.others)
+        going = (each for each in migrants.values() if selection.restart or not each.restarts)
+        plans |= placement.emptying(going, now.source, now.others, self._required_nodes(selection))
         return [(migrants[guest_id], plans[guest_id]) for guest_id in self._in_order(plans)]
 
-    def begin(self, user: str, *, stopped: bool, workers: int | None, deadline_s: float, restart: bool = False) -> str:
+    def _required_nodes(self, selection: Selection) -> dict[int, Collection[str]]:
+        ha, ignored = Files(lambda: self._store.tree), {self._files.node} if selection.for_removal else set()
+        strict = (rule for rule in ha.rules if rule.strict and not rule.disable and rule.nodes.keys() - ignored)
+        return {guest_of(sid): rule.nodes for rule in strict for sid in rule.resources if ha.is_managed(sid)}
+
+    def begin(self, user: str, selection: Selection, workers: int | None = None, deadline_s: float = MOVE_S) -> str:
         """Can be repeated for the guests that are left."""
 
         async def work(task: Task) -> None:
             before = (self.noted() or Noted()).guests
             await self._note(Noted(before), user)
             moves = {}
-            for migrant, planned in await self.plan(stopped=stopped, restart=restart):
-                online = restart or migrant.config.kind is Kind.MACHINE
+            for migrant, planned in await self._plan(selection):
+                if planned.hindrances and migrant.guest_id in selection.may_stay:
+                    task.log(f"{migrant.config.kind.title} {migrant.guest_id} stays: {planned.refusal}")
+                    continue
+                online = selection.restart or migrant.config.kind is Kind.MACHINE
                 move = partial(self.move, Wish(migrant.guest_id, planned.target, online), user)
                 moves[migrant.guest_id] = partial(_refuse, planned) if planned.hindrances else move
             await self._note(Noted(tuple(dict.fromkeys([*before, *moves]))), user)
@@ -96,7 +136,7 @@ class Maintenance:
 
         return self._alone("maintenance", user, work)
 
-    def end(self, user: str, *, bring_back: bool, workers: int | None, deadline_s: float) -> str:
+    def end(self, user: str, *, bring_back: bool, workers: int | None = None, deadline_s: float = MOVE_S) -> str:
         """The record stays until all guests are back, so that this can be retried."""
         noted, here = self.noted(), self._files.node
         if noted is None:
@@ -179,6 +219,10 @@ class Maintenance:
     async def _note(self, noted: Noted, user: str) -> None:
         folder = Mkdir(self._path.rpartition("/")[0], parents=True)
         await self._store.propose([folder, Write(self._path, codec.to_json(noted) + b"\n")], user)
+
+
+def blockers(hindrances: Iterable[Hindrance]) -> list[Blocker]:
+    return [{"cause": each.cause, "way_out": each.way_out} for each in hindrances]
 
 
 async def _refuse(planned: Plan) -> None:

@@ -24,14 +24,13 @@ class StorageCleanup(NodeService):
 
     def __init__(
         self,
-        node: str,
         runtime: Path,
         storages: StorageWatch,
         volumes: NodeVolumes,
         busy: Callable[[], Collection[int]],
         is_ready: Callable[[], bool],
     ) -> None:
-        self._node, self._runtime, self._storages, self._volumes = node, runtime, storages, volumes
+        self._runtime, self._storages, self._volumes = runtime, storages, volumes
         self._busy, self._is_ready, self._processes = busy, is_ready, Subprocesses()
 
     async def watch(self) -> None:

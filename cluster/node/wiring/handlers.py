@@ -13,6 +13,9 @@ from cluster.node.access.session_handlers import SessionHandlers
 from cluster.node.access.sign_in_handlers import SignInHandlers
 from cluster.node.access.token_handlers import TokenHandlers
 from cluster.node.access.user_handlers import UserHandlers
+from cluster.node.acme.account_handlers import AccountHandlers
+from cluster.node.acme.handlers import AcmeHandlers
+from cluster.node.acme.plugin_handlers import PluginHandlers
 from cluster.node.alerts.handlers import AlertHandlers
 from cluster.node.availability.handlers import AvailabilityHandlers
 from cluster.node.backup.handlers import BackupHandlers
@@ -26,8 +29,11 @@ from cluster.node.checks.runner import Checks
 from cluster.node.checks.surveyor import NodeSurveyor
 from cluster.node.checks.surveys import Surveys
 from cluster.node.checks.verification import Verification
+from cluster.node.console_offers import Offers
 from cluster.node.containers.checks import ContainerChecks
 from cluster.node.containers.handlers import ContainerHandlers
+from cluster.node.evacuation.local import LocalEvacuation
+from cluster.node.evacuation.service import Evacuation
 from cluster.node.events.handlers import EventHandlers
 from cluster.node.firewall.handlers import FirewallHandlers
 from cluster.node.guest_networks.handlers import VnetStatusHandlers
@@ -54,7 +60,9 @@ from cluster.node.network_rollout.member import Member
 from cluster.node.network_test.handlers import NetworkTestHandlers
 from cluster.node.peer_handlers import PeerHandlers
 from cluster.node.peer_line_handlers import PeerLineHandlers
+from cluster.node.power.handlers import HostPowerHandlers
 from cluster.node.replication.handlers import ReplicationHandlers
+from cluster.node.shell.handlers import ShellHandlers
 from cluster.node.status.handlers import StatusHandlers
 from cluster.node.status.replies import Replies
 from cluster.node.storage.download_handlers import DownloadHandlers
@@ -64,18 +72,20 @@ from cluster.node.storage.registries import Registries
 from cluster.node.storage.scan_handlers import ScanHandlers
 from cluster.node.storage.upload_handlers import UploadHandlers
 from cluster.node.storage.volume_handlers import VolumeHandlers
+from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.conflict_handlers import ConflictHandlers
 from cluster.node.store.editor import Editor
 from cluster.node.store.exchange_handlers import ExchangeHandlers
 from cluster.node.store.handlers import StoreHandlers
 from cluster.node.store.history_handlers import HistoryHandlers
 from cluster.node.tasks.handlers import TaskHandlers
+from cluster.node.updates.handlers import UpdateHandlers
 from cluster.node.what_if.handlers import WhatIfHandlers
 from cluster.node.wiring.services import Services
 
 
 def build_handlers(node: Services) -> list[object]:
-    subjects = (_status, _events, _access, _network, _membership, _storage, _guests)
+    subjects = (_status, _events, _access, _administration, _network, _membership, _storage, _guests)
     return [handlers for subject in subjects for handlers in subject(node)]
 
 
@@ -123,8 +133,28 @@ def _access(node: Services) -> list[object]:
         AclHandlers(access.directory, access.rights),
         RealmHandlers(access.directory, access.sessions, node.tasks),
         CertificateHandlers(name, node.local_store, node.served),
-        HostHandlers(name, access.rights),
     ]
+
+
+def _administration(node: Services) -> list[object]:
+    name, rights, store = node.options.name, node.access.rights, ApiDoor(node.local_store)
+    state, open_line = node.publisher.current, node.peer_lines.open
+    return [
+        HostHandlers(name, rights, node.system, store, node.forwarding),
+        HostPowerHandlers(name, node.system, state, node.guests, node.ha_files, node.cluster_log, rights),
+        UpdateHandlers(name, node.updates, state, open_line, node.cluster_log, rights),
+        ShellHandlers(node.shells, Offers(node.tasks, "vncshell"), node.forwarding, open_line, node.keys),
+        AcmeHandlers(name, node.acme, rights),
+        AccountHandlers(name, store, node.acme.authority, node.tasks, rights),
+        PluginHandlers(store, rights),
+    ]
+
+
+def _evacuation(node: Services) -> Evacuation:
+    local = LocalEvacuation(node.guests, node.storages, node.volumes, node.tasks)
+    return Evacuation(
+        local, node.guests.files, node.ha_files, node.replication.edits, node.publisher.current, node.peer_lines.open
+    )
 
 
 def _host_network(node: Services) -> HostNetworkHandlers:
@@ -152,9 +182,16 @@ def _membership(node: Services) -> list[object]:
     options, store, host, workflows = node.options, node.local_store, node.host, node.workflows
     return [
         MembershipHandlers(
-            options, store, host, workflows, node.access.rotation, node.served, node.collector.configuration_fault
+            options,
+            store,
+            host,
+            workflows,
+            node.access.rotation,
+            node.served,
+            node.collector.configuration_fault,
+            _evacuation(node),
         ),
-        JoinHandlers(store, host, workflows, node.publisher),
+        JoinHandlers(store, host, workflows, node.publisher, node.served),
         RoleHandlers(store),
         MembershipStatusHandlers(store, node.keys),
         VoteHandlers(node.witness, node.expected, node.publisher),
@@ -248,5 +285,8 @@ def _guests(node: Services) -> list[object]:
             node.keys,
             rights,
             rollout=_rollout_member(node),
+            shells=node.shells,
+            updates=node.updates.local,
+            evacuation=_evacuation(node).local,
         ),
     ]

@@ -15,6 +15,7 @@ from cluster.node import state_folder
 from cluster.node.access.assembly import Access
 from cluster.node.access.keys import Keys, corosync_key
 from cluster.node.access.tickets import FormerKeys
+from cluster.node.acme.certificates import AcmeCertificates
 from cluster.node.alerts.watch import Alerting
 from cluster.node.availability.assembly import Availability
 from cluster.node.backup.assembly import Backups
@@ -32,6 +33,8 @@ from cluster.node.guest_networks.assembly import GuestNetworks
 from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.id_reservations import IdReservations
 from cluster.node.host.notes import HostNotes, lost_link_addresses
+from cluster.node.host.simulated_system import SimulatedSystem
+from cluster.node.host.system import RealSystem, System
 from cluster.node.host_network.assembly import HostNetwork, simulated_host
 from cluster.node.host_network.real_host import RealHost
 from cluster.node.interpreter import Interpreter
@@ -60,6 +63,7 @@ from cluster.node.power.required_mounts import RequiredMounts
 from cluster.node.power.shutdown import HostShutdown
 from cluster.node.replication.assembly import Replication
 from cluster.node.sdn.assembly import SdnConfig
+from cluster.node.shell.sessions import Shells
 from cluster.node.signals import AsyncSignal
 from cluster.node.simulation.environment import Environment
 from cluster.node.status.announcer import Announcer, contact_of, own_contact
@@ -87,6 +91,7 @@ from cluster.node.store.mounting import StoreMount
 from cluster.node.tasks.board import TaskBoard
 from cluster.node.tasks.counts import TaskCounts
 from cluster.node.tasks.task_runner import TaskRunner
+from cluster.node.updates.assembly import Updates
 from cluster.storage.definition import PATH as STORAGE_CFG
 from cluster.storage.secrets import with_secrets
 
@@ -104,6 +109,7 @@ class Services:
         self._build_host_network()
         self._build_protection()
         self._build_membership()
+        self._build_administration()
         self._build_monitoring()
 
     def in_start_order(self) -> list[NodeService]:
@@ -145,6 +151,10 @@ class Services:
             self.mounts,
             self.task_board,
             self.tasks,
+            self.acme,
+            self.shells,
+            self.updates.local,  # drains before the tasks, so that it can tell an exit from a failure
+            self.updates.driver,
             self.shutdown,  # the first to drain: it stops the guests when the host shuts down
         ]
 
@@ -287,7 +297,6 @@ class Services:
         store.committed.connect(lambda _changes, _whole: self.guests.migration.arrival.committed())
         self.board.member_joined.connect(self.guests.watcher.tell)
         self.storage_cleanup = StorageCleanup(
-            node=options.name,
             runtime=options.storage_runtime,
             storages=self.storages,
             volumes=self.volumes,
@@ -378,6 +387,25 @@ class Services:
         link_host = NodeLinkHost(host, store, board, on_loopback=options.engine != "corosync")
         self.link_changes = LinkChanges(options, store, board, link_host, self.workflows, self.tasks, self.refresh.soon)
 
+    def _build_administration(self) -> None:
+        """Updates, shells and ACME."""
+        options, store, rights = self.options, self.local_store, self.access.rights
+        is_real = options.engine == "corosync" and not options.simulated_system
+        self.system: System = RealSystem(options.state_dir) if is_real else SimulatedSystem(options.state_dir)
+        self.updates = Updates(
+            options=options,
+            system=self.system,
+            store=store,
+            state=self.publisher.current,
+            guests=self.guests,
+            storages=self.storages,
+            tasks=self.tasks,
+            rights=rights,
+            is_shutting_down=self.shutdown.has_begun,
+        )
+        self.shells = Shells(options, rights, self.cluster_log)
+        self.acme = AcmeCertificates(options.name, store, self.tasks)
+
     def _build_monitoring(self) -> None:
         options, store = self.options, self.local_store
         self.sampling = Sampling(
@@ -402,7 +430,13 @@ class Services:
             lambda: self.served.ends_s,
             self.timeline.recorder.record,
             self.refresh.soon,
-            sources=(self.jobs.conditions, self.replication.conditions, self.availability.conditions),
+            sources=(
+                self.jobs.conditions,
+                self.replication.conditions,
+                self.availability.conditions,
+                self.updates.driver.conditions,
+                self.acme.conditions,
+            ),
         )
         self.tasks.state_changed.connect(self.alerting.task)
         self.collector = StateCollector(

@@ -46,6 +46,7 @@ class Command(BaseCommand):
         opt.add(parser, "simulated", "number of nodes in a simulated cluster", "3")
         opt.add(parser, "simulated-links", "number of links per simulated node", "2")
         opt.add_flag(parser, "simulated-stable", "disable simulated node and link failures")
+        opt.add_flag(parser, "simulated-system", "simulate updates, reboots, time zone and DNS changes, for demos")
         opt.add_flag(parser, "simulated-hardware", "report simulated CPU, memory and storage sizes, for demos")
         opt.add(parser, "seed", "random seed for simulated load and failures", "1")
         opt.add(parser, "hypervisor", "libvirt, simulated or none (default: depends on the engine)")
@@ -98,6 +99,7 @@ def read_options(given: dict[str, Any]) -> Options:
         simulated_links=opt.whole("simulated-links", given["simulated_links"], 1, LINKS_MAX),
         simulated_stable=given["simulated_stable"],
         simulated_hardware=given["simulated_hardware"],
+        simulated_system=given["simulated_system"],
         hypervisor=opt.choice("hypervisor", given["hypervisor"], ("", *HYPERVISORS)),
         watchdog="" if given["watchdog"] == "none" else str(opt.path(given["watchdog"]) or ""),
         seed=opt.whole("seed", given["seed"], 0, 2**31),

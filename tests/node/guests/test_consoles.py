@@ -9,7 +9,7 @@ import pytest
 
 from cluster.control.line import Line
 from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
-from cluster.node.guests import consoles as module
+from cluster.node import console_offers as module
 from cluster.node.guests.consoles import Consoles
 from cluster.node.peer_lines import ConsoleWanted
 from cluster.replica.operations import Command, Mkdir, Write

@@ -5,12 +5,13 @@ import pytest
 from cluster.errors import Conflict
 from cluster.hypervisor.base import Run
 from cluster.node.migration.balance import LOOKS
+from cluster.node.migration.maintenance import Selection
 from cluster.replica.operations import Write
 from tests.node.migration.hall import ROOT, Hall
 
 
 async def empty(hall: Hall, *, stopped: bool = False, deadline_s: float = 60) -> str:
-    upid = hall.alpha.migration.maintenance.begin(ROOT, stopped=stopped, workers=1, deadline_s=deadline_s)
+    upid = hall.alpha.migration.maintenance.begin(ROOT, Selection(stopped), workers=1, deadline_s=deadline_s)
     return await hall.alpha.outcome(upid)
 
 

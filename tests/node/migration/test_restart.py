@@ -8,6 +8,7 @@ import pytest
 
 from cluster.errors import Conflict, QuireError
 from cluster.hypervisor.base import Run
+from cluster.node.migration.maintenance import Selection
 from tests.node.migration.hall import CONTENT, ROOT, Hall
 from tests.node.migration.test_departure import is_settled
 
@@ -75,8 +76,8 @@ async def test_a_folder_of_the_node_hinders_unless_all_nodes_have_it(hall: Hall)
 async def test_maintenance_restarts_a_container_only_when_asked_and_brings_it_back(hall: Hall) -> None:
     await hall.alpha.make_container()
     maintenance, pace = hall.alpha.migration.maintenance, {"workers": None, "deadline_s": 60}
-    assert "Not migrated: 100" in await hall.alpha.outcome(maintenance.begin(ROOT, stopped=True, **pace))
-    assert await hall.alpha.outcome(maintenance.begin(ROOT, stopped=False, restart=True, **pace)) == "OK"
+    assert "Not migrated: 100" in await hall.alpha.outcome(maintenance.begin(ROOT, Selection(stopped=True), **pace))
+    assert await hall.alpha.outcome(maintenance.begin(ROOT, Selection(restart=True), **pace)) == "OK"
     assert hall.machines() == {"beta": Run.RUNNING}
     assert await hall.alpha.outcome(maintenance.end(ROOT, bring_back=True, **pace)) == "OK"
     assert is_settled(hall) == "alpha"

@@ -1,0 +1,1 @@
+"""ACME accounts and plugins, and ordering and renewing this node's certificate."""

@@ -1,0 +1,118 @@
+"""The host's operating system: packages, power, time zone and DNS. `simulated_system.py` stands in for it in demos."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Protocol
+
+from cluster.control.host_requests import Clock, PackageRow
+from cluster.errors import Unavailable
+from cluster.message import Message
+from cluster.node.host import apt, ceph_daemons, packages, settings, wake_on_lan
+from cluster.node.power import systemd
+from cluster.storage.subprocesses import Subprocesses
+
+Log = Callable[[str], None]
+
+
+class System(Protocol):
+    async def updates(self) -> list[PackageRow]: ...
+
+    async def is_reboot_required(self) -> bool: ...
+
+    async def has_unfinished_packages(self) -> bool: ...
+
+    def apt_obstacle(self) -> str:
+        """Why apt cannot start now, if so."""
+
+    async def refresh(self, log: Log) -> None: ...
+
+    async def upgrade(self, owner: str, log: Log) -> None:
+        """It outlives the daemon. A later call with the same `owner` continues to follow it."""
+
+    def upgrade_owner(self) -> str:
+        """Of an upgrade that was not followed to its end."""
+
+    async def ceph_daemons(self) -> list[str]: ...
+
+    def boot_id(self) -> str: ...
+
+    async def power(self, command: str) -> None:
+        """Begins a `reboot` or `shutdown`."""
+
+    def wake(self, target: wake_on_lan.Target) -> None: ...
+
+    def clock(self) -> Clock: ...
+
+    async def set_time_zone(self, zone: str) -> None: ...
+
+    def dns(self) -> dict[str, str]: ...
+
+    def set_dns(self, values: Mapping[str, str]) -> None: ...
+
+
+class RealSystem:
+    def __init__(self, state_dir: Path) -> None:
+        self._apt = apt.Apt(state_dir / "apt", has_systemd=systemd.is_running())
+        self._reading = asyncio.Lock()  # concurrent requests then find the result in the cache
+
+    async def updates(self) -> list[PackageRow]:
+        async with self._reading:
+            return await asyncio.to_thread(packages.updates)
+
+    async def is_reboot_required(self) -> bool:
+        async with self._reading:
+            return await asyncio.to_thread(packages.is_reboot_required)
+
+    async def has_unfinished_packages(self) -> bool:
+        return await asyncio.to_thread(packages.has_unfinished)
+
+    def apt_obstacle(self) -> str:
+        return Message("apt is running.") if self._apt.is_running() else apt.held_lock()
+
+    async def refresh(self, log: Log) -> None:
+        await self._apt.run(apt.REFRESH, "", log)
+
+    async def upgrade(self, owner: str, log: Log) -> None:
+        await self._apt.run(apt.UPGRADE, owner, log)
+
+    def upgrade_owner(self) -> str:
+        return self._apt.owner()
+
+    async def ceph_daemons(self) -> list[str]:
+        return await asyncio.to_thread(ceph_daemons.running)
+
+    def boot_id(self) -> str:
+        return Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+
+    async def power(self, command: str) -> None:
+        _require_systemd()
+        await systemd.systemctl("reboot" if command == "reboot" else "poweroff", "--no-block")
+
+    def wake(self, target: wake_on_lan.Target) -> None:
+        wake_on_lan.send(target)
+
+    def clock(self) -> Clock:
+        return settings.clock()
+
+    async def set_time_zone(self, zone: str) -> None:
+        _require_systemd()
+        command = ("timedatectl", "set-timezone", zone)
+        ran = await Subprocesses().run(*command, timeout_s=systemd.ANSWER_S, environment=systemd.ENVIRONMENT)
+        if ran.status:
+            raise Unavailable(f"timedatectl failed: {ran.trouble}")
+        time.tzset()
+
+    def dns(self) -> dict[str, str]:
+        return settings.dns()
+
+    def set_dns(self, values: Mapping[str, str]) -> None:
+        settings.write_dns(values)
+
+
+def _require_systemd() -> None:
+    if not systemd.is_running():
+        raise Unavailable(Message("This action requires systemd, which is not running on this host."))

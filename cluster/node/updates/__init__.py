@@ -1,0 +1,1 @@
+"""Package updates of this node, and its part in rolling updates."""

@@ -1,0 +1,49 @@
+"""Constructs the services for updates."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from functools import partial
+
+from cluster.control.pinned import probe_fingerprint
+from cluster.errors import PeerError
+from cluster.model import ClusterState
+from cluster.node.access.rights import Rights
+from cluster.node.guests.assembly import Guests
+from cluster.node.host.system import System
+from cluster.node.options import Options
+from cluster.node.storage.watch import StorageWatch
+from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.local_store import LocalStore
+from cluster.node.tasks.task_runner import TaskRunner
+from cluster.node.updates.driver import UpdateDriver
+from cluster.node.updates.local import LocalUpdates
+from cluster.node.updates.record import Record
+from cluster.node.updates.steps import Steps
+
+
+class Updates:
+    def __init__(
+        self,
+        options: Options,
+        system: System,
+        store: LocalStore,
+        state: Callable[[], ClusterState | None],
+        guests: Guests,
+        storages: StorageWatch,
+        tasks: TaskRunner,
+        rights: Rights,
+        is_shutting_down: Callable[[], bool],
+    ) -> None:
+        self.record = Record(ApiDoor(store))
+        self.local = LocalUpdates(options.name, system, tasks, guests.migration.maintenance)
+        steps = Steps(system, self.local, self.record, state, guests, storages, tasks, partial(_is_serving, options))
+        self.driver = UpdateDriver(options.name, store, steps, rights, is_shutting_down)
+
+
+async def _is_serving(options: Options) -> bool:
+    try:
+        return bool(await asyncio.to_thread(probe_fingerprint, options.address, options.port))
+    except PeerError:
+        return False

@@ -1,0 +1,210 @@
+"""The steps of this node's turn in a rolling update. Each can be repeated after a failure or a restart."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import dataclass
+from functools import partial
+
+from msgspec.structs import replace
+
+from cluster.access.names import ROOT
+from cluster.control.update_requests import RollingUpdate, Turn
+from cluster.errors import QuireError, TaskFailed
+from cluster.guests.keys import Kind
+from cluster.health import spare_votes
+from cluster.message import Message, joined
+from cluster.model import ClusterState
+from cluster.node.guests.assembly import Guests
+from cluster.node.host import ceph_daemons
+from cluster.node.host.system import System
+from cluster.node.migration.maintenance import MOVE_S, Selection
+from cluster.node.polling import until
+from cluster.node.storage.watch import StorageWatch
+from cluster.node.tasks.task_runner import TaskRunner
+from cluster.node.updates.local import LocalUpdates
+from cluster.node.updates.record import Record
+from cluster.updates import rolling
+
+WAIT_S, POLL_S, POLL_S_MAX = 600.0, 0.1, 5.0
+READ_ONLY = Message("Waiting for quorum.")
+
+
+class Interrupted(Exception):
+    """The step is not finished, and has not failed: the update was paused or the daemon is exiting."""
+
+
+@dataclass(frozen=True)
+class Steps:
+    """`is_serving` returns whether other nodes can connect to this one."""
+
+    system: System
+    local: LocalUpdates
+    record: Record
+    state: Callable[[], ClusterState | None]
+    guests: Guests
+    storages: StorageWatch
+    tasks: TaskRunner
+    is_serving: Callable[[], Awaitable[bool]]
+
+    async def carry_out(self, run: RollingUpdate, turn: Turn) -> Turn:
+        """Returns the turn at its next step. Raises QuireError, Interrupted."""
+        steps = {
+            "waiting": self._begin,
+            "refresh": self._refresh,
+            "evacuate": self._evacuate,
+            "upgrade": self._upgrade,
+            "reboot": self._reboot,
+            "health": self._check_health,
+            "return": self._return,
+        }
+        return await steps[turn.step](run, turn)
+
+    async def _begin(self, run: RollingUpdate, turn: Turn) -> Turn:
+        if rolling.is_late(run, time.time()):
+            raise TaskFailed(Message("The update is more than an hour late. Resume it if now is a good time."))
+        return replace(turn, step="refresh")
+
+    async def _refresh(self, run: RollingUpdate, turn: Turn) -> Turn:
+        await self._wait(run, self._apt_obstacle)
+        turn = await self._follow(run, turn, self.local.refresh(run.user))
+        system = self.system
+        if not (await system.updates() or await system.has_unfinished_packages() or await self._reboots(run)):
+            return replace(turn, step="skipped")
+        return replace(
+            turn,
+            step="evacuate",
+            storages=tuple(each.name for each in self.storages.enabled() if self._is_active(each.name)),
+            ceph=tuple(await system.ceph_daemons()),
+            was_in_maintenance=self.guests.migration.maintenance.noted() is not None,
+        )
+
+    async def _evacuate(self, run: RollingUpdate, turn: Turn) -> Turn:
+        await self._wait(run, self._stop_obstacle)
+        upid = self.guests.migration.maintenance.begin(run.user, Selection(restart=run.restart, may_stay=turn.stays))
+        return replace(await self._follow(run, turn, upid), step="upgrade")
+
+    async def _upgrade(self, run: RollingUpdate, turn: Turn) -> Turn:
+        if self.system.upgrade_owner() != run.id:
+            await self._wait(run, self._stop_obstacle)  # packages restart corosync and Ceph
+        turn = await self._follow(run, turn, self.local.upgrade(run.user, run.id))
+        return replace(turn, step="reboot" if await self._reboots(run) else "health", boot_id=self.system.boot_id())
+
+    async def _reboot(self, run: RollingUpdate, turn: Turn) -> Turn:
+        if self.system.boot_id() == turn.boot_id:
+            await self._wait(run, self._stop_obstacle)
+            running = await self._running()
+            if others := running - set(turn.stays if run.shutdown else ()):
+                raise TaskFailed(
+                    Message(
+                        "The node needs a reboot, but these guests still run on it: {guests}. Migrate them or shut "
+                        "them down.",
+                        guests=_listed(others),
+                    )
+                )
+            turn = replace(turn, stopped=tuple(sorted(running)))
+            await self.record.change(run, partial(rolling.with_turn, turn=turn))
+            await self._wait(run, self._stop_obstacle)  # the write may have taken a while
+            await self.system.power("reboot")
+            still_up = Message("The node did not reboot.")
+            await until(lambda: self.system.boot_id() != turn.boot_id, rolling.REBOOT_S, still_up)
+        return replace(turn, step="health")
+
+    async def _check_health(self, run: RollingUpdate, turn: Turn) -> Turn:
+        await self._wait(run, partial(self._health_problem, turn))
+        return replace(turn, step="return")
+
+    async def _return(self, run: RollingUpdate, turn: Turn) -> Turn:
+        maintenance, files = self.guests.migration.maintenance, self.guests.files
+        if stopped := set(filter(files.is_here, turn.stopped)):
+            # The start at boot and HA take care of the others.
+            if manual := [each for each in stopped if files.settings(each).get("onboot") != "1"]:
+                turn = await self._follow(run, turn, self.guests.together.start(manual, ROOT, force=True))
+            await self._wait(run, partial(self._not_started, stopped))
+        if not turn.was_in_maintenance and maintenance.noted() is not None:
+            turn = await self._follow(run, turn, maintenance.end(run.user, bring_back=True))
+        return replace(turn, step="done")
+
+    # --- conditions: each returns what is missing, or "" --------------------------------------------------------------
+
+    async def _apt_obstacle(self) -> str:
+        return self.system.apt_obstacle()
+
+    async def _stop_obstacle(self) -> str:
+        obstacle = self.system.apt_obstacle() or await ceph_daemons.obstacle(await self.system.ceph_daemons())
+        cluster = self.state()
+        if cluster is None or cluster.store is None or not cluster.store.writable:
+            return READ_ONLY
+        return spare_votes.quorum_risk(cluster, cluster.local_node) or obstacle
+
+    async def _health_problem(self, turn: Turn) -> str:
+        cluster, guests = self.state(), self.guests
+        if cluster is None or cluster.store is None or not cluster.store.writable:
+            return READ_ONLY
+        enabled = {each.name for each in self.storages.enabled()}
+        if missing := [name for name in turn.storages if name in enabled and not self._is_active(name)]:
+            return Message("Waiting for storage {name}.", name=missing[0])
+        if daemons := set(turn.ceph).difference(await self.system.ceph_daemons()):
+            return Message("Waiting for Ceph's {daemons}.", daemons=", ".join(sorted(daemons)))
+        noted = guests.migration.maintenance.noted()
+        kinds = set(map(guests.files.kind, (*turn.stopped, *(noted.guests if noted else ()))))
+        for kind, host in ((Kind.MACHINE, guests.hypervisor), (Kind.CONTAINER, guests.containers.host)):
+            if kind in kinds and (problem := (await host.abilities()).problem):
+                return problem
+        if len(cluster.nodes) > 1 and not await self.is_serving():
+            return Message("Waiting for the web service.")
+        return cluster.store.trouble
+
+    async def _not_started(self, wanted: set[int]) -> str:
+        missing = set(filter(self.guests.files.is_here, wanted)) - await self._running()
+        return Message("Waiting for these guests to start: {guests}.", guests=_listed(missing)) if missing else ""
+
+    # --- helpers ------------------------------------------------------------------------------------------------------
+
+    async def _reboots(self, run: RollingUpdate) -> bool:
+        return run.reboot == "always" or (run.reboot == "needed" and await self.system.is_reboot_required())
+
+    def _is_active(self, storage: str) -> bool:
+        return self.storages.room(storage) is not None
+
+    async def _running(self) -> set[int]:
+        """Not from the last measurement: a daemon that has just restarted has none."""
+        guests, running = self.guests, set[int]()
+        kinds = set(map(guests.files.kind, guests.files.own_ids()))
+        for kind, host in ((Kind.MACHINE, guests.hypervisor), (Kind.CONTAINER, guests.containers.host)):
+            running.update(await host.running() if kind in kinds else ())
+        return running
+
+    async def _wait(self, run: RollingUpdate, condition: Callable[[], Awaitable[str]]) -> None:
+        began_s = time.monotonic()
+        while True:
+            missing, latest, waited_s = await condition(), self.record.read(), time.monotonic() - began_s
+            if latest is None or (latest.id, latest.state) != (run.id, "running"):
+                raise Interrupted
+            if missing and waited_s > WAIT_S:
+                raise TaskFailed(joined([Message("Timed out."), missing]))
+            await self._show(run, partial(replace, message=missing))
+            if not missing:
+                return
+            await asyncio.sleep(min(POLL_S + waited_s / 10, POLL_S_MAX))
+
+    async def _follow(self, run: RollingUpdate, turn: Turn, upid: str) -> Turn:
+        turn = replace(turn, tasks=turn.tasks | {turn.step: upid})
+        await self._show(run, partial(rolling.with_turn, turn=turn))
+        ended = await self.tasks.wait(upid, MOVE_S)
+        if self.local.is_exiting:
+            raise Interrupted
+        if ended.failed:
+            raise TaskFailed(Message("The task was stopped.") if ended.status == "stopped" else ended.status)
+        return turn
+
+    async def _show(self, run: RollingUpdate, edit: Callable[[RollingUpdate], RollingUpdate]) -> None:
+        with contextlib.suppress(QuireError):  # only for display, and the store is read-only while corosync restarts
+            await self.record.change(run, edit)
+
+
+def _listed(guest_ids: Iterable[int]) -> str:
+    return ", ".join(map(str, sorted(guest_ids)))

@@ -1,0 +1,1 @@
+"""Rolling updates: the record in the store and its transitions. Pure."""
