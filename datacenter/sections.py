@@ -15,7 +15,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api.call import Call
-from datacenter.api.permission import AUDIT, SIGNED_IN, Permission, permitted
+from datacenter.api.permission import AUDIT, ROOT, SIGNED_IN, Permission, permitted
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +50,7 @@ DATACENTER: dict[str, tuple[tuple[str, str, Permission], ...]] = {
         (_("Summary"), "summary", AUDIT),
         (_("Guests"), "machines", SIGNED_IN),
         (_("Cluster"), "cluster", AUDIT),
+        (_("Updates"), "updates", AUDIT),
     ),
     _("Infrastructure"): (
         (_("Storage"), "storage", SIGNED_IN),
@@ -72,6 +73,7 @@ DATACENTER: dict[str, tuple[tuple[str, str, Permission], ...]] = {
     ),
     _("Administration"): (
         (_("Permissions"), "permissions", SIGNED_IN),
+        ("ACME", "acme", ROOT),
         (_("Options"), "options", AUDIT),
         (_("Config Files"), "config", AUDIT),
         (_("API"), "api", SIGNED_IN),

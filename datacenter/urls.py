@@ -5,9 +5,10 @@ from __future__ import annotations
 from django.urls import include, path
 
 from datacenter.account import views as account
+from datacenter.acme import sheets as acme
 from datacenter.alerts import views as alerts
 from datacenter.api import browser as api
-from datacenter.api.permission import AUDIT
+from datacenter.api.permission import AUDIT, ROOT
 from datacenter.availability import views as availability
 from datacenter.configs import journal
 from datacenter.configs import views as configs
@@ -28,6 +29,7 @@ from datacenter.session import views as session
 from datacenter.session.page import moved_to
 from datacenter.sheet_urls import sheet_urls
 from datacenter.tasks import views as tasks
+from datacenter.updates import views as updates
 from datacenter.what_if import views as ahead
 
 urlpatterns = [
@@ -49,6 +51,7 @@ urlpatterns = [
     path("datacenter/cluster/leave", removal.leave, name="leave"),
     path("datacenter/cluster/undo-join", removal.undo_join, name="undo-join"),
     path("datacenter/cluster/nodes/<str:name>/remove", removal.remove, name="remove-node"),
+    path("datacenter/cluster/nodes/<str:name>/evacuation", removal.evacuation, name="evacuation-plan"),
     path("datacenter/cluster/gone/<str:name>/undo", removal.undo, name="undo-removal"),
     path("datacenter/cluster/nodes/<str:name>/rename", renaming.rename, name="rename-node"),
     path("datacenter/cluster/rename", renaming.rename, name="rename-cluster"),
@@ -70,6 +73,13 @@ urlpatterns = [
     path("datacenter/permissions/rights", permissions.rights_page, name="rights"),
     *sheet_urls(permissions.ROOM),
     *sheet_urls(options.ROOM, AUDIT),
+    path("datacenter/acme/terms", acme.terms, name="acme-terms"),
+    *sheet_urls(acme.ROOM, ROOT),
+    path("datacenter/updates", updates.updates_page, name="updates"),
+    path("datacenter/updates/nodes", updates.nodes, name="update-nodes"),
+    path("datacenter/updates/plan", updates.plan, name="update-plan"),
+    path("datacenter/updates/<str:act>", updates.dialog),
+    path("shells/<str:name>", consoles.shell, name="node-console"),
     path("datacenter/tasks", tasks.tasks_page, name="tasks"),
     path("datacenter/log", log.log_page, name="log"),
     path("", include("datacenter.networks.urls")),

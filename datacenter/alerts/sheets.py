@@ -25,7 +25,8 @@ KINDS = (
     ("backup-failed", _("Backup job failed"), ""), ("backup-unproven", _("Guests without a verified backup"), ""),
     ("replication-failed", _("Replication failed"), ""), ("ha-failed", _("HA guest not running"), ""),
     ("ha-unprotected", _("HA failover not possible"), ""), ("storage-full", _("Storage filling up"), "90"),
-    ("storage-health", _("Storage degraded"), ""),
+    ("storage-health", _("Storage degraded"), ""), ("update-failed", _("Rolling update stopped"), ""),
+    ("renewal-failed", _("Certificate renewal failed"), ""),
 )  # fmt: skip
 TYPES = {"smtp": _("SMTP"), "webhook": _("Webhook"), "ntfy": _("ntfy"), "gotify": _("Gotify")}
 LABELS = {name: label for name, label, _threshold in KINDS}

@@ -24,8 +24,6 @@ CLUSTER: dict[str, tuple[Permission, str, dict[str, type]]] = {
     "/cluster/qemu": (SIGNED_IN, "GuestSetting", {"name": str}),
     "/cluster/ha/groups": (AUDIT, "HaGroup", {"group": str}),
     "/cluster/jobs/realm-sync": (AUDIT, "RealmSyncJob", {"id": str, "realm": str}),
-    "/cluster/acme/account": (SIGNED_IN, "AcmeAccount", {"name": str}),
-    "/cluster/acme/plugins": (perm("/", "Sys.Modify"), "AcmePlugin", {"plugin": str, "type": str}),
     "/cluster/metrics/server": (AUDIT, "MetricServer", {"id": str, "type": str, "server": str}),
     "/cluster/notifications/endpoints/gotify": (NOTIFICATIONS, "GotifyTarget", {"name": str}),
     "/cluster/notifications/endpoints/sendmail": (NOTIFICATIONS, "SendmailTarget", {"name": str}),
@@ -49,7 +47,6 @@ NODE: dict[str, tuple[Permission, str, dict[str, type]]] = {
 # What these lists can be asked by, besides `type` and `full`: name → its type.
 SHOWN: dict[str, Any] = {"pending": bool, "running": bool}
 FILTERS: dict[str, dict[str, Any]] = {
-    "/cluster/acme/plugins": {},
     "/cluster/mapping/dir": {"check-node": NodeName},
     "/cluster/mapping/pci": {"check-node": NodeName},
     "/cluster/mapping/usb": {"check-node": NodeName},

@@ -191,5 +191,8 @@ ENDPOINTS = (
         "Get the subscription status. Always `notfound`, because Quire does not require a subscription.", subscription,
         SIGNED_IN, Subscription,
     ),
-    _on_node("config", "Get the configuration of a node.", config, NODE_AUDIT, NodeConfig, ConfigParameters),
+    Endpoint(
+        "GET", "/nodes/{node}/config", "Get the configuration of a node.", config, NODE_AUDIT, ConfigParameters,
+        NodeConfig,
+    ),
 )  # fmt: skip

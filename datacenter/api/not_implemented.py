@@ -9,22 +9,18 @@ from __future__ import annotations
 GUESTS = "Quire does not support this guest operation yet"
 STORAGE = "Quire does not support this storage operation yet"
 DISKS = "Quire does not support this disk operation"
-PACKAGES = "Quire does not manage packages: use the host's package manager"
+PACKAGES = "Quire does not manage repositories or changelogs: use the host's package manager"
 HOST = "Quire does not manage this host setting: change it directly on the host"
-CONSOLE = "Quire does not provide a host console"
+CONSOLE = "Quire provides the node shell only through termproxy"
 CEPH = "Quire uses an existing Ceph cluster, and does not deploy or change it"
 SDN = "Quire supports simple, VLAN and VXLAN zones, but no controllers, fabrics, VNet firewalls, external IPAM or DNS"
-ACME = "Quire does not support ordering certificates through ACME"
 NOTIFICATIONS = "Quire does not support this notification API: use /cluster/alerts"
 METRICS = "Quire does not support external metric servers"
 MAPPING = "Quire does not support mapping host hardware to guests"
-POWER = "Quire does not support powering hosts on or off"
 SUBSCRIPTION = "Quire does not require a subscription"
 
 # "METHOD /path" or "/path" for all methods.
 REASONS: dict[str, str] = {
-    "POST /nodes/*/status": POWER,
-    "/nodes/*/wakeonlan": POWER,
     "/nodes/*/qemu": GUESTS,
     "/nodes/*/lxc": GUESTS,
     "/nodes/*/suspendall": GUESTS,
@@ -38,20 +34,13 @@ REASONS: dict[str, str] = {
     "/nodes/*/apt": PACKAGES,
     "/nodes/*/ceph": CEPH,
     "/nodes/*/sdn": SDN,
-    "/nodes/*/certificates": ACME,
-    "/nodes/*/dns": HOST,
-    "/nodes/*/time": HOST,
     "/nodes/*/hosts": HOST,
-    "/nodes/*/config": HOST,
     "/nodes/*/services": HOST,
     "/nodes/*/subscription": SUBSCRIPTION,
     "/nodes/*/execute": CONSOLE,
-    "/nodes/*/termproxy": CONSOLE,
     "/nodes/*/vncshell": CONSOLE,
-    "/nodes/*/vncwebsocket": CONSOLE,
     "/nodes/*/spiceshell": CONSOLE,
     "/nodes/*/rrd": "Quire does not render graph images: use rrddata to read the metrics",
-    "/cluster/acme": ACME,
     "/cluster/bulk-action": GUESTS,
     "/cluster/ceph": CEPH,
     "/cluster/ha/groups": "Quire uses HA rules instead of HA groups: see /cluster/ha/rules",

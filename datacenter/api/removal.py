@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from cluster.control.membership_requests import (
+    EvacuationPlan,
     FormerStores,
     LeaveCluster,
     Plan,
+    PlanEvacuation,
     Preview,
     RemovalPlan,
     RemovalPreview,
@@ -20,6 +22,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters
 from datacenter.api.nodes import NodeParameters
+from datacenter.api.pass_through import asks
 from datacenter.api.permission import AUDIT, ROOT
 
 REMOVE_TIMEOUT_S = 60.0  # a majority's acknowledgement, the node's own leaving, a reload of corosync on every member
@@ -33,12 +36,25 @@ class SeparateParameters(LeaveParameters, kw_only=True, rename="kebab"):
     """With `force`, away and yet alive nodes forbid leaving but for `even-if-alive`."""
 
     even_if_alive: bool = False
+    evacuate: bool = False
 
 
 class RemovalParameters(NodeParameters, kw_only=True, rename="kebab"):
     """`gone-for-good` declares that the node never comes back: half of the votes is enough then."""
 
     gone_for_good: bool = False
+
+
+class RemovalTaskParameters(RemovalParameters, kw_only=True):
+    """`evacuate` first migrates the node's guests and replication jobs to other nodes."""
+
+    evacuate: bool = False
+
+
+class EvacuationParameters(NodeParameters, kw_only=True):
+    """With `evacuate=0`, the guests' disks are listed as data that stays."""
+
+    evacuate: bool = True
 
 
 async def leave(call: Call, params: SeparateParameters) -> str:
@@ -50,7 +66,9 @@ async def leaving_plan(call: Call, params: SeparateParameters) -> Preview:
 
 
 def _leaving(call: Call, params: SeparateParameters) -> LeaveCluster:
-    return LeaveCluster(force=params.force, even_if_alive=params.even_if_alive, user=call.user)
+    return LeaveCluster(
+        force=params.force, even_if_alive=params.even_if_alive, evacuate=params.evacuate, user=call.user
+    )
 
 
 async def undo_join(call: Call, params: LeaveParameters) -> str:
@@ -66,8 +84,10 @@ async def remove_node(call: Call, params: RemovalParameters) -> None:
     await gateway.call(request, timeout_s=REMOVE_TIMEOUT_S)
 
 
-async def begin_removal(call: Call, params: RemovalParameters) -> str:
-    request = RemoveNode(node=params.node, task=True, gone=params.gone_for_good, user=call.user)
+async def begin_removal(call: Call, params: RemovalTaskParameters) -> str:
+    request = RemoveNode(
+        node=params.node, task=True, gone=params.gone_for_good, evacuate=params.evacuate, user=call.user
+    )
     return (await gateway.call(request))["upid"]
 
 
@@ -104,8 +124,17 @@ ENDPOINTS = (
         "Remove another node from the cluster in a background task.",
         begin_removal,
         ROOT,
-        RemovalParameters,
+        RemovalTaskParameters,
         str,
+    ),
+    Endpoint(
+        "GET",
+        "/cluster/config/nodes/{node}/evacuation",
+        "Preview where a node's guests and replication jobs would move, and list the data that stays on it.",
+        asks(PlanEvacuation, REMOVE_TIMEOUT_S),
+        ROOT,
+        EvacuationParameters,
+        EvacuationPlan,
     ),
     Endpoint(
         "GET", "/cluster/config/removed", "List the nodes that left or were removed from the cluster.", removed_nodes,

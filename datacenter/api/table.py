@@ -13,6 +13,7 @@ import msgspec
 
 from datacenter.api import (
     access,
+    acme,
     adoption,
     alerts,
     backup_jobs,
@@ -41,6 +42,7 @@ from datacenter.api import (
     health,
     history,
     host,
+    host_actions,
     host_disks,
     host_network,
     importing,
@@ -71,6 +73,7 @@ from datacenter.api import (
     storage_scan,
     store,
     tasks,
+    updates,
     uploads,
     user_tokens,
     users,
@@ -133,6 +136,9 @@ _ANSWERING = (
     *options.ENDPOINTS,
     *nodes.ENDPOINTS,
     *host.ENDPOINTS,
+    *host_actions.ENDPOINTS,
+    *updates.ENDPOINTS,
+    *acme.ENDPOINTS,
     *history.ENDPOINTS,
     *report.ENDPOINTS,
     *tasks.ENDPOINTS,

@@ -175,3 +175,8 @@ Moment = Annotated[
 Cursor = Annotated[str, _text("a cursor returned by the journal", 500, r"[A-Za-z0-9=;]*", minimum=0)]
 ServiceName = Annotated[str, _text("a service name", 64, r"[a-z0-9@.\-_]+")]
 InterfaceName = Annotated[str, _text("an interface name", 20, r"[A-Za-z0-9.\-_:@]+")]
+AcmeName = Annotated[
+    str, _text("a name that starts with a letter (letters, digits, - _)", 64, r"[A-Za-z][A-Za-z0-9_\-]*")
+]
+HttpsUrl = Annotated[str, _text("a URL that starts with https://", 2048, r"https://[!-~]+")]
+EmailList = Annotated[str, _list("email addresses", 2048)]

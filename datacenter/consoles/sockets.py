@@ -10,17 +10,21 @@ import asyncio
 import base64
 import binascii
 import re
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 from urllib.parse import parse_qs
 
 from django.utils import translation
 
 from cluster import codec
-from cluster.control.console_requests import OpenConsole, PeerLine, TakeConsole
+from cluster.control.console_requests import OpenConsole, OpenShell, PeerLine, TakeConsole, TakeShell
 from cluster.control.line import Line, join
+from cluster.control.request import Request
 from cluster.errors import InvalidInput, QuireError
 from cluster.secret import Secret
 from datacenter import gateway
+from datacenter.api.permission import Permission, perm
 from datacenter.consoles.socket_line import Receive, Send, SocketLine
 from datacenter.consoles.viewer import let_in, until_not_allowed
 from datacenter.language.middleware import known
@@ -28,6 +32,8 @@ from datacenter.language.translation import translate
 
 PROGRAMS_PATH = re.compile(r"/api2/(?:json|extjs)/nodes/[^/]+/(?:qemu|lxc)/([1-9][0-9]{2,8})/vncwebsocket/?")
 PAGES_PATH = re.compile(r"/consoles/([1-9][0-9]{2,8})/(screen|text)")
+PROGRAMS_SHELL_PATH = re.compile(r"/api2/(?:json|extjs)/nodes/([A-Za-z0-9-]{1,63})/vncwebsocket/?")
+PAGES_SHELL_PATH = re.compile(r"/shells/([A-Za-z0-9-]{1,63})")
 PEER_PATH = "/peer/line"
 SUBPROTOCOL = "binary"
 GREETING = b"OK"  # of a terminal that a program has opened
@@ -36,15 +42,23 @@ PORT = re.compile(r"[0-9]{1,5}")
 NODE_ID = re.compile(r"[1-9][0-9]{0,9}")
 
 Scope = dict[str, Any]
+Opening = Callable[..., Request[Line]]  # takes `user`
 
 
 async def route(scope: Scope, receive: Receive, send: Send) -> bool:
     """Whether the path was a console's."""
     path = scope["path"]
     if found := PROGRAMS_PATH.fullmatch(path):
-        await for_program(scope, receive, send, int(found[1]))
+        taking = partial(TakeConsole, int(found[1]), *_port_and_ticket(scope))
+        await for_program(scope, receive, send, perm(f"/vms/{found[1]}", "VM.Console"), taking)
     elif found := PAGES_PATH.fullmatch(path):
-        await for_page(scope, receive, send, int(found[1]), text=found[2] == "text")
+        opening = partial(OpenConsole, int(found[1]), text=found[2] == "text")
+        await for_page(scope, receive, send, perm(f"/vms/{found[1]}", "VM.Console"), opening)
+    elif found := PROGRAMS_SHELL_PATH.fullmatch(path):
+        taking_shell = partial(TakeShell, found[1], *_port_and_ticket(scope))
+        await for_program(scope, receive, send, perm(f"/nodes/{found[1]}", "Sys.Console"), taking_shell)
+    elif found := PAGES_SHELL_PATH.fullmatch(path):
+        await for_page(scope, receive, send, perm(f"/nodes/{found[1]}", "Sys.Console"), partial(OpenShell, found[1]))
     elif path == PEER_PATH:
         await for_peer(scope, receive, send)
     else:
@@ -52,36 +66,36 @@ async def route(scope: Scope, receive: Receive, send: Send) -> bool:
     return True
 
 
-async def for_program(scope: Scope, receive: Receive, send: Send, guest_id: int) -> None:
+async def for_program(scope: Scope, receive: Receive, send: Send, needed: Permission, opening: Opening) -> None:
     await receive()  # the request to connect
     try:
-        user = await let_in(scope["headers"], guest_id, programs=True)
+        user = await let_in(scope["headers"], needed, programs=True)
     except QuireError:
         await send({"type": "websocket.close"})  # to a stranger, before it opens
         return
     spoken = SUBPROTOCOL if SUBPROTOCOL in scope.get("subprotocols", ()) else None
     await send({"type": "websocket.accept", "subprotocol": spoken})
     try:
-        line = await gateway.line(_taken(scope, guest_id, user))
+        line = await gateway.line(opening(user=user))
     except QuireError as error:
         await send({"type": "websocket.close", "code": REFUSED, "reason": error.message})
         return
-    await _carry_while_allowed(scope, receive, send, line, guest_id, programs=True)
+    await _carry_while_allowed(scope, receive, send, line, needed, programs=True)
 
 
-async def for_page(scope: Scope, receive: Receive, send: Send, guest_id: int, *, text: bool) -> None:
+async def for_page(scope: Scope, receive: Receive, send: Send, needed: Permission, opening: Opening) -> None:
     await receive()
     await send({"type": "websocket.accept"})  # only an accepted socket can tell the page why it closes
     asked = parse_qs(scope["query_string"].decode("latin-1"))
     translation.activate(known(asked.get("language", [""])[0]))
     try:
-        user = await let_in(scope["headers"], guest_id, programs=False)
-        line = await gateway.line(OpenConsole(guest_id, text=text, user=user))
+        user = await let_in(scope["headers"], needed, programs=False)
+        line = await gateway.line(opening(user=user))
     except QuireError as error:
         await _refuse(send, error, f"{translate(error.message).rstrip('.')}.")
         return
     await _open(send)
-    await _carry_while_allowed(scope, receive, send, line, guest_id, programs=False)
+    await _carry_while_allowed(scope, receive, send, line, needed, programs=False)
 
 
 async def for_peer(scope: Scope, receive: Receive, send: Send) -> None:
@@ -113,10 +127,10 @@ async def _refuse(send: Send, error: QuireError, sentence: str) -> None:
 
 
 async def _carry_while_allowed(
-    scope: Scope, receive: Receive, send: Send, line: Line, guest_id: int, *, programs: bool
+    scope: Scope, receive: Receive, send: Send, line: Line, needed: Permission, *, programs: bool
 ) -> None:
     looking = asyncio.create_task(
-        until_not_allowed(scope["headers"], guest_id, programs=programs), name="check who looks at a console"
+        until_not_allowed(scope["headers"], needed, programs=programs), name="check who looks at a console"
     )
     greeting = GREETING if programs else b""
     carrying = asyncio.create_task(_carry(scope, receive, send, line, greeting), name="carry a console")
@@ -137,12 +151,12 @@ async def _carry(scope: Scope, receive: Receive, send: Send, line: Line, greetin
         await send({"type": "websocket.close", "code": ENDED, "reason": "the machine has closed its console"})
 
 
-def _taken(scope: Scope, guest_id: int, user: str) -> TakeConsole:
+def _port_and_ticket(scope: Scope) -> tuple[int, Secret]:
     """Not every client encodes the ticket: its `+` then arrives as a blank, of which it has none."""
     asked = {name: values[0] for name, values in parse_qs(scope["query_string"].decode("latin-1")).items()}
     port, ticket = asked.get("port", ""), asked.get("vncticket", "").replace(" ", "+")
     ticket = ticket[max(ticket.find("PVEVNC:"), 0) :]  # a password may stand before it
-    return TakeConsole(guest_id, int(port) if PORT.fullmatch(port) else 0, Secret(ticket), user)
+    return int(port) if PORT.fullmatch(port) else 0, Secret(ticket)
 
 
 def _asked(headers: list[tuple[bytes, bytes]]) -> PeerLine:

@@ -12,7 +12,7 @@ from datacenter import gateway
 from datacenter.access import cookie, tickets
 from datacenter.access.sign_in import SignedIn
 from datacenter.api.call import Call
-from datacenter.api.permission import perm, require
+from datacenter.api.permission import Permission, require
 from datacenter.live import origin
 
 RECHECK_S = 2.0
@@ -20,20 +20,20 @@ RECHECK_S = 2.0
 Headers = list[tuple[bytes, bytes]]
 
 
-async def let_in(headers: Headers, guest_id: int, *, programs: bool) -> str:
+async def let_in(headers: Headers, needed: Permission, *, programs: bool) -> str:
     """The user's name; the daemon is asked in that name from here on. Raises QuireError."""
     user = (await _signed_in(headers, programs)).username
-    await require(Call(user, ""), perm(f"/vms/{guest_id}", "VM.Console"))
+    await require(Call(user, ""), needed)
     return user
 
 
-async def until_not_allowed(headers: Headers, guest_id: int, *, programs: bool) -> None:
+async def until_not_allowed(headers: Headers, needed: Permission, *, programs: bool) -> None:
     """Returns when the user has been signed out, or may no longer look. A daemon that is silent decides nothing."""
     while True:
         await asyncio.sleep(RECHECK_S)
         tickets.forget(gateway.shown_by.get() or Secret())
         try:
-            await let_in(headers, guest_id, programs=programs)
+            await let_in(headers, needed, programs=programs)
         except (Forbidden, Unauthenticated):
             return
         except QuireError:

@@ -1,4 +1,4 @@
-"""A guest's console. It is a separate document, in its own window or in a frame of the guest's page, because noVNC and
+"""A guest's console or a node's shell. It is a separate document, in its own window or in a frame, because noVNC and
 xterm.js need inline styles. A WebSocket at the same URL carries the console's data (`sockets.py`).
 """
 
@@ -21,12 +21,14 @@ from datacenter.api.call import Call
 from datacenter.api.permission import perm, permitted
 from datacenter.headers import CONTENT_SECURITY_POLICY
 from datacenter.machines import listed
+from datacenter.pages import needs
 from datacenter.session.page import page
 from datacenter.summary.views import landing_page
 
 POLICY = CONTENT_SECURITY_POLICY.replace("style-src 'self'", "style-src 'self' 'unsafe-inline'")
 EMBEDDED_POLICY = POLICY.replace("frame-ancestors 'none'", "frame-ancestors 'self'")
 VMID = re.compile(r"[1-9][0-9]{2,8}")
+NODE = re.compile(r"[A-Za-z0-9-]{1,63}")
 KINDS = {"screen": _("Display"), "text": _("Serial")}
 # What browsers and phones do not hand on, or have no key for.
 KEYS = {
@@ -60,7 +62,20 @@ async def console(request: Any, vmid: int, kind: str = "") -> HttpResponse:
     context = {
         "machine": machine, "kind": kind, "keys": [(key, _words(key)) for key in KEYS[kind]],
         "kinds": [{"name": name, "label": KINDS[name]} for name in dict.fromkeys((*there, kind))],
+        "name": machine["name"], "url": reverse("console-kind", args=[vmid, kind]),
     }  # fmt: skip
+    return _document(request, context)
+
+
+@require_GET
+@page
+@needs(perm("/nodes/{name}", "Sys.Console"))
+async def shell(request: Any, name: str) -> HttpResponse:
+    keys = [(key, _words(key)) for key in KEYS["text"] if key != "size"]
+    return _document(request, {"name": name, "kind": "text", "keys": keys, "url": reverse("node-console", args=[name])})
+
+
+def _document(request: Any, context: Mapping[str, Any]) -> HttpResponse:
     embedded = "embedded" in request.GET
     response = render(request, "consoles/console.html", {**context, "embedded": embedded})
     response.headers["Content-Security-Policy"] = EMBEDDED_POLICY if embedded else POLICY
@@ -73,6 +88,8 @@ async def home(request: Any) -> HttpResponse:
     """The landing page, and the way to a console for who comes by the address that Proxmox VE gives it:
     `/?console=kvm&novnc=1&vmid=100&node=alpha`, or `xtermjs=1`."""
     asked = request.GET
+    if asked.get("console") == "shell" and NODE.fullmatch(asked.get("node", "")):
+        return HttpResponseRedirect(reverse("node-console", args=[asked["node"]]))
     if asked.get("console") not in ("kvm", "lxc") or not VMID.fullmatch(asked.get("vmid", "")):
         return await landing_page(request)
     kind = "text" if asked.get("xtermjs") == "1" or asked["console"] == "lxc" else "screen"

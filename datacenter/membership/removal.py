@@ -7,12 +7,13 @@ from typing import Any
 from django.http import HttpResponse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
-from django.views.decorators.http import require_http_methods, require_POST
+from django.views.decorators.http import require_GET, require_http_methods, require_POST
 
 from cluster.control.membership_requests import (
     FormerStores,
     LeaveCluster,
     Plan,
+    PlanEvacuation,
     Preview,
     RemovalPlan,
     RemovalPreview,
@@ -35,6 +36,7 @@ FORCE = Field(
     "check",
     hint=_("Use this only if the other nodes are permanently lost, or remove this node from them as well."),
 )
+EVACUATE = Field("evacuate", _("Migrate guests and replication jobs to other nodes first"), "check")
 EVEN_IF_ALIVE = Field("even-if-alive", _("Leave even if another node is alive"), "check")
 
 
@@ -45,25 +47,30 @@ async def remove(request: Any, name: str) -> HttpResponse:
     if request.method == "GET":
         plan = await gateway.call(RemovalPlan(node=name))
         blocked = bool(plan.obstacle) and not plan.declarable
-        act = _removal_form(name, declarable=plan.declarable, blocked=blocked)
-        return await dialogs.show_form(request, act, plan=plan, blocked=blocked)
+        act = _removal_form(name, *(_lost_fields(name) if plan.declarable else [EVACUATE]), blocked=blocked)
+        return await dialogs.show_form(request, act, plan=plan, blocked=blocked, evacuate=plan.online)
 
     async def removal(values: Values) -> RemoveNode:
         dialogs.check_confirmation(values, name)
         gone = values["gone"] == "1"
         if values["declarable"] == "1" and not gone:
             raise dialogs.invalid("gone", gettext("Confirm that the node is permanently lost, or start it instead."))
-        return RemoveNode(node=name, task=True, gone=gone, user=request.quire_user.username)
+        return RemoveNode(
+            node=name, task=True, gone=gone, evacuate=values["evacuate"] == "1", user=request.quire_user.username
+        )
 
-    return await dialogs.start_task(request, _removal_form(name, declarable=True), removal)
+    return await dialogs.start_task(request, _removal_form(name, *_lost_fields(name), EVACUATE), removal)
 
 
-def _removal_form(name: str, *, declarable: bool, blocked: bool = False) -> Act:
-    lost = (
+def _lost_fields(name: str) -> tuple[Field, ...]:
+    return (
         Field("declarable", "", "hidden", value="1"),
         Field("gone", gettext("{name} and its disks are permanently lost").format(name=name), "check"),
     )
-    fields = () if blocked else (*(lost if declarable else ()), dialogs.confirmation(name))
+
+
+def _removal_form(name: str, *options: Field, blocked: bool = False) -> Act:
+    fields = () if blocked else (*options, dialogs.confirmation(name))
     title = gettext("Remove {name}").format(name=name)
     return dialogs.form("membership/_remove.html", title, _("Remove"), *fields, dangerous=True)
 
@@ -75,16 +82,21 @@ async def leave(request: Any) -> HttpResponse:
     local, user = (await load_picture()).cluster.local_node, request.quire_user.username
     if request.method == "GET":
         plan, separation = await _leave_plans(local, user)
-        options = [FORCE] if separation else []
+        options = [FORCE] if separation else [EVACUATE] if plan else []
         options += [EVEN_IF_ALIVE] if separation and separation.obstacle else []
         act = _leave_form(local, *options)
-        return await dialogs.show_form(request, act, name=local, plan=plan, separation=separation)
+        return await dialogs.show_form(request, act, name=local, plan=plan, separation=separation, evacuate=True)
 
     async def leaving(values: Values) -> LeaveCluster:
         dialogs.check_confirmation(values, local)
-        return LeaveCluster(force=values["force"] == "1", even_if_alive=values["even-if-alive"] == "1", user=user)
+        return LeaveCluster(
+            force=values["force"] == "1",
+            even_if_alive=values["even-if-alive"] == "1",
+            evacuate=values["evacuate"] == "1",
+            user=user,
+        )
 
-    return await dialogs.start_task(request, _leave_form(local, FORCE, EVEN_IF_ALIVE), leaving)
+    return await dialogs.start_task(request, _leave_form(local, FORCE, EVEN_IF_ALIVE, EVACUATE), leaving)
 
 
 def _leave_form(name: str, *options: Field) -> Act:
@@ -102,6 +114,19 @@ async def _leave_plans(local: str, user: str) -> tuple[RemovalPreview | None, Pr
     if not plan.obstacle:
         return plan, None
     return plan, await gateway.call(Plan(LeaveCluster(force=True, user=user), user), timeout_s=TIMEOUT_S)
+
+
+@require_GET
+@page
+@needs(ROOT)
+async def evacuation(request: Any, name: str) -> HttpResponse:
+    """The part of the plan that comes from the node itself, and so loads separately."""
+    evacuate = "evacuate" in request.GET
+    try:
+        plan = await gateway.call(PlanEvacuation(name, evacuate, request.quire_user.username), timeout_s=TIMEOUT_S)
+    except QuireError as error:
+        return fragment(request, "nodes/_maintenance_plan.html", problem=error.message)
+    return fragment(request, "membership/_evacuation.html", plan=plan, node=name)
 
 
 @require_POST

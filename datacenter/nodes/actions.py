@@ -16,6 +16,7 @@ from cluster.model import ClusterState, NodeState
 from datacenter.api import internal_call
 from datacenter.api.migration import MAINTENANCE, PLACEMENT
 from datacenter.api.permission import perm
+from datacenter.nodes.power import REBOOT, SHUT_DOWN, WAKE
 from datacenter.pages import fragment, load_picture, needs
 from datacenter.session.page import page
 from datacenter.sheets import forms, views
@@ -155,7 +156,18 @@ BALANCING = Act(
 )
 ACTIONS = {
     act.name: act
-    for act in (ENTER_MAINTENANCE, DRAIN, EXIT_MAINTENANCE, BULK_START, BULK_SHUTDOWN, BULK_MIGRATE, BALANCING)
+    for act in (
+        ENTER_MAINTENANCE,
+        DRAIN,
+        EXIT_MAINTENANCE,
+        BULK_START,
+        BULK_SHUTDOWN,
+        BULK_MIGRATE,
+        BALANCING,
+        REBOOT,
+        SHUT_DOWN,
+        WAKE,
+    )
 }
 
 
@@ -187,17 +199,20 @@ def menu(cluster: ClusterState, node: NodeState, own: Own) -> Menu:
                 gettext(act.label),
                 act.icon,
                 reverse("node-action", args=[node.name, act.name]),
-                offline if act.may(own, {}) else gettext(act.why),
+                ("" if act is WAKE else offline) if act.may(own, {"node": node.name}) else gettext(act.why),
             )
             for act in acts
         ]
 
     has_peers = len(cluster.nodes) > 1
     maintenance = entries(EXIT_MAINTENANCE) if node.maintenance else entries(ENTER_MAINTENANCE) if has_peers else []
+    more = (entries(REBOOT, SHUT_DOWN) if node.online else entries(WAKE)) + _membership(cluster, node, own)
+    if node.is_witness:
+        return Menu(maintenance if node.maintenance else [], [], more)
     if not has_peers:
-        return Menu(maintenance, entries(BULK_START, BULK_SHUTDOWN), _membership(cluster, node, own))
+        return Menu(maintenance, entries(BULK_START, BULK_SHUTDOWN), more)
     bulk = entries(BULK_START, BULK_SHUTDOWN, BULK_MIGRATE, *([DRAIN] if node.maintenance else []))
-    return Menu(maintenance, bulk, entries(BALANCING) + _membership(cluster, node, own))
+    return Menu(maintenance, bulk, entries(BALANCING) + more)
 
 
 def _membership(cluster: ClusterState, node: NodeState, own: Own) -> list[Entry]:
@@ -237,7 +252,7 @@ async def dialog(request: Any, name: str, act: str) -> HttpResponse:
         )
     except QuireError as error:
         return views.refusal(request, action, error)
-    if result is None:
+    if result is None or action is WAKE:
         return fragment(request, "sheets/_closed.html")
     return await task_window(request, result, replaces_dialog=True)
 

@@ -8,10 +8,9 @@ from typing import Any
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
-from cluster import codec
-from cluster.errors import InvalidInput, QuireError
+from cluster.errors import InvalidInput
 from datacenter.api import internal_call
-from datacenter.sheets.own import Own
+from datacenter.nodes import tables
 from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
 from datacenter.templatetags.quire import size
 
@@ -27,23 +26,8 @@ RAID_LEVELS: Choices = (
 )
 
 
-async def _listing(request: Any) -> tuple[list[dict[str, Any]], str]:
-    """The disks and partitions, or the reason why they cannot be listed. The node is queried once per request."""
-    if not hasattr(request, "disk_listing"):
-        given = {"node": request.resolver_match.kwargs["name"], "include-partitions": "1"}
-        try:
-            request.disk_listing = (
-                codec.to_builtins(await internal_call.ask(request, "GET", f"{_DISKS}/list", given)),
-                "",
-            )
-        except QuireError as error:
-            request.disk_listing = [], error.message
-    listing: tuple[list[dict[str, Any]], str] = request.disk_listing
-    return listing
-
-
 async def _rows(request: Any) -> list[dict[str, Any]]:
-    found, _problem = await _listing(request)
+    found = await tables.read(request, "disks/list", {"include-partitions": "1"}) or []
     return [
         _row(disk, [each for each in found if each.get("parent") == disk["devpath"]])
         for disk in found
@@ -66,10 +50,6 @@ def _row(disk: dict[str, Any], partitions: list[dict[str, Any]]) -> dict[str, An
     }
 
 
-async def _notes(request: Any, _own: Own) -> list[str]:
-    return [*filter(None, [(await _listing(request))[1]])]
-
-
 async def _choices(request: Any) -> dict[str, Choices]:
     empty = (row for row in await _rows(request) if "used" not in row)
     details = (
@@ -79,7 +59,7 @@ async def _choices(request: Any) -> dict[str, Choices]:
 
 
 async def _smart(request: Any, row: Values) -> Values:
-    given = {"node": request.resolver_match.kwargs["name"], "disk": row["disk"]}
+    given = {"node": tables.node_of(request), "disk": row["disk"]}
     return {"report": await internal_call.ask(request, "GET", f"{_DISKS}/smart", given)}
 
 
@@ -112,7 +92,7 @@ def _creating(name: str, label: str, title: str, *fields: Field) -> Act:
         given=lambda values: _confirmed(values, values["name"]),
         menu=_("Create"),
         submit=_("Create"),
-        may=lambda own, row: own.holds("Sys.Modify", "/"),
+        may=tables.may_configure,
         why=_("Requires Sys.Modify on /."),
     )
 
@@ -189,5 +169,5 @@ DISKS = Sheet(
         ),
     ),
     choices=_choices,
-    notes=_notes,
+    notes=tables.notes,
 )

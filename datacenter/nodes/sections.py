@@ -18,7 +18,6 @@ Kind = Literal[
     "text",
     "message",
     "address",
-    "fingerprint",
     "time",
     "usage",
     "storage-status",
@@ -26,7 +25,6 @@ Kind = Literal[
     "label",
     "storage-content",
     "start-at-boot",
-    "long-text",
 ]
 
 
@@ -107,28 +105,6 @@ SECTIONS = (
         hint=_("Run a time service on every node: nodes whose clocks differ reject each other's tickets."),
         live=True,
     ),
-    NodeSection(
-        "certificates",
-        _("Certificates"),
-        SYSTEM,
-        "certificates/info",
-        (
-            Column(_("File"), "filename"),
-            Column(_("Subject"), "subject", "long-text"),
-            Column(_("Issuer"), "issuer", "long-text"),
-            Column(_("Valid until"), "notafter", "time"),
-            Column(_("Fingerprint"), "fingerprint", "fingerprint"),
-        ),
-        empty=_("No certificates"),
-    ),
-    NodeSection(
-        "updates",
-        _("Updates"),
-        SYSTEM,
-        "status",
-        (Column(_("Quire version"), "quire_version"), Column(_("Kernel version"), "kversion")),
-        hint=_("Install updates with apt, one node at a time."),
-    ),
     NodeSection("tasks", _("Tasks"), ACTIVITY, "tasks", empty=_("No tasks"), live=True),
     NodeSection(
         "journal",
@@ -146,7 +122,7 @@ def named(name: str) -> NodeSection | None:
     return next((section for section in SECTIONS if section.name == name), None)
 
 
-def content(section: NodeSection, result: Any, version: str) -> dict[str, Any]:
+def content(section: NodeSection, result: Any) -> dict[str, Any]:
     """The template's context: `tasks`, `lines`, the `rows` of a table, or a single `record`."""
     if section.name == "tasks":
         return {"tasks": [task_of(row) for row in result]}
@@ -156,8 +132,7 @@ def content(section: NodeSection, result: Any, version: str) -> dict[str, Any]:
         return {"rows": [_storage_row(row) for row in result]}
     if isinstance(result, list):
         return {"rows": result}
-    # The API's `pveversion` is the Proxmox VE release that Quire is compatible with.
-    return {"record": {**result, "quire_version": version}}
+    return {"record": result}
 
 
 def _storage_row(row: dict[str, Any]) -> dict[str, Any]:

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from django.urls import path
 
-from datacenter.nodes import actions, views
+from datacenter.nodes import actions, power, views
 
 urlpatterns = [
     path("menus/nodes/<str:name>", views.node_menu, name="node-menu"),
     path("machines/maintenance-plan", actions.maintenance_plan, name="maintenance-plan"),
+    path("machines/power-plan", power.plan, name="power-plan"),
     path("nodes/<str:name>", views.node_page, name="node"),
     path("nodes/<str:name>/checks", views.host_checks, name="node-checks"),
     path("nodes/<str:name>/actions/<str:act>", actions.dialog, name="node-action"),
-    path("nodes/<str:name>/disks", views.disks_page, name="node-disks"),
-    path("nodes/<str:name>/disks/<str:act>", views.disk_dialog),
+    path("nodes/<str:name>/shell", views.shell_page, name="node-shell"),
+    path("nodes/<str:name>/<str:tab>/<str:act>", views.sheet_dialog),
     path("nodes/<str:name>/<str:tab>", views.node_section, name="node-tab"),
 ]

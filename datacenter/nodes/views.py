@@ -15,17 +15,24 @@ from cluster import codec
 from cluster.errors import Busy, NotFound, PeerError, QuireError
 from cluster.model import ClusterState, NodeState
 from datacenter.api import internal_call
-from datacenter.api.permission import AUDIT
 from datacenter.guest_forms.create import may_create
 from datacenter.machines import inventory, table
-from datacenter.nodes import actions, sections
+from datacenter.nodes import actions, sections, tables
 from datacenter.nodes.actions import NODE_AUDIT
+from datacenter.nodes.certificates import CERTIFICATES, DOMAINS
 from datacenter.nodes.disks import DISKS
+from datacenter.nodes.options import OPTIONS
+from datacenter.nodes.packages import PACKAGES, VERSIONS
 from datacenter.pages import compressible, fragment, load_picture, needs, show
 from datacenter.sections import Section, SectionMenu
 from datacenter.session.page import page
 from datacenter.sheets import views as sheet_views
 from datacenter.sheets.own import Own
+
+# Each page is named after its first table.
+SHEET_PAGES = {each[0].name: each for each in ((DISKS,), (OPTIONS,), (CERTIFICATES, DOMAINS), (PACKAGES, VERSIONS))}
+MENU = ("network", "storage", "disks", "services", "time", "options", "certificates", "updates", "tasks", "journal")
+SHEETS = {sheet.name: sheet for each in SHEET_PAGES.values() for sheet in each}
 
 
 @require_GET
@@ -35,14 +42,24 @@ async def node_page(request: Any, name: str) -> HttpResponse:
     picture = await load_picture()
     context = await head_context(request, picture.cluster, name)
     context["guests"] = await guest_counts(request, picture.cluster, name)
+    context["notes"] = (await tables.read(request, "config") or {}).get("description", "").strip()
     context["guest_table"] = await table.context(request, picture, node=name)
-    return await show(request, "nodes/summary.html", picture, holds_no_secret=True, section_menu=_menu(name), **context)
+    return await show(
+        request,
+        "nodes/summary.html",
+        picture,
+        holds_no_secret=not context["notes"],
+        section_menu=_menu(name),
+        **context,
+    )
 
 
 @require_GET
 @page
 @needs(NODE_AUDIT)
 async def node_section(request: Any, name: str, tab: str) -> HttpResponse:
+    if tab in SHEET_PAGES:
+        return await _sheet_page(request, name, tab)
     picture, section = await load_picture(), sections.named(tab)
     if section is None:
         raise NotFound(gettext("This page does not exist."))
@@ -51,24 +68,37 @@ async def node_section(request: Any, name: str, tab: str) -> HttpResponse:
     return await show(request, "nodes/section.html", picture, section_menu=_menu(name), **context)
 
 
-@require_GET
-@page
-@needs(AUDIT)
-async def disks_page(request: Any, name: str) -> HttpResponse:
+async def _sheet_page(request: Any, name: str, tab: str) -> HttpResponse:
     """Responds with 204 if the page is already up to date."""
-    picture = await load_picture()
+    picture, own = await load_picture(), await Own.of(request)
     context = await head_context(request, picture.cluster, name)
-    disks = await sheet_views.shown(request, DISKS, await Own.of(request), reverse("node-disks", args=[name]))
-    if request.GET.get("mark") == disks["mark"]:
+    sheets = [
+        await sheet_views.shown(request, each, own, reverse("node-tab", args=[name, each.name]), {"node": name})
+        for each in SHEET_PAGES[tab]
+    ]
+    if request.GET.get("mark") == (mark := "".join(each["mark"] for each in sheets)):
         return HttpResponse(status=204)
-    return await show(request, "nodes/disks.html", picture, section_menu=_menu(name), disks=disks, **context)
+    return await show(
+        request, "nodes/sheets.html", picture, section_menu=_menu(name), sheets=sheets, mark=mark, **context
+    )
 
 
 @require_http_methods(["GET", "POST"])
 @page
-@needs(AUDIT)
-async def disk_dialog(request: Any, name: str, act: str) -> HttpResponse:
-    return await sheet_views.dialog(request, DISKS, act, reverse("node-disks", args=[name]), {"node": name})
+@needs(NODE_AUDIT)
+async def sheet_dialog(request: Any, name: str, tab: str, act: str) -> HttpResponse:
+    if tab not in SHEETS:
+        raise NotFound(gettext("This page does not exist."))
+    return await sheet_views.dialog(request, SHEETS[tab], act, reverse("node-tab", args=[name, tab]), {"node": name})
+
+
+@require_GET
+@page
+@needs(NODE_AUDIT)
+async def shell_page(request: Any, name: str) -> HttpResponse:
+    picture, may_open = await load_picture(), (await Own.of(request)).holds("Sys.Console", f"/nodes/{name}")
+    context = await head_context(request, picture.cluster, name)
+    return await show(request, "nodes/shell.html", picture, section_menu=_menu(name), may_open=may_open, **context)
 
 
 @require_GET
@@ -124,13 +154,15 @@ async def section_context(request: Any, section: sections.NodeSection, node: Nod
         result = codec.to_builtins(await internal_call.ask(request, "GET", path, parameters))
     except QuireError as error:
         return {"section": section, "problem": error.message}
-    return {"section": section, **sections.content(section, result, node.version)}
+    return {"section": section, **sections.content(section, result)}
 
 
 def _menu(name: str) -> SectionMenu:
-    others = [
-        Section(each.label, reverse("node-tab", args=[name, each.name]), each.group) for each in sections.SECTIONS
+    entries = {each.name: (each.label, each.group) for each in sections.SECTIONS}
+    entries |= {tab: (each[0].title, sections.SYSTEM) for tab, each in SHEET_PAGES.items()}
+    first = [
+        Section(_("Summary"), reverse("node", args=[name])),
+        Section(_("Shell"), reverse("node-shell", args=[name])),
     ]
-    after_storage = 1 + [each.name for each in sections.SECTIONS].index("storage")
-    others.insert(after_storage, Section(DISKS.title, reverse("node-disks", args=[name]), sections.SYSTEM))
-    return SectionMenu(name, [Section(_("Summary"), reverse("node", args=[name])), *others])
+    others = [Section(entries[tab][0], reverse("node-tab", args=[name, tab]), entries[tab][1]) for tab in MENU]
+    return SectionMenu(name, [*first, *others])

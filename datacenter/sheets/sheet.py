@@ -98,6 +98,7 @@ class Act:
     submit: str = ""  # the label of the submit button, if it differs from `label`
     menu: str = ""  # above a table, acts with the same `menu` share one drop-down button with that label
     offered: Callable[[Sequence[Values]], bool] = lambda rows: True  # above a table, whether its rows call for it
+    opens_task: bool = False  # the call returns a UPID, and the task's window replaces the dialog
     prominent: bool = False  # in a row, always a button and never in the menu
     # Builds the act for one object, both when the dialog opens and when it is submitted. Takes the request and the act.
     prepare: Callable[[Any, Act, Values], Awaitable[Act]] | None = None

@@ -19,6 +19,7 @@ from datacenter.pages import fragment
 from datacenter.sheets import forms
 from datacenter.sheets.own import Own
 from datacenter.sheets.sheet import Act, Choices, ChoiceSource, Field, Sheet, Values, no_choices
+from datacenter.tasks.views import task_window
 
 NOTHING: Values = {}
 ROW_BUTTONS = 2  # a row with more acts has one button and a menu
@@ -87,6 +88,8 @@ async def dialog(
         answer = await _run(request, act, about)
     except QuireError as error:
         return refusal(request, act, error)
+    if act.opens_task:
+        return await task_window(request, answer, replaces_dialog=True)
     if act.leaves:
         return HttpResponse(status=204, headers={"HX-Redirect": act.leaves})
     if template := act.shows(answer):

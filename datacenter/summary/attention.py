@@ -32,6 +32,7 @@ FIXES = {
     "task-failed": (_("Show tasks"), "tasks"),
     "backup-failed": (_("Show backup jobs"), "backup"),
     "replication-failed": (_("Show replication"), "replication"),
+    "update-failed": (_("Show updates"), "updates"),
     "ha-failed": HA,
     "ha-unprotected": HA,
 }

@@ -10,6 +10,7 @@ const menu = document.querySelector("[data-keys]");
 const dialog = document.getElementById("console-typing");
 const controls = document.querySelectorAll("[data-needs-line]");
 const { kind, socket: path } = place.dataset;
+const isShell = "shell" in place.dataset;
 
 let viewer;
 let tries = 0;
@@ -25,11 +26,17 @@ async function connect() {
       throw new Ended(t("The console viewer is not installed on this node. Install npm and run script/setup."));
     });
     const socket = await open(path);
-    socket.addEventListener("close", (event) => stop(ended(event)));
+    socket.addEventListener("close", (event) => stop(isShell ? shellEnded(event) : ended(event)));
     viewer.attach(place, socket, start);
   } catch (reason) {
     stop(reason);
   }
+}
+
+// A new connection would be a new login, so only the user starts one.
+function shellEnded(event) {
+  const { message, signIn } = ended(event);
+  return new Ended(event.code === 4410 ? t("The shell has ended.") : message, { signIn });
 }
 
 function start() {

@@ -1,4 +1,4 @@
-// A machine's serial port as a terminal, by xterm.js. What it said stays when the connection ends.
+// A serial port or a node's shell as a terminal, by xterm.js. Its output stays when the connection ends.
 import { Terminal } from "../vendor/xterm.js";
 import { FitAddon } from "../vendor/xterm-fit.js";
 
@@ -6,12 +6,14 @@ const SENT = { "Ctrl+C": "\x03", "Ctrl+D": "\x04", "Ctrl+Z": "\x1a", "Ctrl+L": "
 const LINES_KEPT = 5000;
 
 const encoder = new TextEncoder();
-let terminal, line;
+let terminal, line, isShell;
 document.head.append(Object.assign(document.createElement("link"), { rel: "stylesheet", href: new URL("../vendor/xterm.css", import.meta.url) }));
 
 export function attach(place, socket, opened) {
   terminal ??= made(place);
   line = socket;
+  isShell = "shell" in place.dataset;
+  sendSize();
   socket.onmessage = (event) => terminal.write(new Uint8Array(event.data));
   opened();
 }
@@ -29,10 +31,20 @@ function made(place) {
   fresh.open(place);
   new ResizeObserver(() => size.fit()).observe(place);
   fresh.onData(send);
+  fresh.onResize(sendSize);
   return fresh;
 }
 
+// A shell's input is framed, so that it can carry the size: cluster/guests/terminal.py.
 function send(text) {
+  write(isShell ? `0:${encoder.encode(text).length}:${text}` : text);
+}
+
+function sendSize() {
+  if (isShell) write(`1:${terminal.cols}:${terminal.rows}:`);
+}
+
+function write(text) {
   if (line.readyState === WebSocket.OPEN) line.send(encoder.encode(text));
 }
 

@@ -59,7 +59,18 @@ TEXT = """
 /cluster GET
 /cluster/acme GET
 /cluster/acme/account GET
-/cluster/acme/account -POST
+/cluster/acme/account POST name contact directory tos_url eab-kid eab-hmac-key
+/cluster/acme/account/{name} GET
+/cluster/acme/account/{name} PUT contact
+/cluster/acme/account/{name} DELETE
+/cluster/acme/challenge-schema GET
+/cluster/acme/directories GET
+/cluster/acme/meta GET directory
+/cluster/acme/tos GET directory
+/cluster/acme/plugins POST id type api data disable nodes validation-delay
+/cluster/acme/plugins/{id} GET
+/cluster/acme/plugins/{id} PUT api data disable nodes validation-delay delete digest
+/cluster/acme/plugins/{id} DELETE
 /cluster/acme/plugins GET type
 /cluster/backup GET
 /cluster/backup POST id schedule enabled repeat-missed comment node storage mode compress prune-backups notes-template protected vmid all exclude pool
@@ -177,16 +188,19 @@ TEXT = """
 /nodes/{node}/aplinfo GET
 /nodes/{node}/apt GET
 /nodes/{node}/apt/update GET
-/nodes/{node}/apt/update -POST
+/nodes/{node}/apt/update POST notify quiet
 /nodes/{node}/apt/versions GET
 /nodes/{node}/capabilities -GET
 /nodes/{node}/ceph GET
 /nodes/{node}/certificates GET
 /nodes/{node}/certificates/info GET
+/nodes/{node}/certificates/acme/certificate POST force
+/nodes/{node}/certificates/acme/certificate PUT force
+/nodes/{node}/certificates/acme/certificate DELETE
 /nodes/{node}/certificates/custom POST certificates key force restart
 /nodes/{node}/certificates/custom DELETE restart
 /nodes/{node}/config GET property
-/nodes/{node}/config -PUT
+/nodes/{node}/config PUT description wakeonlan acme acmedomain0 delete digest
 /nodes/{node}/disks GET
 /nodes/{node}/disks/list GET include-partitions skipsmart type
 /nodes/{node}/disks/lvmthin POST name device add_storage
@@ -194,7 +208,7 @@ TEXT = """
 /nodes/{node}/disks/zfs POST name devices raidlevel ashift compression add_storage
 /nodes/{node}/disks/zfs/{name} GET
 /nodes/{node}/dns GET
-/nodes/{node}/dns -PUT
+/nodes/{node}/dns PUT search dns1 dns2 dns3
 /nodes/{node}/execute -POST
 /nodes/{node}/firewall GET
 /nodes/{node}/firewall/rules GET
@@ -279,7 +293,7 @@ TEXT = """
 /nodes/{node}/spiceshell -POST
 /nodes/{node}/startall POST vms force max-workers
 /nodes/{node}/status GET
-/nodes/{node}/status -POST
+/nodes/{node}/status POST command
 /nodes/{node}/stopall POST vms timeout force-stop max-workers
 /nodes/{node}/storage GET content enabled format storage target
 /nodes/{node}/storage/{storage}/content GET content vmid
@@ -299,16 +313,16 @@ TEXT = """
 /nodes/{node}/tasks/{upid} DELETE
 /nodes/{node}/tasks/{upid}/log GET start limit download
 /nodes/{node}/tasks/{upid}/status GET
-/nodes/{node}/termproxy -POST
+/nodes/{node}/termproxy POST cmd
 /nodes/{node}/time GET
-/nodes/{node}/time -PUT
+/nodes/{node}/time PUT timezone
 /nodes/{node}/version GET
 /nodes/{node}/vncshell -POST
-/nodes/{node}/vncwebsocket -GET
+/nodes/{node}/vncwebsocket GET port vncticket
 /nodes/{node}/vzdump POST storage mode compress prune-backups notes-template protected vmid all exclude pool
 /nodes/{node}/vzdump/defaults GET storage
 /nodes/{node}/vzdump/extractconfig GET volume
-/nodes/{node}/wakeonlan -POST
+/nodes/{node}/wakeonlan POST
 
 /pools GET poolid type
 /pools POST poolid comment

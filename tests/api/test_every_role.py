@@ -45,6 +45,7 @@ CUSTOM = frozenset({"Sys.Modify", "Realm.Allocate", "Permissions.Modify"})
 CHECKS = [status_code_conformance, content_type_conformance, response_schema_conformance]
 # Failed sign-ins are slowed down; whose sessions end, or whose password is changed, cannot go on here.
 NOT_SENT = {"POST /access/ticket", "POST /access/openid/login", "DELETE /access/sessions", "PUT /access/password"}
+NOT_SENT |= {"GET /cluster/acme/meta", "GET /cluster/acme/tos"}  # they would contact Let's Encrypt
 REFUSALS = {500, 501, 503, 504, 506, 595, 596}
 
 

@@ -26,6 +26,10 @@ OPEN = {
     ("POST", "/cluster/config/tokens/nodes/{node}"),
 }
 ROOT_ONLY = {
+    ("POST", "/cluster/acme/account"),
+    *((method, "/cluster/acme/account/{name}") for method in ("GET", "PUT", "DELETE")),
+    ("GET", "/cluster/config/nodes/{node}/evacuation"),
+    ("PUT", "/cluster/config/nodes/{node}/role"),
     ("PUT", "/nodes/{node}/disks/wipedisk"),
     ("PUT", "/cluster/ha/fence-devices/{name}"),
     ("DELETE", "/cluster/ha/fence-devices/{name}"),

@@ -26,7 +26,9 @@ pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Unverified HT
 SCHEMATHESIS = str(Path(sys.executable).with_name("schemathesis"))
 FUZZ_S = 30
 # What would end the cluster or the session, and what asks other hosts.
-NOT_FUZZED = "^/cluster/config|^/access/(ticket|password|sessions|tfa)|/(download-url|query-url-metadata)$"
+NOT_FUZZED = (
+    "^/cluster/(config|acme|updates)|^/access/(ticket|password|sessions|tfa)|/(download-url|query-url-metadata)$"
+)
 FUZZ_CHECKS = "no_fault,status_code_conformance,content_type_conformance,response_schema_conformance"
 
 

@@ -1,0 +1,44 @@
+"""What the tables on a node's pages share. A node that does not respond gives empty tables and a note."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from cluster import codec
+from cluster.errors import QuireError
+from datacenter.api import internal_call
+from datacenter.sheets.own import Own
+from datacenter.sheets.sheet import Values
+
+
+def node_of(request: Any) -> str:
+    return str(request.resolver_match.kwargs["name"])
+
+
+async def read(request: Any, path: str, given: Values | None = None) -> Any:
+    """GET below /nodes/{node}/, once per request. None after an error, which `notes` then reports."""
+    results = vars(request).setdefault("node_results", {})
+    if path not in results:
+        parameters = {"node": node_of(request), **(given or {})}
+        try:
+            results[path] = codec.to_builtins(
+                await internal_call.ask(request, "GET", f"/nodes/{{node}}/{path}", parameters)
+            )
+        except QuireError as error:
+            results[path] = None
+            vars(request).setdefault("node_errors", []).append(error.message)
+    return results[path]
+
+
+async def notes(request: Any, _own: Own) -> list[str]:
+    return list(dict.fromkeys(vars(request).pop("node_errors", ())))
+
+
+def holds(*privileges: str) -> Callable[[Own, Values], bool]:
+    """On the row's node."""
+    return lambda own, row: all(own.holds(each, f"/nodes/{row['node']}") for each in privileges)
+
+
+def may_configure(own: Own, _row: Values) -> bool:
+    return own.holds("Sys.Modify", "/")

@@ -1,0 +1,62 @@
+"""The panel of the current or the last rolling update."""
+
+from __future__ import annotations
+
+import time
+from typing import Any
+
+from django.urls import reverse
+from django.utils.translation import gettext_noop as _
+
+from cluster.control.update_requests import RollingUpdate, Turn
+from datacenter.api import internal_call
+from datacenter.api.updates import ROLLING
+from datacenter.sheets.own import Own
+from datacenter.sheets.views import offered
+from datacenter.updates.sheets import CANCEL, PAUSE, REFRESH_ALL, RESUME, START
+
+# The level, the label and the actions.
+STATES = {
+    "scheduled": ("info", _("Scheduled"), (CANCEL,)),
+    "running": ("running", _("Running"), (PAUSE,)),
+    "pausing": ("running", _("Pausing"), (RESUME,)),
+    "paused": ("warning", _("Paused"), (RESUME, CANCEL)),
+    "failed": ("bad", _("Failed"), (RESUME, CANCEL)),
+    "done": ("good", _("Completed"), (REFRESH_ALL, START)),
+    "canceled": ("plain", _("Canceled"), (REFRESH_ALL, START)),
+}
+STEPS = {
+    "waiting": _("Not started"),
+    "refresh": _("Refresh package lists"),
+    "evacuate": _("Migrate the guests"),
+    "upgrade": _("Install updates"),
+    "reboot": _("Reboot"),
+    "health": _("Health check"),
+    "return": _("Migrate the guests back"),
+    "done": _("Updated"),
+    "skipped": _("Up to date"),
+}
+
+
+async def context(request: Any) -> dict[str, Any]:
+    run: RollingUpdate | None = await internal_call.ask(request, "GET", ROLLING)
+    is_scheduled = run is not None and run.state == "running" and not run.is_working and run.start > time.time()
+    level, label, acts = STATES["scheduled" if is_scheduled else run.state if run else "done"]
+    own = await Own.of(request)
+    return {
+        "run": run,
+        "level": level,
+        "label": label,
+        "acts": [offered(each, own, {}) for each in acts],
+        "address": reverse("updates"),
+        "turns": [_row(each, level) for each in run.nodes] if run else [],
+    }
+
+
+def _row(turn: Turn, level: str) -> dict[str, Any]:
+    return {
+        "node": turn.node,
+        "level": {"waiting": "plain", "done": "good", "skipped": "good"}.get(turn.step, level),
+        "label": STEPS[turn.step],
+        "tasks": [(label, turn.tasks[step]) for step, label in STEPS.items() if step in turn.tasks],
+    }
