@@ -26,7 +26,8 @@ def furnish(visit: Visit) -> None:
     visit.first.post(
         "/storage", storage="shared", type="dir", path=visit.state / "shared", content="images,rootdir", shared=1
     )
-    for node in visit.nodes.values():
+    witnesses = {row["node"] for row in visit.first.get("/nodes") if "witness" in row}
+    for node in (each for each in visit.nodes.values() if each.name not in witnesses):
         status = f"/nodes/{node.name}/storage/shared/status"
         eventually(f"{node.name} has the storage", lambda node=node, status=status: node.get(status)["active"], 30)
 

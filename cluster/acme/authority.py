@@ -1,12 +1,11 @@
 """The calls to an ACME certificate authority, through certbot's library. Blocking.
 
-An account is a dict with `directory`, `location`, its RSA `key` in PEM, `tos`, and the CA's own record in `account`.
+An account is a dict with `directory`, `location`, its RSA `key` in PEM, `tos`, and its status and contacts in `account`.
 """
 
 from __future__ import annotations
 
 import contextlib
-import json
 import ssl
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -132,8 +131,7 @@ class Authority:
         return chosen
 
     def _stored(self, registration: Any) -> Account:
-        record = json.loads(registration.body.json_dumps())
-        record.pop("externalAccountBinding", None)
+        record = {"status": str(registration.body.status), "contact": list(registration.body.contact)}
         return self._account | {"location": registration.uri, "account": record}
 
 

@@ -40,9 +40,9 @@ def node(request: pytest.FixtureRequest, cluster: Visit) -> Visited:
 
 
 @contextlib.contextmanager
-def opened(node: Visited, path: str, cookie: str, **headers: str) -> Iterator[WebSocketLine]:
+def opened(node: Visited, path: str, cookie: str, timeout_s: float = 20, **headers: str) -> Iterator[WebSocketLine]:
     where = urlsplit(node.url)
-    with TRUSTING.wrap_socket(socket.create_connection((where.hostname, where.port), timeout=20)) as line:
+    with TRUSTING.wrap_socket(socket.create_connection((where.hostname, where.port), timeout=timeout_s)) as line:
         yield WebSocketLine(line, path, cookie, **headers)
 
 
@@ -51,6 +51,17 @@ def client(node: Visited, port: int, ticket: str) -> contextlib.AbstractContextM
     query = urlencode({"port": port, "vncticket": ticket}, quote_via=quote)
     path = f"/api2/json{MACHINE}/vncwebsocket?{query}"
     return opened(node, path, node.headers["Cookie"], Sec_WebSocket_Protocol="binary")
+
+
+@contextlib.contextmanager
+def shell(node: Visited, name: str, timeout_s: float = 20) -> Iterator[WebSocketLine]:
+    """The shell of the node `name`, as an API client opens it."""
+    offer = node.post(f"/nodes/{name}/termproxy")
+    query = urlencode({"port": offer["port"], "vncticket": offer["ticket"]})
+    with opened(node, f"/api2/json/nodes/{name}/vncwebsocket?{query}", node.headers["Cookie"], timeout_s) as line:
+        line.send(f"{offer['user']}:{offer['ticket']}\n".encode())
+        assert line.receive() == (BINARY, b"OK")
+        yield line
 
 
 def heard(line: WebSocketLine, what: bytes) -> bytes:
