@@ -44,10 +44,15 @@ def add_fence_device(visit: Visit, name: str) -> None:
 
 def switch_on(visit: Visit, name: str) -> None:
     """Returns when every node sees it."""
+    boot(visit, name)
+    visit.await_online(len(visit.nodes), list(visit.nodes.values()), SOON_S)
+
+
+def boot(visit: Visit, name: str) -> None:
+    """Returns when its API responds."""
     lab = lab_of(visit)
     lab.start(name)
     visit[name].enter = lab.enter(name)
     libvirt.start(lab, name)
     containers.prepare(lab, name)
     visit[name].start_again()
-    visit.await_online(len(visit.nodes), list(visit.nodes.values()), SOON_S)

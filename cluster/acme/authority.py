@@ -1,6 +1,6 @@
 """The calls to an ACME certificate authority, through certbot's library. Blocking.
 
-An account is a dict with `directory`, `location`, its RSA `key` in PEM, `tos`, and its status and contacts in `account`.
+An account has `directory`, `location`, its RSA `key` in PEM, `tos`, and its status and contacts in `account`.
 """
 
 from __future__ import annotations

@@ -49,19 +49,19 @@ def run_availability(first_address: str) -> list[Line]:
         here.form()
         furnish(here)
         protected_counter(here, VMID)
-        by_watchdog = _median(here, lambda: runs_on(here.first, VMID), lambda: None)
-        by_device = _median(
+        by_watchdog = median_failover_s(here, lambda: runs_on(here.first, VMID), lambda: None)
+        by_device = median_failover_s(
             here, lambda: runs_on(here.first, VMID), lambda: [add_fence_device(here, n) for n in here.nodes]
         )
         _hand_to_pacemaker(here)
-        peers = _median(here, lambda: _pacemakers_node(here), lambda: _start_pacemaker(here))
+        peers = median_failover_s(here, lambda: _pacemakers_node(here), lambda: _start_pacemaker(here))
     return [
         Line("power cut → first line elsewhere, by watchdog alone", by_watchdog, "s", 30, during.foreign_share),
         Line("… with a fence device", by_device, "s", 1.3 * peers, during.foreign_share, f"Pacemaker {peers:.1f} s"),
     ]
 
 
-def _median(here: Visit, where: Callable[[], str], prepare: Callable[[], object]) -> float:
+def median_failover_s(here: Visit, where: Callable[[], str], prepare: Callable[[], object]) -> float:
     taken = []
     for _ in range(ROUNDS):
         prepare()

@@ -29,9 +29,10 @@ DATACENTER = (
     "permissions", "permissions/groups", "permissions/pools", "permissions/roles", "permissions/bridges",
     "permissions/acl", "permissions/tokens", "permissions/two-factor", "permissions/realms",
     "permissions/rights?userid=root@pam", "tasks", "log", "events", "alerts", "alerts/history", "alerts/rules",
-    "alerts/targets", "alerts/silences", "config", "api",
+    "alerts/targets", "alerts/silences", "config", "api", "updates", "acme", "acme/plugins", "ceph",
 )  # fmt: skip
 NODE = ("", "/network", "/storage", "/time", "/services", "/journal", "/certificates", "/updates", "/tasks")
+NODE += ("/options", "/disks")
 PAGES = [f"/datacenter/{name}" for name in DATACENTER] + [f"/nodes/alpha{tab}" for tab in NODE] + ["/account"]
 # Of a machine that `furnished.py` makes.
 MACHINE = [f"/machines/100{tab}" for tab in (

@@ -55,6 +55,9 @@ class Trio(Office):
 
         eventually(f"{name} writes", written, SOON_S)
 
+    def has(self, name, path):
+        return content(self[name], f"/etc/pve/{path}") == b"kept"
+
     def wipe(self, name):
         self.stop(name)
         self.at_store(name, lambda store: [each.unlink() for each in store.parent.glob("store.db*")])
@@ -66,10 +69,10 @@ def formed():
         trio = Trio(here, lab_of(here))
         trio.lab.kill(W)
         trio.power_on([W])
-        here.create()
+        here.create(link0=trio.lab.address("alpha"))
         set_totem(here, IDLE_TURNS)
-        here.join("beta")
-        here.join(W, witness=1)
+        here.join("beta", link0=trio.lab.address("beta"))
+        here.join(W, link0=trio.lab.address(W), witness=1)
         quicker(here)
         furnish(here)
         protected_counter(here, VMID)
@@ -119,19 +122,6 @@ def test_a_is_cut_off_and_b_takes_over(trio):
         assert not trio.qemu(a)
 
 
-def test_only_the_link_between_a_and_b_breaks(trio):
-    a, b = trio.roles()
-    faults.cut(trio.lab, [a], [b])
-    eventually("one of them has left", lambda: len(trio[W].online()) == 2, SOON_S)
-    trio.write(W, "one-link")
-
-    def is_settled():
-        assert not (trio.qemu(a) and trio.qemu(b))
-        return trio.home() in trio[W].online()
-
-    eventually("the VM runs on the witness's side", is_settled, SOON_S)
-
-
 def test_a_dies_b_takes_over_writes_and_dies_and_a_returns_with_everything(trio):
     a, b = trio.roles()
     for name in (a, b):
@@ -142,7 +132,23 @@ def test_a_dies_b_takes_over_writes_and_dies_and_a_returns_with_everything(trio)
     trio.cut_power([b])
     trio.power_on([a])
     trio.await_vm_on(a)
-    assert content(trio[a], "without-a") == b"kept"
+    assert trio.has(a, "without-a")
+
+
+def test_only_the_link_between_a_and_b_breaks_and_disconnecting_one_ends_the_outage(trio):
+    """corosync may keep forming new memberships, so that no lease is renewed: corosync/corosync#750."""
+    a, b = trio.roles()
+    faults.cut(trio.lab, [a], [b])
+
+    def has_stopped_or_settled():
+        assert not (trio.qemu(b) and trio.qemu(a))
+        return not trio.qemu(a) or trio[W].online() == {a, W}
+
+    eventually("the VM stops, or stays on the witness's side", has_stopped_or_settled, SOON_S)
+    faults.cut(trio.lab, [a], [W])
+    trio.write(b, "one-link")
+    trio.await_vm_on(b)
+    assert not trio.qemu(a)
 
 
 def test_the_witness_dies_and_the_vm_keeps_running(trio):
@@ -160,7 +166,7 @@ def test_the_witness_loses_its_store_and_receives_it_again(trio):
     trio.write(a, "before-wipe")
     trio.wipe(W)
     trio.start([W])
-    eventually("it has the store", lambda: content(trio[W], "before-wipe") == b"kept", SOON_S)
+    eventually("it has the store", lambda: trio.has(W, "before-wipe"), SOON_S)
     assert trio.qemu(a) == qemu and [row["node"] for row in trio[W].get("/nodes") if "witness" in row] == [W]
 
 
@@ -194,4 +200,4 @@ def test_two_lost_stores_never_replace_the_remaining_one(formed):
     for name in ("beta", W):
         formed[name].demo.launch_again(name)
     formed.visit.await_online(3, [formed["alpha"]], SOON_S)
-    assert content(formed["alpha"], "on-all-three") == b"kept"
+    assert formed.has("alpha", "on-all-three")

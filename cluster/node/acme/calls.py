@@ -13,9 +13,7 @@ from typing import Any
 from cluster.control.failures import from_wire
 from cluster.deadline import time_limit, within
 from cluster.errors import Busy, TaskFailed
-from cluster.formats.key_values import read_key_values
 from cluster.message import Message
-from cluster.node.guests.files import OPTIONS, Store
 from cluster.node.guests.tasks import Task
 from cluster.storage import worker_calls
 
@@ -24,8 +22,8 @@ AT_ONCE, LINE_BYTES_MAX = 4, 1 << 20
 
 
 class AuthorityCalls:
-    def __init__(self, store: Store) -> None:
-        self._store, self._slots = store, asyncio.Semaphore(AT_ONCE)
+    def __init__(self) -> None:
+        self._slots = asyncio.Semaphore(AT_ONCE)
 
     async def call(
         self, task: Task, account: Mapping[str, Any], action: str, timeout_s: float = CALL_S, **given: Any
@@ -33,14 +31,12 @@ class AuthorityCalls:
         """`action` is a method of `Authority`. Raises TaskFailed, Busy."""
         if self._slots.locked():
             raise Busy(Message("Too many ACME requests are running. Try again later."))
-        proxy = read_key_values(self._store.tree.read(OPTIONS) or b"").values.get("http_proxy")
-        environment = {**os.environ, **worker_calls.environment(), **({"https_proxy": proxy} if proxy else {})}
         async with self._slots:
             process = await asyncio.create_subprocess_exec(
                 *(sys.executable, "-B", "-P", "-m", "cluster.acme.worker"),
                 stdin=asyncio.subprocess.PIPE,
                 stdout=asyncio.subprocess.PIPE,
-                env=environment,
+                env={**os.environ, **worker_calls.environment()},
                 limit=LINE_BYTES_MAX,
             )
             try:

@@ -39,7 +39,7 @@ def renewal_time_s(certificate: Certificate) -> float:
 class AcmeCertificates(NodeService):
     def __init__(self, node: str, store: LocalStore, tasks: TaskRunner) -> None:
         self._node, self._store, self._tasks = node, store, tasks
-        self.authority = AuthorityCalls(ApiDoor(store))
+        self.authority = AuthorityCalls()
         self._ordering, self._changed = asyncio.Lock(), asyncio.Event()
         self._inputs: tuple[bytes | None, ...] = ()
         self._failure, self._retry_s = "", 0.0

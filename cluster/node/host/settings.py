@@ -58,7 +58,9 @@ def checked_dns(search: str, servers: Mapping[str, str]) -> dict[str, str]:
         raise wrong_field("search", Message("must be like {example}", example="example.com"))
     for key, text in servers.items():
         try:
-            addresses += [str(ipaddress.ip_address(" ".join(text.split())))] if text.strip() else []
+            addresses += [str(ipaddress.ip_address(text.strip()))] if text.strip() else []
+            if len(text.split()) > 1:  # an IPv6 zone may hold anything
+                raise ValueError
         except ValueError:
             raise wrong_field(key, Message("must be like {example}", example="192.0.2.53")) from None
     numbered = {f"dns{number}": each for number, each in enumerate(addresses, 1)}

@@ -1,0 +1,57 @@
+"""The guards of a rolling update that a healthy cluster never reaches, on one real daemon."""
+
+import time
+
+import pytest
+
+from cluster import codec
+from cluster.control.update_requests import ControlUpdate, RollingUpdate, Turn
+from cluster.node.polling import until
+from cluster.node.updates import steps
+from cluster.updates import rolling
+from tests.node.alone import alone
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+async def node(tmp_path):
+    async with alone(tmp_path) as started:
+        yield started
+
+
+async def ended(node):
+    read = node.daemon.updates.record.read
+    await until(lambda: read().state != "running", 60, "the update did not end")
+    return read()
+
+
+async def run(node, *turns, user="root@pam", age_s=0):
+    start_s = int(time.time()) - age_s
+    await node.write(rolling.PATH, codec.pack_json(RollingUpdate("1", user, start_s, start_s, turns)).decode())
+    return await ended(node)
+
+
+async def test_an_update_that_missed_its_time_waits_to_be_resumed(node):
+    assert "more than an hour late" in (await run(node, Turn("alpha"), age_s=7200)).message
+    await node.ask(ControlUpdate("resume"))
+    assert (await ended(node)).state == "done"
+
+
+async def test_the_update_of_a_deleted_user_does_not_run(node):
+    stopped = await run(node, Turn("alpha"), user="gone@pve")
+    assert (stopped.state, stopped.nodes[0].step) == ("failed", "waiting")
+
+
+async def test_a_node_that_does_not_return_stops_the_update(node, monkeypatch):
+    monkeypatch.setattr(rolling, "REBOOT_S", 0)
+    stopped = await run(node, Turn("beta", "reboot"), Turn("alpha"))
+    assert stopped.message.startswith("Stopped at beta: The node has been offline")
+    assert stopped.nodes[1].step == "waiting"
+
+
+async def test_a_storage_that_does_not_return_stops_the_update(node, monkeypatch, tmp_path):
+    monkeypatch.setattr(steps, "WAIT_S", 0)
+    await node.write("storage.cfg", f"dir: nas\n\tpath {tmp_path}/nas\n\tis_mountpoint 1\n")
+    stopped = await run(node, Turn("alpha", "health", storages=("nas",)))
+    assert stopped.message == "Stopped at alpha: Timed out. Waiting for storage nas."
