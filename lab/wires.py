@@ -69,9 +69,11 @@ class Wires(contextlib.ExitStack):
         self._echo.bind(("127.0.0.1", 7))
         self._echo.settimeout(30)
 
-    def send(self, sender: str, receiver: str, source: str, dest: str, proto: int, dport: int, mac: str = "") -> str:
+    def send(
+        self, sender: str, receiver: str, source: str, dest: str, proto: int, dport: int, mac: str = "", sport: int = 0
+    ) -> str:
         """→ ACCEPT if it arrived, REJECT if something else answered, or DROP. Of ICMP `dport` is the type."""
-        version, sport, token = ipaddress.ip_address(dest).version, next(self._ports), os.urandom(8)
+        version, sport, token = ipaddress.ip_address(dest).version, sport or next(self._ports), os.urandom(8)
         packet = _packet(source, dest, proto, sport, dport, token)
         other = self._macs[receiver if sender == HOST else sender]
         self.host.ip(f"neighbour replace {_GATEWAYS[version]} lladdr {other} dev {HOST}", version=version)

@@ -166,8 +166,11 @@ class Filters:
     def _administration(self, way: str) -> Iterator[Step]:
         if way != "forward":
             ports = f"{self._network.port},{ADMIN_PORTS}" + f",{TRANSFER_PORTS}" * (way == "in")
-            match = _of_others(service("tcp", ports), self._names.own_set("management"), way)
-            yield Step(match, "ACCEPT", Message("This port is open to the local network and the IP set management."))
+            clients = self._names.own_set("management")
+            why = Message("This port is open to the local network and the IP set management.")
+            yield Step(_of_others(service("tcp", ports), clients, way), "ACCEPT", why)
+            if way == "out":  # a connection from before the firewall was enabled is not tracked yet
+                yield Step(_of_others(service("tcp", sport=str(self._network.port)), clients, way), "ACCEPT", why)
 
     def _between_nodes(self, way: str) -> Iterator[Step]:
         """Migration, replication, network tests and VXLAN. Unlike the cluster ports, a rule can block them."""

@@ -80,6 +80,16 @@ def test_no_rule_closes_the_ports_of_the_cluster(wires) -> None:
         assert wires.send(HOST, "outside", OWN, "172.16.1.3", *service) == verdict
 
 
+def test_a_request_that_began_before_the_firewall_was_enabled_gets_its_response(wires) -> None:
+    World({"cluster.fw": f"{ON}policy_out: DROP\n"}).load(wires)
+    for client, port, verdict in (
+        ("172.16.1.99", 8006, "ACCEPT"),
+        ("172.16.1.99", 80, "DROP"),
+        ("203.0.113.7", 8006, "DROP"),
+    ):
+        assert wires.send(HOST, "outside", OWN, client, TCP, 40000, sport=port) == verdict
+
+
 def test_migration_ping_and_vxlan_are_open_only_between_nodes(wires) -> None:
     node, on_migration_network, peer, neighbour = "172.16.2.3", "10.8.0.3", "10.9.0.3", "172.16.1.99"
     network = replace(NETWORK, transfer=("10.8.0.0/24",), vnets=VnetTraffic(tunnels=((4789, (peer,)),)))
