@@ -24,6 +24,7 @@ SECRET_FIELDS = frozenset(
     {
         "password",
         "keyring",
+        "eab_hmac_key",
         "confirmation_password",
         "ticket",
         "token",

@@ -22,7 +22,7 @@ ACCOUNTS, PLUGINS = "/cluster/acme/account", "/cluster/acme/plugins"
 ACCOUNT, PLUGIN = f"{ACCOUNTS}/{{name}}", f"{PLUGINS}/{{id}}"
 META, CERTIFICATE = "/cluster/acme/meta", "/nodes/{node}/certificates/acme/certificate"
 MODIFY, MODIFY_NODE = perm("/", "Sys.Modify"), perm("/nodes/{node}", "Sys.Modify")
-NETWORK = Within("Sys.AccessNetwork on the node, or Sys.Audit and Sys.Modify on /; root@pam for a custom directory")
+NETWORK = Within("Sys.AccessNetwork on the node, or Sys.Audit and Sys.Modify on /; root@pam for a custom directory.")
 META_TIMEOUT_S = 40.0
 
 

@@ -17,7 +17,7 @@ from datacenter.api.types import Flag, NodeName, Text, Time
 Kind = Literal[
     "quorum-lost", "node-gone", "link-down", "latency", "store-read-only", "disk", "certificate", "clock",
     "witness-gone", "task-failed", "configuration", "backup-failed", "backup-unproven", "replication-failed",
-    "ha-failed", "ha-unprotected", "storage-full", "storage-health",
+    "ha-failed", "ha-unprotected", "storage-full", "storage-health", "update-failed", "renewal-failed",
 ]  # fmt: skip
 Type = Literal["rule", "smtp", "webhook", "ntfy", "gotify", "silence"]
 Id = Annotated[

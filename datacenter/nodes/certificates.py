@@ -98,7 +98,7 @@ CERTIFICATES = Sheet(
     (
         Column("filename", _("File"), "name"),
         Column("names", _("Names"), "tags"),
-        Column("issuer", _("Issuer")),
+        Column("issuer", _("Issuer"), "name"),
         Column("notafter", _("Valid until"), "moment"),
         Column("print", _("Fingerprint"), "drawn"),
     ),

@@ -31,7 +31,7 @@ PACKAGES = Sheet(
         Column("package", _("Package"), "drawn"),
         Column("OldVersion", _("Installed version"), "name"),
         Column("Version", _("New version"), "name"),
-        Column("Origin", _("Origin")),
+        Column("Origin", _("Origin"), "name"),
     ),
     _packages,
     (_("No updates listed"), _("Refresh the package lists to check for new ones.")),
@@ -70,7 +70,7 @@ VERSIONS = Sheet(
     "versions",
     _("Versions"),
     "node",
-    (Column("quire", _("Quire version")), Column("kernel", _("Kernel version"))),
+    (Column("quire", _("Quire version"), "name"), Column("kernel", _("Kernel version"), "name")),
     _versions,
     ("", ""),
 )

@@ -111,6 +111,12 @@ def test_the_cluster_is_updated_while_a_vm_keeps_running(hosts, counter, visitor
     assert later > count and not lost
 
 
+def test_updates_shows_the_version_of_quire_and_not_the_compatibility_string(hosts, visitor):
+    versions = at(visitor, hosts, "alpha", "/nodes/beta/updates").locator("#sheet-versions")
+    expect(versions).to_contain_text(VERSION)
+    expect(versions).not_to_contain_text("pve-manager")
+
+
 def test_a_certificate_is_issued_and_renewed(hosts, visitor, tmp_path_factory):
     lab, alpha = lab_of(hosts), hosts.first
     enter = ["nsenter", "--net", "--target", str(lab.init_pid("alpha"))]

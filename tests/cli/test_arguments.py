@@ -138,6 +138,7 @@ def test_names_of_parameters_are_those_of_the_interface() -> None:
     assert [each.name for each in ADD.options] == [
         *links,
         "import",
+        "witness",
         "nodeid",
         "votes",
         "force",

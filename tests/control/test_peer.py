@@ -41,7 +41,7 @@ async def test_a_fingerprint_wrong_by_one_digit_ends_it_before_a_byte_of_the_req
         wrong = changed_by_one_digit(server.fingerprint)
         with pytest.raises(FingerprintMismatch) as caught:
             await Peer(server.address, server.port, wrong).login("root@pam", Secret(PASSWORD))
-    assert server.handshakes == 1
+    assert server.handshakes == 2  # the second asks for the previous certificate
     assert server.received == b""
     assert wrong in caught.value.message
     assert server.fingerprint in caught.value.message
@@ -52,7 +52,7 @@ async def test_a_stranger_in_the_middle_learns_nothing(name: str, expired: bool)
     expected = certificate("the real one")[1]
     with tls_server(api({}), name=name, expired=expired) as server, pytest.raises(FingerprintMismatch):
         await Peer(server.address, server.port, expected).login("root@pam", Secret(PASSWORD))
-    assert server.handshakes == 1
+    assert server.handshakes == 2
     assert server.received == b""
 
 

@@ -43,6 +43,7 @@ from cluster.control import what_if_requests as ahead
 from cluster.control import witness_requests as witnessing
 from cluster.control.request import Request, as_plain
 from cluster.control.server import ControlServer
+from cluster.control.update_requests import ClusterUpdates, UpdateStatus
 from cluster.control.vnet_requests import ZoneStatuses
 from cluster.errors import Conflict, InvalidInput, NotFound, NotInCluster, QuireError, Unauthenticated
 from cluster.formats.networks import in_their_networks
@@ -183,6 +184,8 @@ class FakeDaemon:
             storage_ask.Storages: lambda request: [],
             storage_ask.Pools: lambda request: [],
             ZoneStatuses: lambda request: [],
+            ClusterUpdates: lambda request: [],
+            UpdateStatus: lambda request: None,
             storage_ask.StorageStates: self._storage_states,
             network_requests.BridgeList: lambda request: self.bridges,
             store_requests.StoreRead: self._read_options,

@@ -9,7 +9,7 @@ import pytest
 
 from cluster.control import guest_requests, migration_requests
 from datacenter.api import internal_call
-from datacenter.nodes.sections import SECTIONS, content, named
+from datacenter.nodes.sections import SECTIONS
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import ROOT, FakeDaemon
 
@@ -38,13 +38,6 @@ async def test_services_are_listed_and_the_journal_is_text(visitor: Visitor) -> 
     assert "Corosync Cluster Engine" in text(await visitor.get("/nodes/alpha/services"))
     journal = text(await visitor.get("/nodes/alpha/journal"))
     assert "&lt;b&gt;first&lt;/b&gt;" in journal and "i=1" not in journal
-
-
-def test_updates_shows_the_version_of_quire_and_not_the_compatibility_string() -> None:
-    updates = named("updates")
-    assert updates is not None
-    record = content(updates, {"pveversion": "pve-manager/9.2.11/abc", "kversion": "Linux 6.12"}, "0.3.0")["record"]
-    assert [record[column.key] for column in updates.columns] == ["0.3.0", "Linux 6.12"]
 
 
 async def test_an_unreachable_node_shows_the_error_in_place_of_the_section(

@@ -37,7 +37,8 @@ SAID = ("title", "aria-label", "placeholder", "alt", "data-label")
 # Names and signs that are nobody's words, and what the simulated cluster is called.
 DATA = re.compile(
     r"\b(Quire|Deutsch|English|alpha|beta|gamma|delta|simulated|root|UTC|CPU|ID|IP|MTU|API|GiB|MiB|KiB|ms|min|Ctrl|CSV"
-    r"|JSON|MAC|OK|QDevice|AAAA|U2F|WebAuthn|OpenID|QR|GET|PUT|POST|DELETE|pam|pve|ha|id|rp)\b|\S*[@/.:_\d-]\S*"
+    r"|ACME|localhost|JSON|MAC|OK|QDevice|AAAA|U2F|WebAuthn|OpenID|QR|GET|PUT|POST|DELETE|pam|pve|ha|id|rp)\b"
+    r"|\S*[@/.:_\d-]\S*"
 )
 
 

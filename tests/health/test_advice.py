@@ -37,7 +37,7 @@ def codes(state: ClusterState, now_s: float = NOW_S) -> list[str]:
 )
 def test_an_even_number_of_votes_is_advised_against(count: int, found: list[str]) -> None:
     assert codes(cluster(count)) == found
-    assert codes(cluster(count, "Qdevice")) == []  # a witness makes them uneven
+    assert codes(cluster(count, "Qdevice")) == ["two-nodes"] * (count == 2)  # uneven, but two cannot fail over
 
 
 def test_a_node_on_its_own_is_given_no_advice() -> None:
