@@ -29,10 +29,13 @@ nav:
       - Cluster:
           - tasks/installation.md
           - tasks/cluster.md
+          - tasks/nodes.md
           - tasks/quorum.md
+          - tasks/witness-node.md
           - tasks/cluster-links.md
           - tasks/host-checks.md
           - tasks/boot-and-shutdown.md
+          - tasks/updates.md
           - tasks/upgrades.md
       - Guests:
           - tasks/guests.md
