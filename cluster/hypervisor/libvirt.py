@@ -191,17 +191,10 @@ class LibvirtHypervisor:
         add_source(disk, target)
         xml, name = (await self._with_owned_disk(ET.tostring(disk, encoding="unicode"))).encode(), device.encode()
         bandwidth = [(b"bandwidth", c.ULLONG, {"ul": limit_kib_s << 10})]
-        if limit_kib_s:  # QEMU sends a whole buffer, 16 MiB by default, before it checks the limit
-            bandwidth.append((b"buf-size", c.ULLONG, {"ul": min(max(limit_kib_s >> 12, 1), 16) << 20}))
         await self._libvirt.on(
             guest_id,
             lambda lib, domain: lib.main.virDomainBlockCopy(
-                domain,
-                name,
-                xml,
-                lib.ffi.new("virTypedParameter[]", bandwidth),
-                len(bandwidth),
-                c.COPY_TO_WHAT_IS_THERE,
+                domain, name, xml, lib.ffi.new("virTypedParameter[]", bandwidth), 1, c.COPY_TO_WHAT_IS_THERE
             ),
         )
         async with time_limit(MIRROR_S):

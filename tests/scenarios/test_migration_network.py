@@ -209,6 +209,23 @@ def test_only_root_chooses_the_network_of_a_call(hosts):
         BlockingClient(vm.node.socket).call(request | {"network": NETWORK})
 
 
+def test_the_limit_of_a_request_reaches_every_kind_of_copy(hosts):
+    alpha, applied = hosts.first, "Bandwidth limit: 900000 KiB/s."
+    vm, box = Machine(alpha, next(IDS)), Container(alpha, next(IDS)).make()
+    vm.done(
+        upid := alpha.post("/nodes/alpha/qemu", vmid=vm.vmid, virtio0=f"local:0,import-from={COUNTER}", bwlimit=900000)
+    )
+    assert applied in alpha.task_log(upid)
+    box.do("status/stop")
+    for guest, call, more in (
+        (vm, "clone", {"newid": next(IDS)}),
+        (vm, "move_disk", {"disk": "virtio0", "storage": "shared"}),
+        (box, "clone", {"newid": next(IDS)}),
+        (box, "move_volume", {"volume": "rootfs", "storage": "shared"}),
+    ):
+        assert applied in task_log(guest, call, bwlimit=900000, **more)
+
+
 def test_moves_clones_and_restores_keep_to_their_limits(hosts):
     """Each copies the payload, which takes a fraction of a second without a limit."""
     (vm, disk), alpha, limit = with_data(hosts), hosts.first, (PAYLOAD_MIB << 10) // 2

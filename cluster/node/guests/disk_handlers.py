@@ -57,9 +57,13 @@ class DiskHandlers:
             upid = self.moves.to_guest(guest_id, disk, request.other, request.other_disk, user, digest)
         elif self.files.is_container(guest_id):
             self.container_checks.storage(request.storage)
-            upid = self.container_volumes.move(guest_id, disk, request.storage, user, request.delete, digest)
+            upid = self.container_volumes.move(
+                guest_id, disk, request.storage, user, request.delete, digest, request.limit_kib_s
+            )
         else:
-            upid = self.moves.to_storage(guest_id, disk, request.storage, request.format, user, request.delete, digest)
+            upid = self.moves.to_storage(
+                guest_id, disk, request.storage, request.format, user, request.delete, digest, request.limit_kib_s
+            )
         return {"upid": upid}
 
     @handles(requests.ImportDisk, require.root)

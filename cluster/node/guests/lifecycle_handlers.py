@@ -64,7 +64,9 @@ class ProvisioningHandlers:
             if is_address(drive.source):  # needs the same permissions as a download by itself
                 demand_network(self.rights, request.user, self.files.node)
                 self.rights.demand(request.user, f"/storage/{self.images.storage(drive)}", "Datastore.AllocateTemplate")
-        upid, guest_id = await self.vms.create(request.values, request.user, request.vmid, request.start)
+        upid, guest_id = await self.vms.create(
+            request.values, request.user, request.vmid, request.start, limit_kib_s=request.limit_kib_s
+        )
         return {"upid": upid, "vmid": guest_id}
 
     @handles(requests.CloneGuest, permissions.clone)
@@ -86,6 +88,7 @@ class ProvisioningHandlers:
             format=request.format,
             snapshot=request.snapshot,
             target=self._other_node(request.target),
+            limit_kib_s=request.limit_kib_s,
         )
         return {"upid": upid, "vmid": guest_id}
 
@@ -115,7 +118,14 @@ class ProvisioningHandlers:
         values = {key: text for key, text in (("hostname", request.name), ("description", request.description)) if text}
         target = self._other_node(request.target)
         upid, guest_id = await self.containers.clone(
-            request.vmid, request.user, request.newid, values, request.storage, request.snapshot, target
+            request.vmid,
+            request.user,
+            request.newid,
+            values,
+            request.storage,
+            request.snapshot,
+            target,
+            request.limit_kib_s,
         )
         return {"upid": upid, "vmid": guest_id}
 
