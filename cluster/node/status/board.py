@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from cluster.engine.base import Delivered, GroupChanged
-from cluster.model import LinkState, MachineState, Sample, StorageState, TotemState, WitnessSeen, runs
+from cluster.model import LinkState, MachineState, RingId, Sample, StorageState, TotemState, WitnessSeen, runs
 from cluster.node.signals import Signal
 from cluster.node.status.messages import (
     Announcement,
@@ -60,6 +60,7 @@ class Board:
         self.now_s, self.changed, self.measured = now_s, changed, measured
         self.cards: dict[int, Card] = {}
         self.members = self.members_before = frozenset[int]()
+        self._ring: RingId | None = None
         self.member_joined: Signal[[]] = Signal()
         self.sampled: Signal[[int, Sample]] = Signal()
         self.linked: Signal[[int, tuple[LinkState, ...]]] = Signal()
@@ -71,7 +72,7 @@ class Board:
 
     def hear(self, event: GroupChanged | Delivered) -> None:
         if isinstance(event, GroupChanged):
-            self._members_changed(frozenset(member.node_id for member in event.members))
+            self._members_changed(frozenset(member.node_id for member in event.members), event.ring)
         else:
             for message in messages(event.payload):
                 self.receive(event.sender.node_id, message)
@@ -88,8 +89,10 @@ class Board:
         for node_id in [known for known in self.cards if known not in keep]:
             del self.cards[node_id]
 
-    def _members_changed(self, members: frozenset[int]) -> None:
-        arrived = members - self.members
+    def _members_changed(self, members: frozenset[int], ring: RingId | None = None) -> None:
+        # A node that restarts within corosync's token timeout leaves and joins in one step: only the ring changes.
+        arrived = members - self.members if ring == self._ring else members
+        self._ring = ring
         for node_id in members | self.cards.keys():
             card = self.card(node_id)
             if card.online != (node_id in members) or card.since_s is None:

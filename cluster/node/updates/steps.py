@@ -154,6 +154,8 @@ class Steps:
         for kind, host in ((Kind.MACHINE, guests.hypervisor), (Kind.CONTAINER, guests.containers.host)):
             if kind in kinds and (problem := (await host.abilities()).problem):
                 return problem
+        if unknown := [each.name for each in cluster.nodes if each.online is not False and not each.fingerprint]:
+            return Message("node '{node}' has not announced its address yet", node=unknown[0])
         if len(cluster.nodes) > 1 and not await self.is_serving():
             return Message("Waiting for the web service.")
         return cluster.store.trouble

@@ -68,3 +68,11 @@ def test_what_is_not_understood_is_left_out() -> None:
     shown = Shown()
     shown.board.hear(Delivered(GROUP, BETA, b"\xc1 from another time"))
     assert shown.asked == [] and decode(b"") is None
+
+
+def test_a_node_that_restarts_before_it_is_missed_is_introduced_to_the_others_again() -> None:
+    board, introductions = Board(lambda: 0.0, lambda: None, lambda: None), []
+    board.member_joined.connect(lambda: introductions.append(board.members))
+    for sequence in (1, 1, 2):
+        board.hear(GroupChanged("status", RingId(sequence, 1), (Member(1, 37), Member(2, 37))))
+    assert introductions == [{1, 2}, {1, 2}]
