@@ -67,6 +67,8 @@ def _follow(here: Visit) -> float:
         daemon = BlockingClient(here.first.socket)
         if (run := daemon.call({"method": "updates.status"}))["state"] == "done":
             return excluded_s
+        if run["state"] == "failed":
+            break
         if due := {each["node"] for each in run["nodes"] if each["step"] == "reboot"} - rebooted:
             rebooted |= due
             lab_of(here).kill(name := due.pop())

@@ -7,6 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from cluster.control.pinned import probe_fingerprint
+from cluster.version import VERSION
 from demo.machines import COUNTER, Machine, lab_of
 from demo.visitor import eventually
 from lab import libvirt, pebble

@@ -44,13 +44,15 @@ class LocalEvacuation:
         return None
 
     async def _describe(self, *, evacuate: bool) -> EvacuationPlan:
-        rows = await self.guests.migration.maintenance.preview(EVERY_GUEST) if evacuate else []
+        try:
+            rows, obstacle = await self.guests.migration.maintenance.preview(EVERY_GUEST) if evacuate else [], ""
+        except QuireError as error:
+            rows, obstacle = [], error.message
         configs = (self.guests.files.find(each["vmid"]).config for each in rows if each["target"])
         moving = {without_base(volume) for config in configs for volume in volumes_of(config) if is_image(volume)}
         found, warnings = await self._local_data()
         data = [each for each in found if without_base(each["volid"]) not in moving]
         data.sort(key=lambda each: (each["content"] in REPLACEABLE, each["volid"]))
-        obstacle = ""
         if stuck := [each for each in rows if not each["target"]]:
             names = listed([str(each["vmid"]) for each in stuck], 10)
             obstacle = joined(
