@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from dataclasses import replace
 from typing import Any
 
@@ -52,6 +53,7 @@ async def _certificates(request: Any) -> list[dict[str, Any]]:
             **row,
             "node": tables.node_of(request),
             "is_acme": row["filename"] == CUSTOM_FILE and not names.isdisjoint(row["san"]),
+            "issuer": re.sub(r",OU=[0-9a-f-]{36}", "", row["issuer"]),  # the cluster CA's random ID
             "names": ",".join(row["san"]),
             "print": {"template": "nodes/_fingerprint.html", "text": row["fingerprint"]},
         }
