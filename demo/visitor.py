@@ -177,8 +177,11 @@ class Visited:
         except AssertionError as error:
             error.add_note(log.read_text(errors="replace")[-4000:])
             raise
+        self.pid = self.find_pid()
+
+    def find_pid(self) -> int:
         wanted = f"--name\0{self.name}\0".encode()
-        self.pid = next(
+        return next(
             pid
             for pid in processes.tagged(f"QUIRE_DEMO={Path(self.run[0]).parent.parent}")
             if wanted in Path(f"/proc/{pid}/cmdline").read_bytes()

@@ -6,6 +6,7 @@ apt is simulated, and a reboot is a power cycle of the node's namespaces. Their 
 from __future__ import annotations
 
 import statistics
+import subprocess
 import tempfile
 import time
 from functools import partial
@@ -22,6 +23,7 @@ from demo.visitor import Visit, visit
 from lab import guest, pings
 
 ROLLING, POLL_S, MIGRATIONS = "/cluster/updates/rolling", 0.1, 6
+SETTLE_S = 60
 EXCLUDED_TASKS = ("qmigrate", "aptupdate", "aptupgrade")
 
 
@@ -89,4 +91,19 @@ def _witness(here: Visit) -> Readings:
     witness_s, memory = failover_s(), pss_mib(here["gamma"].pid)
     here.first.put("/cluster/config/nodes/gamma/role", witness=0)
     yield "failover with a witness node", witness_s, "s", round(failover_s(), 1), "goal: with three full nodes"
-    yield "memory of the witness's daemon", memory, "MiB", 100, "PSS, with the web server in the same process"
+    here.first.put("/cluster/config/nodes/gamma/role", witness=1)
+    note = f"PSS; {memory:.0f} MiB with libvirt and the web server in the same process"
+    yield "memory of the witness's daemon", _daemon_mib(here, "gamma"), "MiB", 100, note
+
+
+def _daemon_mib(here: Visit, name: str) -> float:
+    """Boots the node like a packaged witness: the host has no libvirt, and the daemon does not serve the web UI."""
+    lab, script = lab_of(here), Path(here[name].run[0])
+    lab.kill(name)
+    here.await_online(2, [here.first], SOON_S)
+    lab.start(name)
+    script.write_text(script.read_text().replace(" --web ", " "))
+    subprocess.run(["setsid", "--fork", script], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
+    here.await_online(3, [here.first], SOON_S)
+    time.sleep(SETTLE_S)
+    return pss_mib(here[name].find_pid())
