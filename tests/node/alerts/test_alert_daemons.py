@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import threading
-import time
 from pathlib import Path
 
 import pytest
@@ -31,11 +30,11 @@ def test_exactly_one_message_though_the_sender_is_killed(made_trio: Path, tmp_pa
             gamma.process.kill()
             gamma.process.wait()
             wait_until(lambda: told_of(target, "gamma", "raised"), SOON_S, "a message about gamma")
-            time.sleep(0.5)  # the mark is on its way to beta
+            wait_until(lambda: "node-gone" in kinds_on(beta, sent=True), SOON_S, "beta has the mark")
             alpha.process.kill()
             alpha.process.wait()
             # beta alone has no quorum: it must not send, and shows what it could not tell.
-            wait_until(lambda: unsent(beta), SOON_S, "beta shows an alert nobody was told of")
+            wait_until(lambda: "quorum-lost" in kinds_on(beta, sent=False), SOON_S, "beta shows the unsent alert")
             assert len(told_of(target, "gamma", "raised")) == 1
             gamma.start()
             wait_until(lambda: told_of(target, "alpha", "raised"), SOON_S, "beta stands in")
@@ -56,6 +55,6 @@ def told_of(target: Target, node: str, word: str) -> list[str]:
             and one["title"].split("] ")[1].startswith("Resolved") == (word == "over")]  # fmt: skip
 
 
-def unsent(node: object) -> list[str]:
+def kinds_on(node: object, *, sent: bool) -> list[str]:
     found = node.client.call(Alerts())  # type: ignore[attr-defined]
-    return [] if found["leads"] else [one["kind"] for one in found["current"] if not one["told"]]
+    return [] if found["leads"] else [one["kind"] for one in found["current"] if one["told"] == sent]
