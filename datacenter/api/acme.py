@@ -101,8 +101,7 @@ class AcmeDirectory(Row):
 
 
 async def register(call: Call, params: RegistrationParameters) -> str:
-    given = msgspec.structs.asdict(params)
-    given |= {"contact": listed(params.contact), "eab_hmac_key": Secret(params.eab_hmac_key)}
+    given = msgspec.structs.asdict(params) | {"contact": listed(params.contact)}
     return await gateway.call(requests.RegisterAcmeAccount(**given, user=call.user))
 
 

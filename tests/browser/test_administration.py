@@ -115,6 +115,7 @@ def test_the_cluster_is_updated_while_a_vm_keeps_running(hosts, counter, visitor
 def test_updates_shows_the_version_of_quire_and_not_the_compatibility_string(hosts, visitor):
     versions = at(visitor, hosts, "alpha", "/nodes/beta/updates").locator("#sheet-versions")
     expect(versions).to_contain_text(VERSION)
+    expect(versions).to_contain_text(hosts.first.get("/nodes/beta/status")["kversion"])
     expect(versions).not_to_contain_text("pve-manager")
 
 
