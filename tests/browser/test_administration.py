@@ -8,9 +8,11 @@ from playwright.sync_api import expect
 
 from cluster.control.pinned import probe_fingerprint
 from cluster.version import VERSION
+from demo import pages
 from demo.machines import COUNTER, Machine, lab_of
 from demo.visitor import eventually
 from lab import libvirt, pebble
+from tests.browser.life import signed_in_again
 from tests.browser.menus import action
 from tests.browser.site import go
 from tests.browser.test_real_machine import at, opened, opened_by, send
@@ -173,6 +175,8 @@ def test_a_node_with_a_running_guest_is_removed_and_returns_as_a_witness(hosts, 
     dialog.get_by_label("Type gamma to confirm").fill("gamma")
     dialog.locator("[type=submit]").click()
     expect(dialog).to_contain_text("VM 100 is now on", timeout=1000 * SOON_S)
+    signed_in_again(page, hosts.password)
+    pages.await_task(page, SOON_S)
     eventually("gamma is removed", lambda: len(alpha.sign_in().get("/nodes")) == 2, SOON_S)
     page.close()
     (home,) = (name for name in hosts.nodes if 100 in libvirt.machines(lab, name))
