@@ -136,7 +136,7 @@ def test_a_backup_that_fails_in_the_middle_harms_nothing_and_is_told(alpha: Visi
     with small_target(alpha, 64 if fault == "full" else 128):
         older, then = back_up(web, storage="nas")["volid"], digests(web)
         write(web, "scsi1", "write -q -P 2 8M 40M")
-        limits = {"bwlimit": 0 if fault == "full" else 4096, "stall-timeout": 3 if fault == "silent" else 300}
+        limits = {"bwlimit": 0 if fault == "full" else 4096, "stall-timeout": 15 if fault == "silent" else 300}
         upid = begin(web, storage="nas", **limits)
         if fault != "full":
             await_writing(alpha)

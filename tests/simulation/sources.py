@@ -9,6 +9,7 @@ import ast
 import hashlib
 import subprocess
 import sys
+from importlib.metadata import version
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -26,9 +27,10 @@ def digest() -> str:
     listed = subprocess.check_output([sys.executable, "-c", LIST_MODULES], cwd=ROOT, text=True, timeout=120)
     imported = {Path(line) for line in listed.splitlines()}
     files = {each for each in imported if any(each.is_relative_to(ROOT / top) for top in ("cluster", "tests"))}
-    files |= {*ROOT.glob("cluster/replica/**/*.py"), *ROOT.glob("tests/simulation/**/*.py"), ROOT / "requirements.lock"}
+    files |= {*ROOT.glob("cluster/replica/**/*.py"), *ROOT.glob("tests/simulation/**/*.py")}
     texts = [each.read_bytes() for each in sorted(files - {MODEL})]
     texts.append(used_part_of_model([each.read_bytes() for each in files - {MODEL} if each.suffix == ".py"]))
+    texts.append(version("msgspec").encode())  # the only library that the simulated code uses
     return hashlib.sha256(b"".join(hashlib.sha256(each).digest() for each in texts)).hexdigest()
 
 

@@ -28,7 +28,8 @@ ALSO_HAPPENS = (
 )  # fmt: skip
 
 # Three tests at least: pytest-xdist gives a process its next file while it has fewer, and that would wait for these.
-pytestmark = [pytest.mark.slow, pytest.mark.idle, pytest.mark.timeout(3000)]
+# The simulation gets only idle CPU time, so its timeout must outlast all other tests.
+pytestmark = [pytest.mark.slow, pytest.mark.idle, pytest.mark.timeout(4800)]
 
 
 @pytest.fixture(scope="module")
