@@ -26,6 +26,7 @@ pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 
 IDS, SOON_S = itertools.count(100), 90.0
 NAS = "/run/nas"
+STALL_S = 15  # longer than a healthy backup pauses on a busy machine
 # Every name with its kind, owner, mode, links and target, and every file's digest.
 SURVEY = (
     "cd /; find bin etc root srv ! -name lost+found | sort | xargs stat -c '%N %F %u %g %a %h' | grep -v directory;"
@@ -92,10 +93,15 @@ def small_target(node: Visited, mib: int, make: str = "mkfs.ext4 -qFm0") -> Iter
         run(node, "rm", f"{LOCAL}/nas")
 
 
-def await_writing(node: Visited, file: str = "/scsi1*", storage: str = NAS) -> None:
-    eventually(
-        "it writes", lambda: node.command("sh", "-c", f"ls {storage}/dump/.vzdump-*{file}").returncode == 0, SOON_S
-    )
+def await_writing(node: Visited, upid: str, file: str = "/scsi1*", storage: str = NAS) -> None:
+    def is_writing() -> bool:
+        if node.command("sh", "-c", f"ls {storage}/dump/.vzdump-*{file}").returncode == 0:
+            return True
+        log = node.task_log(upid)
+        assert not any(line.startswith("TASK ") for line in log), "\n".join(log)
+        return False
+
+    eventually("the backup writes", is_writing, SOON_S)
 
 
 def test_each_backup_of_a_running_machine_holds_its_moment_whichever_others_are_removed(alpha: Visited) -> None:
@@ -136,10 +142,10 @@ def test_a_backup_that_fails_in_the_middle_harms_nothing_and_is_told(alpha: Visi
     with small_target(alpha, 64 if fault == "full" else 128):
         older, then = back_up(web, storage="nas")["volid"], digests(web)
         write(web, "scsi1", "write -q -P 2 8M 40M")
-        limits = {"bwlimit": 0 if fault == "full" else 4096, "stall-timeout": 15 if fault == "silent" else 300}
+        limits = {"bwlimit": 0 if fault == "full" else 4096, "stall-timeout": STALL_S if fault == "silent" else 300}
         upid = begin(web, storage="nas", **limits)
         if fault != "full":
-            await_writing(alpha)
+            await_writing(alpha, upid)
         if fault == "vanished":
             run(alpha, "mount", "-t", "tmpfs", "gone", NAS)
         elif fault == "silent":
@@ -166,7 +172,7 @@ def test_a_buffer_that_runs_out_of_room_ends_the_backup_and_not_the_guest(alpha:
     web = machine(alpha)
     with small_target(alpha, 24):
         upid = begin(web, tmpdir=NAS, bwlimit=64)
-        await_writing(alpha, "/scsi*", LOCAL)
+        await_writing(alpha, upid, "/scsi*", LOCAL)
         write(web, "scsi1", "write -q -P 2 8M 8M")
         alpha.command("dd", "if=/dev/zero", f"of={NAS}/others", "bs=1M")
         assert "The buffer in /run/nas is full" in alpha.task_end(upid)
@@ -265,8 +271,8 @@ def test_a_container_on_a_storage_that_shares_blocks_is_saved_from_a_snapshot(al
 def test_a_stopped_container_starts_again_while_its_backup_s_target_still_hangs(alpha: Visited) -> None:
     box = Container(alpha, next(IDS)).make(start=0)
     with small_target(alpha, 32):
-        upid = begin(box, storage="nas", bwlimit=64, **{"stall-timeout": 3})
-        await_writing(alpha, "")
+        upid = begin(box, storage="nas", bwlimit=64, **{"stall-timeout": STALL_S})
+        await_writing(alpha, upid, "")
         run(alpha, "fsfreeze", "--freeze", NAS)
         assert "not responded" in alpha.task_end(upid)
         box.do("status/start")
