@@ -13,6 +13,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+from msgspec.structs import replace
 
 from cluster.control.migration_tls import Credentials
 from cluster.errors import Unavailable
@@ -21,15 +22,19 @@ from cluster.node.certificates import certificate_authority as pki
 PATH = "priv/migration-ca.json"
 COMMON_NAME = "Quire migration CA"
 LIFETIME = timedelta(days=365)  # of the CA, and so of its certificates
+PREVIOUS_MAX = 3
 
 
 class Authority(msgspec.Struct, frozen=True):
-    """`nodes` are the IDs of the members when it was created, and `epoch` identifies the corosync key at that time."""
+    """`nodes` are the IDs of the members when it was created, and `epoch` identifies the corosync key at that time.
+
+    `previous` has the CAs that it replaced, newest first, for the streams that were offered under them."""
 
     certificate: str
     key: str
     nodes: tuple[int, ...]
     epoch: str
+    previous: tuple[Authority, ...] = ()
 
     def __repr__(self) -> str:
         return "Authority(***)"
@@ -37,6 +42,9 @@ class Authority(msgspec.Struct, frozen=True):
     @property
     def fingerprint(self) -> str:
         return pki.fingerprint(self.certificate.encode())
+
+    def find(self, fingerprint: str) -> Authority | None:
+        return next((each for each in (self, *self.previous) if each.fingerprint == fingerprint), None)
 
     def is_current(self, nodes: tuple[int, ...], epoch: str, now: datetime) -> bool:
         """A removed node knows the key. It can read the store until the corosync key has been rotated, so both the
@@ -49,12 +57,13 @@ def read(data: bytes | None) -> Authority | None:
     """None if the file is missing or damaged."""
     try:
         authority = msgspec.json.decode(data or b"", type=Authority)
-        return authority if pki.belongs_together(authority.certificate.encode(), authority.key.encode()) else None
+        pairs = [(each.certificate.encode(), each.key.encode()) for each in (authority, *authority.previous)]
+        return authority if all(pki.belongs_together(*pair) for pair in pairs) else None
     except (msgspec.MsgspecError, ValueError, Unavailable):
         return None
 
 
-def create(nodes: tuple[int, ...], epoch: str, now: datetime) -> Authority:
+def create(nodes: tuple[int, ...], epoch: str, now: datetime, replaces: Authority | None = None) -> Authority:
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name(
         [
@@ -69,7 +78,8 @@ def create(nodes: tuple[int, ...], epoch: str, now: datetime) -> Authority:
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )
-    return Authority(pki.to_pem(certificate).decode(), pki.key_to_pem(key).decode(), nodes, epoch)
+    previous = (replace(replaces, previous=()), *replaces.previous)[:PREVIOUS_MAX] if replaces else ()
+    return Authority(pki.to_pem(certificate).decode(), pki.key_to_pem(key).decode(), nodes, epoch, previous)
 
 
 def issue(authority: Authority, name: str) -> Credentials:

@@ -46,7 +46,7 @@ class MigrationCertificates:
         epoch, stored = digest_of(tree.read(KEY_ACTIVE) or b""), migration_authority.read(data)
         if stored is not None and stored.is_current(nodes, epoch, now):
             return stored.fingerprint
-        created = migration_authority.create(nodes, epoch, now)
+        created = migration_authority.create(nodes, epoch, now, replaces=stored)
         change: list[AnyOperation] = [] if data is None else [Expect(PATH, digest_of(data))]
         change += [Mkdir("priv", parents=True), Write(PATH, codec.to_json(created) + b"\n", create=data is None)]
         try:
@@ -60,18 +60,22 @@ class MigrationCertificates:
 
     async def credentials(self, authority: str, *, for_qemu: bool = False) -> Credentials:
         """A certificate for this node's name. Waits until the CA with this fingerprint has reached this node."""
-        issuer, name = await self._stored(authority), qemu_name(self._node) if for_qemu else self._node
+        issuer, current = await self._stored(authority)
+        if for_qemu and issuer != current:  # all QEMU processes of a node read the same files
+            raise Unavailable("the migration CA has just been replaced")
+        name = qemu_name(self._node) if for_qemu else self._node
         if name not in self._issued or self._issued[name].authority != issuer.certificate:
             self._issued[name] = migration_authority.issue(issuer, name)
         return self._issued[name]
 
-    async def _stored(self, fingerprint: str) -> Authority:
+    async def _stored(self, fingerprint: str) -> tuple[Authority, Authority]:
+        """Returns the CA with this fingerprint, and the current one."""
         try:
             async with time_limit(BEHIND_S):
                 while True:
                     stored = migration_authority.read(self._store.tree.read(PATH))
-                    if stored is not None and stored.fingerprint == fingerprint:
-                        return stored
+                    if stored is not None and (found := stored.find(fingerprint)):
+                        return found, stored
                     await asyncio.sleep(POLL_S)
         except TimeoutError:
             raise Unavailable(f"{self._node} does not have the current migration CA. Try again.") from None

@@ -75,7 +75,7 @@ class Outbound:
             return line is not None
 
         context = (await transfers.certificates.credentials(pickup.authority)).server_context()
-        expected = Expected(self.target, route.target, ticket, context, deliver)
+        expected = Expected(self.target, route.target, ticket, pickup.authority, context, deliver)
         async with transfers.ports.expecting(route.source, expected):
             yield replace(pickup, tunnel_port=transfers.ports.port)
 

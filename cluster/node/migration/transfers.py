@@ -37,7 +37,7 @@ class Transfers:
     def __init__(self, node: str, endpoint: Endpoint, certificates: MigrationCertificates, open_line: OpenLine) -> None:
         self.node, self.endpoint, self.certificates, self.open_line = node, endpoint, certificates, open_line
         self.offers: dict[str, Line] = {}
-        self.ports = tunnel_ports.TunnelPorts(endpoint.port)
+        self.ports = tunnel_ports.TunnelPorts(endpoint.port, self.offers)
 
     async def routing(self, transport: Transport, target: str) -> Routing:
         """Raises PeerError."""

@@ -12,7 +12,7 @@ import hmac
 import logging
 import socket
 import ssl
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Container
 from dataclasses import dataclass
 
 from cluster.control.line import BULK_BYTES, Line, StreamLine
@@ -21,6 +21,9 @@ from cluster.control.relay import ACCEPTED, HANDSHAKE_S, HANDSHAKES_MAX, listeni
 from cluster.deadline import time_limit
 from cluster.errors import PeerError, TaskFailed
 from cluster.node.migration.messages import Pickup
+from cluster.node.polling import until
+
+CLAIM_S = 60.0
 
 log = logging.getLogger(__name__)
 
@@ -32,18 +35,23 @@ class Expected:
     node: str
     address: str
     ticket: str
+    authority: str
     context: ssl.SSLContext
     deliver: Callable[[Line], bool]
 
 
 class TunnelPorts:
-    def __init__(self, port: int) -> None:
-        self.port = port
+    """`unclaimed` has the tickets of the streams that still wait for their target."""
+
+    def __init__(self, port: int, unclaimed: Container[str]) -> None:
+        self.port, self._unclaimed = port, unclaimed
         self._listeners: dict[str, _Listener] = {}
 
     @contextlib.asynccontextmanager
     async def expecting(self, local: str, expected: Expected) -> AsyncIterator[None]:
-        """Concurrent transfers share the listener. Raises TaskFailed."""
+        """Concurrent transfers share the listener. Raises TaskFailed and Unavailable."""
+        stalled = f"{expected.node} has not connected for an earlier transfer. Try again."
+        await until(lambda: not self._awaits_other_authority(local, expected), CLAIM_S, stalled)
         if local not in self._listeners:
             try:
                 self._listeners[local] = _Listener(listening(local, self.port))
@@ -57,6 +65,13 @@ class TunnelPorts:
             listener.expected.remove(expected)
             if not listener.expected:
                 await self._listeners.pop(local).close()
+
+    def _awaits_other_authority(self, local: str, new: Expected) -> bool:
+        """The listener chooses its certificate by the client's address, before it has received the ticket."""
+        return local in self._listeners and any(
+            each.address == new.address and each.authority != new.authority and each.ticket in self._unclaimed
+            for each in self._listeners[local].expected
+        )
 
 
 async def connect(pickup: Pickup, node: str, ticket: str, context: ssl.SSLContext) -> Line:

@@ -13,14 +13,15 @@ import pytest
 from msgspec.structs import replace
 
 from cluster.control import relay
-from cluster.errors import PeerError
+from cluster.errors import PeerError, Unavailable
 from cluster.guests.routes import Route
+from cluster.membership.keys import KEY_ACTIVE
 from cluster.node.certificates import migration_authority
 from cluster.node.migration import tunnel_ports
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.planning import Wish
 from cluster.node.migration.tunnel import Tunnel
-from cluster.replica.operations import Write
+from cluster.replica.operations import Mkdir, Write
 from cluster.storage import streams
 from lab import processes
 from tests.node.migration.hall import ROOT
@@ -122,6 +123,49 @@ async def test_other_clients_are_refused_and_cannot_end_the_transfer(pair, hall,
         assert any("slower tunnel" in line for line in pair.log) == (port == "tunnel_port")
         with pytest.raises(PeerError):  # the ticket is used up
             await tunnel_ports.connect(stream.pickup, "alpha", stream.ticket, beta.client_context())
+
+
+async def rotate_key(hall):
+    """As after the removal of a node. The next transfer replaces the CA."""
+    folder = Mkdir(KEY_ACTIVE.rpartition("/")[0], parents=True)
+    await hall.store.propose([folder, Write(KEY_ACTIVE, os.urandom(32))], ROOT)
+
+
+@pytest.mark.parametrize("path", [{}, {"relay_port": 0}], ids=["relay", "tunnel"])
+async def test_a_stream_arrives_although_a_parallel_transfer_has_replaced_the_ca(pair, hall, path):
+    async with contextlib.AsyncExitStack() as streams_open:
+        first = await streams_open.enter_async_context(pair.outbound.stream())
+        await rotate_key(hall)
+        replacement = await hall.alpha.migration.certificates.authority()
+        opening = asyncio.create_task(streams_open.enter_async_context(pair.outbound.stream()))
+        await pair.transfer(first, **path)
+        second = await opening
+        await pair.transfer(second, **path)
+    assert first.pickup.authority != second.pickup.authority == replacement
+
+
+@pytest.mark.parametrize("port", ["relay_port", "tunnel_port"])
+async def test_a_replaced_ca_is_refused_for_new_streams_and_for_qemu(pair, hall, port):
+    certificates = pair.target.certificates
+    replaced = await certificates.authority()
+    await rotate_key(hall)
+    async with pair.outbound.stream() as stream:
+        current = await certificates.credentials(stream.pickup.authority)
+        outdated = replace(await certificates.credentials(replaced), authority=current.authority)
+        pickup = replace(stream.pickup, tunnel_port=getattr(stream.pickup, port))
+        with pytest.raises(PeerError):
+            await tunnel_ports.connect(pickup, "alpha", stream.ticket, outdated.client_context())
+        await pair.transfer(stream)
+    with pytest.raises(Unavailable, match="replaced"):
+        await certificates.credentials(replaced, for_qemu=True)
+
+
+async def test_only_the_latest_replaced_cas_are_stored(hall):
+    for _ in range(migration_authority.PREVIOUS_MAX + 3):
+        await rotate_key(hall)
+        await hall.alpha.migration.certificates.authority()
+    stored = hall.store.tree.read(migration_authority.PATH)
+    assert stored.count(b"BEGIN CERTIFICATE") == 1 + migration_authority.PREVIOUS_MAX
 
 
 async def test_the_target_refuses_a_source_with_another_name(pair, tmp_path):
