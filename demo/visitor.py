@@ -180,13 +180,13 @@ class Visited:
         self.pid = self.find_pid()
 
     def find_pid(self) -> int:
-        wanted = f"--name\0{self.name}\0".encode()
-        return next(
-            pid
-            for pid in processes.tagged(f"QUIRE_DEMO={Path(self.run[0]).parent.parent}")
-            if wanted in Path(f"/proc/{pid}/cmdline").read_bytes()
-            and not Path(f"/proc/{pid}/cmdline").read_bytes().startswith(b"nsenter")
-        )
+        tagged = processes.tagged(f"QUIRE_DEMO={Path(self.run[0]).parent.parent}")
+        commands = {pid: processes.command(pid) + " " for pid in tagged}
+        found = [
+            pid for pid, text in commands.items() if f" --name {self.name} " in text and not text.startswith("nsenter")
+        ]
+        # A child has the node's command line until it calls exec, and a lower ID once the IDs have wrapped.
+        return next(pid for pid in found if processes.parent(pid) not in found and processes.alive(pid))
 
     def _launch(self, log: Path, variables: Mapping[str, str]) -> None:
         # Detached: the node is the demo's to end, not ours.
