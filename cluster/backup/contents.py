@@ -16,6 +16,7 @@ from cluster.message import Message
 
 _OF_ITS_STATE = ("lock", "parent", "vmstate", "runningmachine", "runningcpu", "migration_target")
 _HOW_IT_STARTS = ("lxc.init.", "lxc.signal.")
+_NOT_IN_TESTS = ("net", "dev", "smbios", "freeze", "template", "hostpci", "usb", "virtiofs", "hugepages")
 StorageFor = Callable[[str], str]  # of a disk that was on that one
 
 
@@ -90,7 +91,7 @@ def isolated(plan: Restored) -> Restored:
 
     def stays(key: str) -> bool:
         name = (series_of(key) or (key,))[0]
-        return not (is_drive(key) or is_mount(key) or name in ("net", "dev", "smbios", "freeze", "template"))
+        return not (is_drive(key) or is_mount(key) or name in _NOT_IN_TESTS)
 
     values = {key: value for key, value in plan.config.main.items() if stays(key)}
     if plan.config.kind is Kind.MACHINE:

@@ -37,6 +37,7 @@ class Estimate(TypedDict):
 class MigrationPlan(TypedDict):
     running: bool
     devices: list[str]
+    mappings: dict[str, str]
     has_cpu: bool
     local_disks: list[LocalDisk]
     common_cpu: str

@@ -1,4 +1,4 @@
-"""A VM's mainboard options: SMBIOS strings, clock, IOMMU, sleep states and RNG, and the domain XML for them. Pure."""
+"""A VM's mainboard options: SMBIOS strings, clock, IOMMU, sleep states, RNG and watchdog, and their XML. Pure."""
 
 from __future__ import annotations
 
@@ -6,12 +6,13 @@ import base64
 import calendar
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from xml.etree import ElementTree as ET
 
-from cluster.guests.elements import add
-from cluster.guests.machine_type import WINDOWS
+from cluster.guests.elements import add, add_address, add_arguments
+from cluster.guests.machine_type import WINDOWS, is_at_least, needs_native_hotplug
 from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.slots import Slot, slot_of
 from cluster.guests.values import NUMBER, Warn, optional
 
 _SMBIOS = ("manufacturer", "product", "version", "serial", "sku", "family")
@@ -28,6 +29,14 @@ class Rng:
     source: str
     max_bytes: int
     period_ms: int
+    slot: Slot | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Watchdog:
+    model: str
+    action: str
+    slot: Slot | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +58,9 @@ class Board:
     iommu_bits: str
     sleep_states: Mapping[str, bool]
     rng: Rng | None
+    watchdog: Watchdog | None
+    iommu_slot: Slot | None = None
+    native_hotplug: bool = False
 
 
 def describe_board(values: Mapping[str, str], q35: bool, warn: Warn) -> Board:
@@ -73,7 +85,29 @@ def describe_board(values: Mapping[str, str], q35: bool, warn: Warn) -> Board:
         iommu_bits=optional(machine, "aw-bits", "39|48", warn, "machine") if iommu == "intel" else "",
         sleep_states={state: is_true(machine[name]) for name, state in _SLEEP_STATES.items() if name in machine},
         rng=_rng(values["rng0"], warn) if "rng0" in values else None,
+        watchdog=_watchdog(values["watchdog"], q35, warn) if "watchdog" in values else None,
     )
+
+
+def standard_board(board: Board, values: Mapping[str, str], q35: bool, qemu: str) -> Board:
+    """The board in the standard layout, where some defaults depend on the machine version."""
+    no_sleep = dict.fromkeys(_SLEEP_STATES.values(), False) if is_at_least(values, qemu, (9, 2), 1) else {}
+    is_new_linux = values.get("ostype") == "l26" and is_at_least(values, qemu, (10, 1))
+    return replace(
+        board,
+        clock=replace(board.clock, hpet=not (is_new_linux or values.get("ostype") in WINDOWS)),
+        sleep_states={**no_sleep, **board.sleep_states},
+        rng=board.rng and replace(board.rng, slot=slot_of("rng0", q35)),
+        iommu_slot=Slot(0, 2),
+        native_hotplug=needs_native_hotplug(values),
+    )
+
+
+def _watchdog(value: str, q35: bool, warn: Warn) -> Watchdog:
+    given = parse_properties(value, "model")
+    model = optional(given, "model", "i6300esb|ib700", warn, "watchdog") or "i6300esb"
+    action = optional(given, "action", "reset|shutdown|poweroff|pause|debug|none", warn, "watchdog")
+    return Watchdog(model, action, slot_of("watchdog", q35) if model == "i6300esb" else None)
 
 
 def _smbios(value: str, warn: Warn) -> dict[str, str]:
@@ -128,12 +162,19 @@ def add_board(domain: ET.Element, board: Board) -> None:
         bits = {"aw_bits": board.iommu_bits} if board.iommu_bits else {}
         add(add(devices, "iommu", model="intel"), "driver", intremap="on", caching_mode="on", **bits)
     elif board.iommu:
-        add(devices, "iommu", model=board.iommu)
+        add_address(add(devices, "iommu", model=board.iommu), board.iommu_slot)
     if board.rng is not None:
         rng = add(devices, "rng", model="virtio")
         if board.rng.max_bytes:
             add(rng, "rate", bytes=str(board.rng.max_bytes), period=str(board.rng.period_ms))
         add(rng, "backend", board.rng.source, model="random")
+        add_address(rng, board.rng.slot)
+    if board.watchdog is not None:
+        add_address(add(devices, "watchdog", model=board.watchdog.model), board.watchdog.slot)
+        if board.watchdog.action:  # libvirt 9.1 adds the watchdog of q35, and refuses two with different actions
+            add_arguments(domain, "-action", f"watchdog={board.watchdog.action}")
+    if board.native_hotplug:
+        add_arguments(domain, "-global", "ICH9-LPC.acpi-pci-hotplug-with-bridge-support=off")
 
 
 def _add_clock(domain: ET.Element, clock: Clock) -> None:

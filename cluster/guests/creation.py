@@ -12,6 +12,7 @@ from cluster.formats.key_values import before_comment, read_key_values
 from cluster.guests import schema, ssh_keys
 from cluster.guests.config import Values
 from cluster.guests.keys import Kind, is_drive, series_name, series_of
+from cluster.guests.layout import Layout
 from cluster.guests.properties import Properties, parse_properties, render_properties
 from cluster.guests.schema.formats import suggestion
 from cluster.guests.schema.vm_devices import NIC
@@ -91,7 +92,7 @@ def _check_custom_model(value: str, cpu_models: bytes) -> None:
         raise ValueError(joined([reason, suggestion(model, defined)]))
 
 
-def completed(values: Values, random: Random, now_s: int, qemu: str = "", mac_prefix: str = MAC_PREFIX) -> Values:
+def completed(values: Values, random: Random, now_s: int, mac_prefix: str = MAC_PREFIX) -> Values:
     """With all that a machine needs to be itself and nobody says."""
     whole = dict(values)
     for key in values:
@@ -100,7 +101,7 @@ def completed(values: Values, random: Random, now_s: int, qemu: str = "", mac_pr
     if "uuid=" not in whole.get("smbios1", ""):
         whole["smbios1"] = ",".join(filter(None, [f"uuid={new_uuid(random)}", whole.get("smbios1", "")]))
     whole.setdefault("vmgenid", new_uuid(random))
-    whole.setdefault("meta", ",".join(filter(None, [f"creation-qemu={qemu}" if qemu else "", f"ctime={now_s}"])))
+    whole.setdefault("meta", f"ctime={now_s},layout={Layout.STANDARD.value}")
     if "boot" not in whole and "bootdisk" not in whole:
         whole["boot"] = f"order={';'.join(_first_to_boot(whole))}"
     return whole

@@ -8,13 +8,12 @@ from xml.etree import ElementTree as ET
 
 from cluster.errors import InvalidInput
 from cluster.guests.disks import Controller, Disk
-from cluster.guests.elements import add, add_address
+from cluster.guests.elements import add, add_address, override
 from cluster.guests.source import Source
 
 _SCSI = {"lsi": "lsilogic", "lsi53c810": "lsilogic", "virtio-scsi-pci": "virtio-scsi", "pvscsi": "vmpvscsi",
          "megasas": "lsisas1078"}  # fmt: skip
 _LETTERS = "abcdefghijklmnopqrstuvwxyz"
-_QEMU = "{http://libvirt.org/schemas/domain/qemu/1.0}"
 
 
 def add_disk(devices: ET.Element, disk: Disk, order: str | None, q35: bool) -> None:
@@ -50,7 +49,7 @@ def add_disk(devices: ET.Element, disk: Disk, order: str | None, q35: bool) -> N
     elif disk.bus == "ide":
         add(element, "address", type="drive", controller="0", bus=str(disk.unit // 2), unit=str(disk.unit % 2))
     else:
-        add(element, "address", type="drive", controller=str(disk.controller), bus="0", target="0",
+        add(element, "address", type="drive", controller=str(disk.controller), bus="0", target=str(disk.target),
              unit=str(disk.unit))  # fmt: skip
 
 
@@ -102,18 +101,10 @@ def add_controller(devices: ET.Element, controller: Controller) -> None:
 
 
 def add_overrides(domain: ET.Element, disks: Iterable[Disk], q35: bool) -> None:
-    """Set the QEMU properties that libvirt has no element for. IDE and SATA drives are never hotplugged."""
-    override = ET.Element(f"{_QEMU}override")
     for disk in disks:
-        properties = [("model", "string", disk.model)] if disk.model else []
-        if disk.wwn and _is_sata(disk, q35):
-            properties.append(("wwn", "unsigned", str(int(disk.wwn, 16))))
-        if properties:
-            frontend = add(add(override, f"{_QEMU}device", alias=f"ua-{disk.key}"), f"{_QEMU}frontend")
-            for name, type_, value in properties:
-                add(frontend, f"{_QEMU}property", name=name, type=type_, value=value)
-    if len(override):
-        domain.append(override)
+        wwn = int(disk.wwn, 16) if disk.wwn and _is_sata(disk, q35) else 0
+        properties: dict[str, str | int] = {"model": disk.model, "wwn": wwn, "device_id": disk.device_id}
+        override(domain, f"ua-{disk.key}", {name: value for name, value in properties.items() if value})
 
 
 def _is_sata(disk: Disk, q35: bool) -> bool:

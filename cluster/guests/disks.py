@@ -50,6 +50,8 @@ class Disk:
     discard: bool = False
     detect_zeroes: str = "on"
     controller: int = 0
+    target: int = 0
+    device_id: str = ""  # appears in the guest's /dev/disk/by-id
     slot: Slot | None = None
     iothread: int = 0
     queues: int = 0
@@ -114,6 +116,15 @@ def describe_disk(
         on_read_error=optional(given, "rerror", "ignore|report|stop", warn, key),
         limits=_limits(key, given, warn),
     )
+
+
+def in_standard_layout(disk: Disk, hardware: str, q35: bool) -> Disk:
+    if disk.bus == "ide" and q35:  # the first drives of both channels come before the second ones
+        return replace(disk, unit=disk.unit // 2 + 2 * (disk.unit % 2))
+    if disk.bus != "scsi":
+        return disk
+    disk = replace(disk, device_id="" if disk.serial else f"drive-{disk.key}")
+    return replace(disk, target=disk.unit, unit=0) if hardware == "pvscsi" else disk
 
 
 def _applicable(key: str, given: Properties, bus: str, hardware: str, warn: Warn) -> Properties:

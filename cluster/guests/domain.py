@@ -6,18 +6,21 @@ What a path of this node is (sockets of consoles and of the agent) is handed in;
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
 from cluster.errors import InvalidInput
 from cluster.guests.board import add_board
+from cluster.guests.buses import add_buses
 from cluster.guests.cpu_xml import add_cpu
 from cluster.guests.disk_xml import add_controller, add_disk, add_overrides
 from cluster.guests.elements import add, add_address
 from cluster.guests.firmware import add_firmware
 from cluster.guests.machine import Machine
 from cluster.guests.nics import add_nic
-from cluster.guests.slots import Q35_FIRST_BUS, ROOT_PORTS, Slot, bridges_for, slot_of
+from cluster.guests.passthrough_xml import add_passthrough
+from cluster.guests.slots import slot_of
 
 NAME = "quire-{}"
 _VGA = {"std": "vga", "qxl": "qxl", "qxl2": "qxl", "qxl3": "qxl", "qxl4": "qxl", "virtio": "virtio",
@@ -51,7 +54,10 @@ def domain_xml(machine: Machine, sockets: Path) -> str:
     add(root, "on_poweroff", "destroy")
     add(root, "on_reboot", "restart" if machine.reboot else "destroy")
     add(root, "on_crash", "destroy")
-    _devices(add(root, "devices"), machine, sockets)
+    devices = add(root, "devices")
+    express_slots = add_buses(devices, machine)
+    _devices(devices, machine, sockets)
+    add_passthrough(root, machine.passthrough, express_slots, _boot_indexes(machine))
     add_board(root, machine.board)
     add_firmware(root, machine.firmware)
     add_overrides(root, machine.disks, machine.q35)
@@ -67,7 +73,9 @@ def device_xml(machine: Machine, key: str, order: Mapping[str, str] | None = Non
         if disk.key == key:
             if disk.bus == "scsi" and machine.controllers[0].single:
                 add_controller(devices, next(each for each in machine.controllers if each.index == disk.controller))
-            add_disk(devices, disk, order.get(key), machine.q35)
+            # Hotplug ignores overrides, but libvirt passes a serial number on as the device ID.
+            serial = disk.serial if disk.is_cdrom else disk.serial or disk.device_id
+            add_disk(devices, replace(disk, serial=serial), order.get(key), machine.q35)
     for network in machine.networks:
         if network.key == key:
             add_nic(devices, network, order.get(key))
@@ -88,7 +96,6 @@ def _iothreads(root: ET.Element, machine: Machine) -> None:
 
 def _devices(devices: ET.Element, machine: Machine, sockets: Path) -> None:
     order = _boot_indexes(machine)
-    _buses(devices, machine)
     for disk in machine.disks:
         add_disk(devices, disk, order.get(disk.key), machine.q35)
     for controller in machine.controllers:
@@ -111,27 +118,6 @@ def _devices(devices: ET.Element, machine: Machine, sockets: Path) -> None:
         balloon.set("freePageReporting", "on")
         add(balloon, "stats", period="10")
         add_address(balloon, slot_of("balloon0", machine.q35))
-
-
-def _buses(devices: ET.Element, machine: Machine) -> None:
-    """The bridges behind which devices have their places, in Proxmox VE's order: a guest counts buses as found."""
-    places = [*(disk.slot for disk in machine.disks), *(each.slot for each in machine.controllers),
-              *(network.slot for network in machine.networks)]  # fmt: skip
-    first = Q35_FIRST_BUS if machine.q35 else 0
-    buses = {place.bus - first for place in places if place is not None}
-    if machine.q35:
-        for port in range(ROOT_PORTS):
-            bus = add(devices, "controller", type="pci", index=str(port + 1), model="pcie-root-port")
-            add(bus, "address", type="pci", bus="0x00", slot="0x1c", function=f"{port:#x}",
-                 multifunction="on" if port == 0 else "off")  # fmt: skip
-        bridge = add(devices, "controller", type="pci", index=str(ROOT_PORTS + 1), model="dmi-to-pci-bridge")
-        add_address(bridge, Slot(0, 30))
-        add_address(
-            add(devices, "controller", type="pci", index=str(first), model="pci-bridge"), Slot(ROOT_PORTS + 1, 1)
-        )
-    for bus_number, place in bridges_for(buses).items():
-        bus = add(devices, "controller", type="pci", index=str(first + bus_number), model="pci-bridge")
-        add_address(bus, Slot(first + place.bus, place.slot))
 
 
 def _screen(devices: ET.Element, machine: Machine) -> None:

@@ -7,17 +7,26 @@ into what the hypervisor reads. Pure: where volumes lie and what the node can do
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from cluster.guests import boot_order, machine_type
-from cluster.guests.board import Board, describe_board
+from cluster.guests.board import Board, describe_board, standard_board
 from cluster.guests.config import GuestConfig
 from cluster.guests.cpu import Cpu, HostCpu, describe_cpu
-from cluster.guests.disks import Controller, Disk, describe_controllers, describe_disk, without_unsafe_iothread
+from cluster.guests.disks import (
+    Controller,
+    Disk,
+    describe_controllers,
+    describe_disk,
+    in_standard_layout,
+    without_unsafe_iothread,
+)
 from cluster.guests.firmware import Firmware, describe_firmware
 from cluster.guests.keys import DRIVES, series_of
+from cluster.guests.layout import Layout, layout_of
 from cluster.guests.machine_type import MachineType
 from cluster.guests.nics import Network, describe_nic
+from cluster.guests.passthrough import Assigned, Passthrough, describe_passthrough
 from cluster.guests.properties import Properties, is_true, parse_properties, size_bytes
 from cluster.guests.source import Source
 from cluster.guests.values import optional, whole
@@ -36,6 +45,7 @@ class Node:
     cpu: HostCpu = field(default_factory=HostCpu)
     cpu_models: Mapping[str, Properties] = field(default_factory=dict)
     bridge_mtu: Callable[[str], int] = lambda bridge: 0
+    assigned: Assigned = field(default_factory=Assigned)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +63,7 @@ class Machine:
     arch: str
     kvm: bool
     type: MachineType
+    layout: Layout
     firmware: Firmware
     board: Board
     cpu: Cpu
@@ -60,7 +71,9 @@ class Machine:
     balloon: bool
     ksm: bool
     disks: tuple[Disk, ...]
+    scsi_hardware: str
     controllers: tuple[Controller, ...]
+    passthrough: Passthrough
     networks: tuple[Network, ...]
     boot: tuple[str, ...]
     vga: str
@@ -93,10 +106,16 @@ def describe(config: GuestConfig, guest_id: int, node: Node) -> Machine:
         for key, value in _drives(values)
     )
     disks = tuple(without_unsafe_iothread(disk, node.qemu, notices.append) for disk in disks)
+    layout, board = layout_of(values), describe_board(values, type_.q35, warn)
+    if layout is Layout.STANDARD:
+        disks = tuple(in_standard_layout(disk, hardware, type_.q35) for disk in disks)
+        board = standard_board(board, values, type_.q35, node.qemu)
+    passthrough = describe_passthrough(values, node.assigned, type_.q35, warn)
     memory = parse_properties(values.get("memory", ""), "current")
     memory_mib = whole("memory", memory.get("current", str(MEMORY_MIB)))
     vga = parse_properties(values.get("vga", ""), "type")
     agent = parse_properties(values.get("agent", "0"), "enabled")
+    cpu = describe_cpu(values, memory_mib, node.cpu_models, node.cpu, warn)
     return Machine(
         guest_id=guest_id,
         name=values.get("name", f"vm{guest_id}"),
@@ -105,19 +124,22 @@ def describe(config: GuestConfig, guest_id: int, node: Node) -> Machine:
         arch=values.get("arch", "x86_64"),
         kvm=is_true(values.get("kvm"), True) and node.has_kvm,
         type=type_,
+        layout=layout,
         firmware=describe_firmware(values, node.source_of),
-        board=describe_board(values, type_.q35, warn),
-        cpu=describe_cpu(values, memory_mib, node.cpu_models, node.cpu, warn),
+        board=board,
+        cpu=replace(cpu, hidden=cpu.hidden or passthrough.has_primary_gpu),
         memory_mib=memory_mib,
         balloon=whole("balloon", values.get("balloon", "1")) > 0,
         ksm=is_true(values.get("allow-ksm"), True),
         disks=disks,
+        scsi_hardware=hardware,
+        passthrough=passthrough,
         controllers=describe_controllers(hardware, disks, type_.q35),
         networks=tuple(
             describe_nic(key, values[key], guest_id, type_, node.bridge_mtu, warn) for key in _numbered(values, "net")
         ),
         boot=boot_order.devices(values),
-        vga=vga.get("type", "std"),
+        vga=vga.get("type", "none" if passthrough.has_primary_gpu else "std"),
         vga_mib=whole("vga", vga.get("memory", "0")),
         keymap=optional(values, "keyboard", _KEYMAP, warn),
         serials=tuple(int(key[6:]) for key in _numbered(values, "serial") if values[key] == "socket"),

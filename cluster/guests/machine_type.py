@@ -48,6 +48,20 @@ def resolve(values: Mapping[str, str], qemu: str, warn: Warn) -> MachineType:
     return MachineType(name, configured.endswith(".pxe"))
 
 
+def is_at_least(values: Mapping[str, str], qemu: str, version: Version, revision: int = 0) -> bool:
+    """An unpinned type is the newest. `revision` is the N of Proxmox VE's `+pveN`."""
+    pinned = _VERSIONED.fullmatch(_requested(values, qemu))
+    own = re.search(r"\+pve([0-9]{1,4})", values.get("machine", ""))
+    return pinned is None or (_version(pinned[2]), int(own[1]) if own else 0) >= (version, revision)
+
+
+def needs_native_hotplug(values: Mapping[str, str]) -> bool:
+    """Whether Linux was installed on q35 before QEMU 6.1, whose ACPI hotplug would rename its NICs."""
+    meta, machine = parse_properties(values.get("meta", "")), parse_properties(values.get("machine", ""), "type")
+    is_old = _version(meta["creation-qemu"]) < (6, 1) if "creation-qemu" in meta else "ctime" not in meta
+    return is_old and machine.get("type") == "q35" and values.get("ostype") == "l26"
+
+
 def pin(values: MutableMapping[str, str], qemu: str) -> None:
     """Record the version of an unpinned Windows VM in its config, so that a QEMU upgrade does not change it."""
     given = parse_properties(values.get("machine", ""), "type")

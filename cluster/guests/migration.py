@@ -15,6 +15,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.disks import brings_unsafe_iothreads
 from cluster.guests.drives import base_of, is_memory, owner_of
 from cluster.guests.firmware import TPM_DISK
+from cluster.guests.host_resources import host_resources
 from cluster.guests.keys import Kind, is_drive, is_mount, series_name
 from cluster.guests.processors import OLDEST, Processor, common_model
 from cluster.guests.properties import is_true, parse_properties, size_bytes
@@ -63,6 +64,7 @@ class Host:
     tags_nics: bool = False  # likewise: release 0.2.0 may put a tagged guest into the untagged network
     addresses: Addresses | None = None  # likewise
     converts_disks: bool = False  # likewise
+    mappings: frozenset[str] = frozenset()  # those with an entry for this node, like pci/gpu
 
     def shares(self, volume: str) -> bool:
         return self.storages.get(storage_of(volume), Space()).shared
@@ -164,7 +166,7 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
     routed = routing(migrant.transport, (source.name, source.addresses), (target.name, target.addresses))
     hindrances = (
         *_of_settings(migrant, target), *_of_volumes(migrant, source, target), *_of_transfers(migrant, moved),
-        *_of_conversions(migrant, moved, target),
+        *_of_conversions(migrant, moved, target), *_of_mappings(migrant, target),
         *_of_storages(migrant, moved, target, missing), *_of_processor(migrant, source, target),
         *_of_memory(migrant, target), *_of_iothreads(migrant, source, target), *routed.hindrances,
     )  # fmt: skip
@@ -215,11 +217,12 @@ def rename_volumes(config: GuestConfig, names: Mapping[str, str]) -> None:
 
 
 def devices_of(config: GuestConfig) -> list[str]:
-    """The keys that pass through a host device."""
+    """The keys that pass through a host device without a mapping."""
+    mapped = {each.key for each in host_resources(config.main) if each.mapping}
     return sorted(
         key
         for key, value in config.main.items()
-        if series_name(key) in _DEVICES and value != "socket" and "spice" not in value
+        if series_name(key) in _DEVICES and value != "socket" and "spice" not in value and key not in mapped
     )
 
 
@@ -308,6 +311,16 @@ def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
                 Message("{name} has no bridge {bridge}.", name=target.name, bridge=bridge),
                 Message("Create it under Datacenter → Networks."),
             )
+
+
+def _of_mappings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
+    for each in (each for each in host_resources(migrant.config.main) if each.mapping):
+        if each.mapping_path not in target.mappings:
+            cause = Message("Mapping {name} has no entry for {node}.", name=each.mapping, node=target.name)
+            yield Hindrance(cause, Message("Add one under Datacenter → Resource Mappings."))
+        elif migrant.live:
+            cause = Message("{key} is a local device.", key=each.key)
+            yield Hindrance(cause, Message("Shut down the VM and migrate it offline."))
 
 
 def _of_volumes(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindrance]:

@@ -25,7 +25,7 @@ def requirements(config: GuestConfig) -> Requirements:
     """For the next start, so pending changes count, while unused disks and snapshots do not."""
     config = config.copy()
     changes.apply_pending(config)
-    volumes, bridges = [config.main.get("vmstate", "")], []
+    volumes, bridges = [config.main.get("vmstate", ""), config.main.get("hookscript", "")], []
     for key, value in config.main.items():
         if is_drive(key):
             volumes.append(parse_properties(value, "file").get("file", ""))

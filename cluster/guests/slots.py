@@ -22,6 +22,7 @@ _SERIES = {
     "net": ((6, 1, 1), (0, 0, 18)),
     "hostpci": ((4, 2, 13), (2, 0, 27), (0, 0, 16)),
     "virtioscsi": ((0, 3, 1),),
+    "virtiofs": ((7, 4, 16), (0, 2, 25)),  # Proxmox VE leaves these to QEMU
 }
 # Where the bridge to each further bus is.
 BRIDGES = {1: (0, 30), 2: (0, 31), 3: (0, 5), 4: (1, 28)}

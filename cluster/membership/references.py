@@ -16,6 +16,7 @@ _HEAD = re.compile(rb"[a-zA-Z][a-zA-Z0-9_-]*:\s*\S+\s*")
 # `acl:<propagate>:<path>:<who>:<roles>:`, with optional blanks and extra slashes
 PERMISSION = re.compile(rb"(\s*(?i:acl)\s*:[^:]*:\s*/*nodes/+)([^/:\s]+)([/\s]*[^:]*:[^:]+:.*)", re.S)
 LISTED = re.compile(rb"(\s+)(nodes?|target)(\s+)(\S+)(\s*)")
+MAP_ENTRY = re.compile(rb"(\s+map\s+(?:.*,\s*)?node=)([^,\s]+)(.*)", re.S)
 KINDS = {
     "storage.cfg": "storage",
     "user.cfg": "permission",
@@ -25,6 +26,9 @@ KINDS = {
     "jobs.cfg": "job",
     "replication.cfg": "job",
     "alerts.cfg": "alert",
+    "mapping/pci.cfg": "mapping",
+    "mapping/usb.cfg": "mapping",
+    "mapping/directory.cfg": "mapping",
     "priv/known_hosts": "ssh",
     "priv/authorized_keys": "ssh",
 }
@@ -71,9 +75,11 @@ Cleaned = tuple[bytes, list[Reference]]
 
 
 def _clean(path: str, data: bytes, node: str) -> Cleaned:
-    clean: Callable[[str, bytes, bytes], Cleaned] = {"permission": _permissions, "ssh": _keys}.get(
-        KINDS[path], _sections
-    )
+    clean: Callable[[str, bytes, bytes], Cleaned] = {
+        "permission": _permissions,
+        "ssh": _keys,
+        "mapping": _map_entries,
+    }.get(KINDS[path], _sections)
     return clean(path, data, node.encode())
 
 
@@ -87,6 +93,15 @@ def _permissions(path: str, data: bytes, node: bytes) -> Cleaned:
         return f"{fields[3]} on {fields[2]}"
 
     return _without_lines(path, data, names_node, describe, Message("The permission is removed."))
+
+
+def _map_entries(path: str, data: bytes, node: bytes) -> Cleaned:
+    def names_node(line: bytes) -> bool:
+        found = MAP_ENTRY.fullmatch(line)
+        return found is not None and found[2] == node
+
+    becomes = Message("The line is removed.")
+    return _without_lines(path, data, names_node, lambda line: line.decode("utf-8", "replace").strip(), becomes)
 
 
 def _keys(path: str, data: bytes, node: bytes) -> Cleaned:

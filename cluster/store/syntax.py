@@ -21,8 +21,9 @@ SECTIONS = {
     "storage.cfg", "jobs.cfg", "replication.cfg", "domains.cfg", "status.cfg", "notifications.cfg",
     "priv/notifications.cfg", "ha/resources.cfg", "ha/rules.cfg", "ha/groups.cfg", "ha/fence.cfg",
     "alerts.cfg", "priv/alerts.cfg",
-    "virtual-guest/cpu-models.conf", "mapping/pci.cfg", "mapping/usb.cfg", "mapping/directory.cfg",
+    "virtual-guest/cpu-models.conf",
 }  # fmt: skip
+MAPPINGS = {"mapping/pci.cfg", "mapping/usb.cfg", "mapping/directory.cfg"}  # sections with a bare name
 KEY_VALUES = {"datacenter.cfg"}
 JSONS = {"priv/tfa.cfg", "ha/manager_status"}
 
@@ -40,7 +41,7 @@ class Finding:
 
 def kind_of(path: str) -> str:
     """The name of a path's grammar; empty when there is none."""
-    if path in SECTIONS or (path.startswith("sdn/") and path.endswith(".cfg")):
+    if path in SECTIONS | MAPPINGS or (path.startswith("sdn/") and path.endswith(".cfg")):
         return "sections"
     if path in KEY_VALUES or re.fullmatch(r"nodes/[^/]+/config", path):
         return "keys and values"
@@ -60,6 +61,8 @@ def check(path: str, data: bytes) -> tuple[Finding, ...]:
         text = data.decode()
     except UnicodeDecodeError as error:
         return (Finding(data[: error.start].count(b"\n") + 1, Message("This line is not valid UTF-8.")),)
+    if path in MAPPINGS:
+        text = re.sub(r"(?m)^(?=[A-Za-z][\w-]*[ \t\r]*(#.*)?$)", "mapping: ", text)
     checks = {"sections": _sections, "JSON": _json}
     return tuple(checks[kind](text))
 

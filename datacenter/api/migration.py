@@ -111,8 +111,8 @@ async def planned(call: Call, params: PlanParameters) -> dict[str, Any]:
             each["node"]: {"unavailable_storages": each["missing_storages"]} if each["missing_storages"] else {}
             for each in result["nodes"]
         },
-        "mapped-resources": [],
-        "mapped-resource-info": {},
+        "mapped-resources": list(result["mappings"]),
+        "mapped-resource-info": {key: {"name": name} for key, name in result["mappings"].items()},
         "has-dbus-vmstate": 0,
         "plan": {key: result[key] for key in ("nodes", "target", "forecast", "common_cpu", "has_cpu")},
     }

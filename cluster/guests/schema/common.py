@@ -70,10 +70,8 @@ _TAGS = Text(Message("tags separated by semicolons"), r"(?!.*(^|\s)#).*")
 
 SETTINGS = {
     "description": informational(Setting(Text(), "Notes.")),
-    "hookscript": unsupported(
-        Setting(
-            Text(Message("a snippet, like local:snippets/hook.sh"), VOLUME_ID), "A script to run at start and stop."
-        )
+    "hookscript": Setting(
+        Text(Message("a snippet, like local:snippets/hook.sh"), VOLUME_ID), "A script to run at start and stop."
     ),
     "lock": Setting(Choice(_LOCKS), "Blocks changes while an operation runs."),
     "onboot": flag("Start the guest when its node boots."),

@@ -77,8 +77,8 @@ SETTINGS = {
     "vcpus": Setting(Integer(1, VCPUS_MAX), "vCPUs that are online at start; by default all."),
     "allow-ksm": flag("Let the host merge identical memory pages.", "1"),
     "balloon": Setting(Integer(0, 999_999_999), "Minimum memory in MiB under memory pressure; 0 removes the balloon."),
-    "hugepages": unsupported(Setting(Choice("any 2 1024"), "Size of huge pages in MiB.")),
-    "keephugepages": unsupported(flag("Keep huge pages allocated after the VM stops.")),
+    "hugepages": Setting(Choice("any 2 1024"), "Size of huge pages in MiB."),
+    "keephugepages": flag("Keep huge pages allocated after the VM stops."),
     "memory": Setting(Options(_MEMORY, "current"), "Memory in MiB.", "512"),
     "shares": Setting(Integer(0, 50_000), "Weight for automatic ballooning; 0 disables it.", "1000"),
 }

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from cluster.guests.schema.common import INTERFACE, VLAN_TAG, VLAN_TRUNKS, WORD, flag, unsupported
+from cluster.guests.schema.common import INTERFACE, VLAN_TAG, VLAN_TRUNKS, WORD, flag, informational, unsupported
 from cluster.guests.schema.formats import Choice, Integer, ListOf, MacAddress, Number, Text
-from cluster.guests.schema.setting import Options, Setting, Support
+from cluster.guests.schema.setting import Options, Problem, Setting, Support
 from cluster.message import Message
 
 _NIC_MODELS = (
@@ -57,8 +57,54 @@ def _unsupported_device(description: str, count: int = 0, default: str = "", **o
     return Setting(Options(named, default), description, support=Support.UNSUPPORTED, count=count)
 
 
+class HostDevice(Options):
+    def read(self, text: str) -> tuple[str, list[Problem]]:
+        value, problems = super().read(text)
+        if not problems and len({"host", "mapping"} & dict(self.parts(text)).keys()) != 1:
+            problems.append(Problem(Message("needs either a device of the host or a mapping")))
+        return value, problems
+
+
+PCI_ADDRESS = r"([0-9a-fA-F]{4,8}:)?[0-9a-fA-F]{2}:[0-9a-fA-F]{2}(\.[0-7])?"
+DEVICE_ID, USB_PORT = r"(0x)?[0-9a-fA-F]{4}:(0x)?[0-9a-fA-F]{4}", r"[0-9]{1,3}-[0-9]{1,3}(\.[0-9]{1,3})*"
+ROM_FILE = r"(\w[\w.+-]*/)*\w[\w.+-]*"
 _PCI_ID = Setting(Text(Message("a hexadecimal ID, like 0x8086"), "0x[0-9a-fA-F]{4}"), "ID to present to the guest.")
 _MAPPING = Setting(WORD, "Name of a resource mapping.")
+_PCI = {
+    "host": Setting(
+        ListOf(Text(Message("a PCI address, like 01:00.0"), PCI_ADDRESS)),
+        "Devices of the host. An address without a function means all functions.",
+    ),
+    "mapping": _MAPPING,
+    "mdev": Setting(WORD, "Type of mediated device."),
+    "driver": Setting(Choice("vfio keep"), "With keep, the device stays bound to its host driver.", "vfio"),
+    "pcie": flag("Attach as PCI Express. Needs q35."),
+    "rombar": flag("Expose the device's ROM.", "1"),
+    "romfile": Setting(Text(Message("a file name in /usr/share/kvm"), ROM_FILE), "ROM file."),
+    "x-vga": flag("Use as the primary GPU."),
+    "legacy-igd": unsupported(flag("Use Intel graphics in legacy mode.")),
+    **dict.fromkeys(("device-id", "vendor-id", "sub-device-id", "sub-vendor-id"), _PCI_ID),
+}
+_USB = {
+    "host": Setting(
+        Text(Message("an ID like 1a86:55d4, or a port like 1-2.3"), f"{DEVICE_ID}|{USB_PORT}|spice"),
+        "Device of the host.",
+        unsupported_values=("spice",),
+    ),
+    "mapping": _MAPPING,
+    "usb3": informational(flag("Every device is attached to a USB 3 controller.")),
+}
+_VIRTIOFS = {
+    "dirid": Setting(WORD, "Name of a directory mapping, which is also the mount tag.", required=True),
+    "cache": Setting(Choice("auto always metadata never"), "Cache policy.", "auto", unsupported_values=("metadata",)),
+    "direct-io": unsupported(flag("Honor O_DIRECT.")),
+    "expose-acl": unsupported(flag("Expose POSIX ACLs.")),
+    "expose-xattr": flag("Expose extended attributes."),
+}
+_WATCHDOG = {
+    "model": Setting(Choice("i6300esb ib700"), "Model.", "i6300esb"),
+    "action": Setting(Choice("reset shutdown poweroff pause debug none"), "Action when it expires.", "reset"),
+}
 
 SETTINGS = {
     "net": Setting(NIC, "A network interface.", count=32),
@@ -84,48 +130,10 @@ SETTINGS = {
         device=Setting(Choice("ich9-intel-hda intel-hda AC97"), "Model.", required=True),
         driver=Setting(Choice("spice none"), "Audio backend.", "spice"),
     ),
-    "hostpci": _unsupported_device(
-        "PCI passthrough.",
-        16,
-        "host",
-        host=Setting(ListOf(Text(Message("a PCI address, like 01:00.0"), r"[0-9a-fA-F:.]+")), "Devices of the host."),
-        mapping=_MAPPING,
-        mdev=Setting(WORD, "Type of mediated device."),
-        driver=Setting(Choice("vfio keep"), "Host driver.", "vfio"),
-        pcie=flag("Attach as PCI Express."),
-        rombar=flag("Expose the device's ROM.", "1"),
-        romfile=Setting(WORD, "ROM file."),
-        x_vga=flag("Use as the primary GPU."),
-        legacy_igd=flag("Use Intel graphics in legacy mode."),
-        device_id=_PCI_ID,
-        vendor_id=_PCI_ID,
-        sub_device_id=_PCI_ID,
-        sub_vendor_id=_PCI_ID,
-    ),
-    "usb": _unsupported_device(
-        "USB passthrough.",
-        14,
-        "host",
-        host=Setting(WORD, "VENDOR:PRODUCT, BUS-PORT or spice."),
-        mapping=_MAPPING,
-        usb3=flag("Attach as USB 3."),
-    ),
-    "virtiofs": _unsupported_device(
-        "A directory shared with the host.",
-        10,
-        "dirid",
-        dirid=Setting(WORD, "Name of a directory mapping.", required=True),
-        cache=Setting(Choice("auto always metadata never"), "Cache policy.", "auto"),
-        direct_io=flag("Honor O_DIRECT."),
-        expose_acl=flag("Expose POSIX ACLs."),
-        expose_xattr=flag("Expose extended attributes."),
-    ),
-    "watchdog": _unsupported_device(
-        "A watchdog device.",
-        default="model",
-        model=Setting(Choice("i6300esb ib700"), "Model.", "i6300esb"),
-        action=Setting(Choice("reset shutdown poweroff pause debug none"), "Action when it expires."),
-    ),
+    "hostpci": Setting(HostDevice(_PCI, "host"), "PCI passthrough.", count=16),
+    "usb": Setting(HostDevice(_USB, "host"), "USB passthrough.", count=14),
+    "virtiofs": Setting(Options(_VIRTIOFS, "dirid"), "A directory shared with the host.", count=10),
+    "watchdog": Setting(Options(_WATCHDOG, "model"), "A watchdog device."),
     "ivshmem": _unsupported_device(
         "Memory shared with the host or other VMs.",
         size=Setting(Integer(1), "Size in MiB.", required=True),

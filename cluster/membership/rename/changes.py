@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from cluster.membership.references import KINDS, LISTED, PERMISSION, own_paths
+from cluster.membership.references import KINDS, LISTED, MAP_ENTRY, PERMISSION, own_paths
 from cluster.membership.tree_change import TreeChange
 from cluster.network.sdn import files as sdn_files
 from cluster.replica.machine import CONFIGURATION
@@ -44,13 +44,18 @@ def renamed(path: str, data: bytes, former: str, name: str) -> bytes:
     """Preserves all other content byte for byte."""
     if path in SDN_PATHS:
         return sdn_files.with_renamed_node(path, data, former, name)
-    rewrite = {"permission": _permission, "ssh": _key}.get(KINDS[path], _listed)
+    rewrite = {"permission": _permission, "ssh": _key, "mapping": _map_entry}.get(KINDS[path], _listed)
     old, new = former.encode(), name.encode()
     return b"".join(rewrite(line, old, new) for line in data.splitlines(keepends=True))
 
 
 def _permission(line: bytes, former: bytes, name: bytes) -> bytes:
     found = PERMISSION.fullmatch(line)
+    return line if found is None or found[2] != former else found[1] + name + found[3]
+
+
+def _map_entry(line: bytes, former: bytes, name: bytes) -> bytes:
+    found = MAP_ENTRY.fullmatch(line)
     return line if found is None or found[2] != former else found[1] + name + found[3]
 
 

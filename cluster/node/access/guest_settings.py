@@ -8,7 +8,9 @@ from cluster.access.names import ROOT
 from cluster.errors import Forbidden
 from cluster.guests import cloud_init
 from cluster.guests.drives import is_address, owner_of, volume_in
+from cluster.guests.host_resources import host_resources
 from cluster.guests.privileges import ROOT_KEYS, copied_volume, storage_of_new
+from cluster.message import Message
 from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
@@ -22,6 +24,7 @@ def demand_for_values(
     if user == ROOT:
         return
     BridgeAccess(rights, ownership.store).demand_nics(user, values)
+    demand_host_resources(rights, user, values)
     for key, value in values.items():
         if key in ROOT_KEYS:
             raise Forbidden(f"only root can set '{key}' config")
@@ -42,3 +45,11 @@ def demand_for_values(
     for snippet in cloud_init.own_documents(values).values():
         path = f"/storage/{snippet.partition(':')[0]}"
         rights.demand(user, path, "Datastore.Audit", "Datastore.AllocateSpace", one_is_enough=True)
+
+
+def demand_host_resources(rights: Rights, user: str, values: Mapping[str, str]) -> None:
+    """Raises Forbidden."""
+    for each in host_resources(values) if user != ROOT else ():
+        if each.host or not each.mapping or "romfile" in each.options:
+            raise Forbidden(Message("Only root@pam may set {key} without a mapping, or with a ROM file.", key=each.key))
+        rights.demand(user, f"/mapping/{each.mapping_path}", "Mapping.Use")

@@ -9,8 +9,10 @@ from functools import lru_cache
 from cluster.availability.files import Files
 from cluster.availability.resources import guest_of
 from cluster.availability.situation import Guest, Host
+from cluster.devices.mappings import available_on
 from cluster.guests import adoption
 from cluster.guests.config import GuestConfig, parse
+from cluster.guests.host_resources import host_resources
 from cluster.guests.keys import Kind
 from cluster.guests.migration import devices_of, is_of_host, storage_of, volumes_of
 from cluster.message import Message
@@ -32,6 +34,7 @@ class Described:
     memory: int
     tie: str
     storages: frozenset[str]
+    mappings: tuple[str, ...]
 
 
 def kind_of(sid: str) -> Kind:
@@ -95,6 +98,10 @@ def _places(
                 having,
                 tie or Message("Storage {storage} is not available on any other online node.", storage=storage),
             )
+    for mapping in its.mappings:
+        having = [name for name in able if mapping in available_on(tree.read, name)]
+        if len(having) < len(able):
+            able, tie = having, tie or Message("Mapping {name} has no entry for another online node.", name=mapping)
     if kind_of(sid) is Kind.MACHINE and any(nodes[name].no_machines for name in able):
         able = [name for name in able if not nodes[name].no_machines]
         tie = tie or Message("No other online node can run VMs.")
@@ -111,4 +118,7 @@ def _described(data: bytes, kind: Kind) -> Described:
     elif own := [*devices_of(config), *filter(is_of_host, volumes)]:
         tie = Message("The guest uses the local resource {resource}.", resource=own[0])
     storages = frozenset(storage_of(each) for each in volumes if not is_of_host(each))
-    return Described("lock" in config.main, start_order(config), *cores_and_memory(config.main), tie, storages)
+    mappings = tuple(each.mapping_path for each in host_resources(config.main) if each.mapping)
+    return Described(
+        "lock" in config.main, start_order(config), *cores_and_memory(config.main), tie, storages, mappings
+    )

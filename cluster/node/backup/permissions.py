@@ -14,6 +14,7 @@ from cluster.guests.keys import Kind, is_drive, is_mount
 from cluster.guests.privileges import ROOT_KEYS, privilege_for, storage_of_new
 from cluster.guests.properties import parse_properties
 from cluster.message import Message
+from cluster.node.access.guest_settings import demand_host_resources
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.storage.definition import Storage
@@ -79,9 +80,10 @@ def _may_set(rights: Rights, user: str, key: str, value: str, is_privileged: boo
     if key in ROOT_KEYS or storage_of_new(key, value) == "/":
         return False
     volume = volume_of(value) if is_mount(key) else parse_properties(value, "file").get("file", "")
-    if (is_drive(key) or is_mount(key)) and volume not in ("none", "cdrom"):
-        try:
+    try:
+        demand_host_resources(rights, user, {key: value})
+        if (is_drive(key) or is_mount(key)) and volume not in ("none", "cdrom"):
             demand_read(rights, user, volume)
-        except (Forbidden, InvalidInput):
-            return False
+    except (Forbidden, InvalidInput):
+        return False
     return True

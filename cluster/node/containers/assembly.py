@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Awaitable, Callable
+from pathlib import Path
 
 from cluster.hypervisor.absent import REASON
 from cluster.hypervisor.containers.base import ContainerHost
@@ -20,6 +21,7 @@ from cluster.node.guests.capacity import Room
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.hooks import Hooks
 from cluster.node.guests.power import Guard, unguarded
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.tasks import Task, Tasks
@@ -43,10 +45,12 @@ class Containers:
         deleted: DeletedGuests,
         room: Room,
         bring: Callable[[Task, str], Awaitable[None]],
+        folder: Path,
         guard: Guard = unguarded,
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
-        self.host, self.power = host, ContainerPower(files, tasks, host, disks, guard, vlans)
+        hooks = Hooks(files, disks, folder.with_suffix(".container-hooks"), host.running)
+        self.host, self.power = host, ContainerPower(files, tasks, host, disks, guard, vlans, hooks)
         self.volumes = ContainerVolumes(files, tasks, self.power, disks)
         parts = (files, tasks, self.power, self.volumes, disks)
         self.settings, self.snapshots = ContainerSettings(*parts), ContainerSnapshots(*parts)

@@ -13,16 +13,24 @@ from cluster.message import Message
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.disks import Disks, Work
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.hooks import Hooks
 from cluster.node.guests.power import GONE_S, Guard, down_s
 from cluster.node.guests.tasks import Task, Tasks
 
 
 class ContainerPower:
     def __init__(
-        self, files: GuestFiles, tasks: Tasks, host: ContainerHost, disks: Disks, guard: Guard, vlans: VlanBridges
+        self,
+        files: GuestFiles,
+        tasks: Tasks,
+        host: ContainerHost,
+        disks: Disks,
+        guard: Guard,
+        vlans: VlanBridges,
+        hooks: Hooks,
     ) -> None:
         self._files, self._tasks, self.host, self._disks = files, tasks, host, disks
-        self._guard, self._vlans = guard, vlans
+        self._guard, self._vlans, self.hooks = guard, vlans, hooks
         self._starting: set[int] = set()
 
     async def start(self, guest_id: int, user: str) -> str:
@@ -44,7 +52,8 @@ class ContainerPower:
 
         async def work(task: Task) -> None:
             if how == "stop":
-                await self.power_off(guest_id)
+                async with self.hooks.stopping(task, guest_id):
+                    await self.power_off(guest_id)
             else:
                 await self.soft_off(task, guest_id, timeout_s or down_s(self._files.here(guest_id).config), force)
             if how == "reboot":
@@ -86,9 +95,10 @@ class ContainerPower:
                 task.log(note)
             for warning in schema.warnings(config.kind, config.main):
                 task.warn(warning)
-            paths = {} if adoption.is_adopted(config) else await self._disks.paths(container.mounted(config.main))
-            for warning in await self.host.start(guest_id, config, paths):
-                task.warn(warning)
+            async with self.hooks.starting(task, guest_id):
+                paths = {} if adoption.is_adopted(config) else await self._disks.paths(container.mounted(config.main))
+                for warning in await self.host.start(guest_id, config, paths):
+                    task.warn(warning)
         finally:
             self._starting.remove(guest_id)
 
@@ -102,6 +112,10 @@ class ContainerPower:
             raise Conflict(problem)
 
     async def soft_off(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
+        async with self.hooks.stopping(task, guest_id):
+            await self._shut_down(task, guest_id, wait_s, force)
+
+    async def _shut_down(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
         run = (await self.host.running()).get(guest_id)
         if run is Run.PAUSED:
             await self.host.resume(guest_id)

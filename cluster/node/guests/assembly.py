@@ -118,7 +118,7 @@ class Guests(NodeService):
         self._out_of_space = OutOfSpace(files, hypervisor, storages, self.watcher.states, self._is_ready)
         self.vlans = vlans
         self.power = PowerControl(files, guest_tasks, hypervisor, disks, folder, room, guard, self.vlans)
-        self.settings = Settings(files, hypervisor, disks, os.urandom, self.vlans)
+        self.settings = Settings(files, hypervisor, disks, os.urandom, self.power.devices, self.vlans)
         self.snapshots = GuestSnapshots(files, guest_tasks, self.power, hypervisor, disks)
         self.consoles = Consoles(files, tasks, hypervisor, container_host, folder, open_line)
         self.deleted = DeletedGuests(files, store, guest_tasks, disks)
@@ -134,6 +134,7 @@ class Guests(NodeService):
             self.deleted,
             room,
             self.images.from_peers,
+            folder,
             guard,
             self.vlans,
         )
@@ -204,6 +205,9 @@ class Guests(NodeService):
             group.create_task(self.usage.watch())
             group.create_task(self.addresses.watch())
             group.create_task(self.power.firmware.watch())
+            group.create_task(self.power.devices.watch())
+            group.create_task(self.power.hooks.watch())
+            group.create_task(self.containers.power.hooks.watch())
             group.create_task(Ballooning(self.files, self.hypervisor).watch())
             group.create_task(self.boot.begin())
             group.create_task(self._out_of_space.watch())

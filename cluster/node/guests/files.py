@@ -130,6 +130,13 @@ class GuestFiles:
         """For generated MAC addresses."""
         return creation.mac_prefix(self._store.tree.read(OPTIONS) or b"")
 
+    def read(self, path: str) -> bytes | None:
+        """A file of the store that guests refer to."""
+        return self._store.tree.read(path)
+
+    def is_migrating(self, guest_id: int) -> bool:
+        return self.kind(guest_id) is not None and self.settings(guest_id).get("lock") == "migrate"
+
     def cpu_models(self) -> bytes:
         """The file that defines custom CPU models."""
         return self._store.tree.read("virtual-guest/cpu-models.conf") or b""

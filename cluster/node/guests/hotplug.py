@@ -11,12 +11,13 @@ from cluster.guests import nics
 from cluster.guests.changes import Plan, allows_hotplug
 from cluster.guests.config import GuestConfig
 from cluster.guests.domain import device_xml
-from cluster.guests.keys import is_drive
+from cluster.guests.keys import is_drive, series_name
 from cluster.guests.machine import Machine, describe
 from cluster.guests.properties import parse_properties
 from cluster.guests.source import Source
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
+from cluster.node.devices.assignment import HostDevices
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
@@ -25,7 +26,10 @@ from cluster.node.guests.power import undo_all
 
 
 class Hotplug:
-    def __init__(self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks, vlans: VlanBridges) -> None:
+    def __init__(
+        self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks, vlans: VlanBridges, devices: HostDevices
+    ) -> None:
+        self._devices = devices
         self._files, self._hypervisor, self._disks, self._vlans = files, hypervisor, disks, vlans
 
     async def apply(self, guest_id: int, before: GuestConfig, plan: Plan, report: Callable[[str], None]) -> list[str]:
@@ -40,7 +44,9 @@ class Hotplug:
             undo: list[Callable[[], Awaitable[None]]] = []
             try:
                 await self._vlans.prepare(after, lambda warning: report(f"WARN: {warning}"), key)
-                if was is not None and becomes is not None and is_drive(key):
+                if series_name(key) == "usb":
+                    await self._devices.update_usb(guest_id, lambda warning: report(f"WARN: {warning}"))
+                elif was is not None and becomes is not None and is_drive(key):
                     await self._update(guest_id, key, old, new)
                 elif kept := await self._with_nic_in_place(guest_id, key, was, becomes, new):
                     await self._update(guest_id, key, old, kept)

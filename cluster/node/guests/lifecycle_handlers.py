@@ -14,7 +14,7 @@ from cluster.guests.keys import Kind, is_drive
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.bridges import BridgeAccess
-from cluster.node.access.guest_settings import demand_for_values
+from cluster.node.access.guest_settings import demand_for_values, demand_host_resources
 from cluster.node.access.rights import Rights
 from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.containers.adoption import PREFIX, ContainerAdoption
@@ -75,6 +75,7 @@ class ProvisioningHandlers:
         source = self.files.here(request.vmid).config
         values = snapshots.settings_of(source, request.snapshot) if request.snapshot else source.main
         BridgeAccess(self.rights, self.ownership.store).demand_nics(request.user, values)
+        demand_host_resources(self.rights, request.user, values)
         if self.files.is_container(request.vmid):
             return await self._clone_container(request)
         upid, guest_id = await self.vms.clone(

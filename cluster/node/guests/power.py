@@ -19,12 +19,16 @@ from cluster.guests import adoption, changes, cloud_init, machine_type, schema, 
 from cluster.guests.config import GuestConfig
 from cluster.guests.domain import domain_xml
 from cluster.guests.firmware import Firmware
+from cluster.guests.host_resources import check_savable
 from cluster.guests.keys import is_drive
-from cluster.guests.machine import describe
+from cluster.guests.layout import record_layout
+from cluster.guests.machine import Node, describe
 from cluster.guests.properties import parse_properties
+from cluster.guests.source import Source
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.message import Message
+from cluster.node.devices.assignment import HostDevices
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests.capacity import ANY_ROOM, Room
 from cluster.node.guests.cloud_init import write_disc
@@ -32,6 +36,7 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.firmware import FirmwareState, ensure_uuid
 from cluster.node.guests.hibernation import SUSPENDED, Hibernation
+from cluster.node.guests.hooks import Hooks
 from cluster.node.guests.host import this_node
 from cluster.node.guests.tagged_nics import restore_paused
 from cluster.node.guests.tasks import Task, Tasks
@@ -67,6 +72,8 @@ class PowerControl:
         self._files, self._tasks, self._hypervisor, self._disks = files, tasks, hypervisor, disks
         self._folder, self._room, self.guard, self.vlans = folder, room, guard, vlans
         self.hibernation = Hibernation(files, hypervisor, disks)
+        self.devices = HostDevices(files, hypervisor, folder)
+        self.hooks = Hooks(files, disks, folder.with_suffix(".vm-hooks"), hypervisor.running)
         self._starting: set[int] = set()
         self.firmware = FirmwareState(files, hypervisor, disks, self._starting.__contains__)
         self._ended: dict[int, list[asyncio.Future[None]]] = {}
@@ -80,7 +87,9 @@ class PowerControl:
         self._files.here(guest_id)
 
         async def work(task: Task) -> None:
-            await self.power_off(guest_id)
+            async with self.hooks.stopping(task, guest_id):
+                await self.power_off(guest_id)
+                await self.devices.release_stopped(guest_id)
             if self.hibernation.holds(guest_id):
                 await self.hibernation.discard(task, guest_id)
 
@@ -113,6 +122,7 @@ class PowerControl:
 
     def hibernate(self, guest_id: int, user: str, storage: str = "") -> str:
         snapshots.check_unlocked(self._files.here(guest_id).config)
+        check_savable(self._files.settings(guest_id))
         work = self._disks.in_turn(guest_id, lambda task: self.hibernation.enter(task, guest_id, storage))
         return self._begin("qmsuspend", guest_id, user, work)
 
@@ -139,15 +149,9 @@ class PowerControl:
         return folder
 
     async def _power_on(self, task: Task, guest_id: int, memory: str, paused: bool, despite: str) -> None:
-        folder = self.make_folder(guest_id)
+        self.make_folder(guest_id)
         if self.hibernation.holds(guest_id):
-            await self.guard(guest_id)
-            await self.vlans.prepare(self._files.here(guest_id).config, task.warn)
-            if guest_id not in await self._hypervisor.running():
-                await self.firmware.load(task, guest_id, Firmware())
-                for volume in filter(on_pool, opened_volumes(self._files.here(guest_id).config)):
-                    await self._disks.for_vm(volume)
-            await self.hibernation.leave(task, guest_id)
+            await self._wake(task, guest_id)
             return
         if guest_id in await self._hypervisor.running():
             raise TaskFailed(Message("VM {guest_id} already running", guest_id=guest_id))
@@ -162,21 +166,46 @@ class PowerControl:
             cloud_init.note_disc(config)
             if not memory and not adoption.is_adopted(config):
                 machine_type.pin(config.main, abilities.version)
+                record_layout(config.main)
                 ensure_uuid(config.main)
 
         abilities = await self._hypervisor.abilities()
         await self._files.change(guest_id, begin, task.user)
         if abilities.problem:
             raise TaskFailed(abilities.problem)
+        async with self.hooks.starting(task, guest_id):
+            await self.guard(guest_id)
+            config = self._files.here(guest_id).config  # a replica may have replaced its disks
+            async with self.devices.assigning(task, guest_id, config, memory_only=bool(memory)) as assigned:
+                node = replace(this_node(self._files, abilities, Source), assigned=assigned)
+                await self._launch(task, guest_id, config, node, memory=memory, paused=paused)
+
+    async def _wake(self, task: Task, guest_id: int) -> None:
         await self.guard(guest_id)
-        config = self._files.here(guest_id).config  # a replica may have replaced its disks
+        config = self._files.here(guest_id).config
+        await self.vlans.prepare(config, task.warn)
+        if guest_id in await self._hypervisor.running():
+            await self.hibernation.leave(task, guest_id)
+            return
+        async with (
+            self.hooks.starting(task, guest_id),
+            self.devices.assigning(task, guest_id, config, memory_only=True),
+        ):
+            await self.firmware.load(task, guest_id, Firmware())
+            for volume in filter(on_pool, opened_volumes(config)):
+                await self._disks.for_vm(volume)
+            await self.hibernation.leave(task, guest_id)
+
+    async def _launch(
+        self, task: Task, guest_id: int, config: GuestConfig, node: Node, *, memory: str, paused: bool
+    ) -> None:
         await self.vlans.prepare(config, task.warn)
         task.step("preparing the disks", 0.2)
         await write_disc(self._disks, config.main, guest_id)
         sources = {volume: await self._disks.for_vm(volume) for volume in opened_volumes(config)}
-        node = this_node(self._files, abilities, lambda volume: sources[volume])
-        machine = describe(config, guest_id, node)
-        self._room.check_memory(machine.memory_mib)
+        machine = describe(config, guest_id, replace(node, source_of=sources.__getitem__))
+        if not node.assigned.page_kib:  # huge pages no longer count as free memory
+            self._room.check_memory(machine.memory_mib)
         machine = replace(machine, firmware=await self.firmware.load(task, guest_id, machine.firmware))
         if memory:
             await restore_paused(self._hypervisor, guest_id, config, (await self._disks.source(memory)).path)
@@ -195,7 +224,8 @@ class PowerControl:
         task.step("starting the VM", 0.5)
         if not machine.kvm:
             task.log("This VM is emulated without KVM acceleration, so it runs slowly.")
-        await self._hypervisor.start(guest_id, domain_xml(machine, folder), paused=machine.freeze or paused)
+        xml = domain_xml(machine, self.make_folder(guest_id))
+        await self._hypervisor.start(guest_id, xml, paused=machine.freeze or paused)
 
     async def power_off(self, guest_id: int) -> None:
         """Stop a VM immediately and wait until it is gone. A stopped VM is no error."""
@@ -211,6 +241,11 @@ class PowerControl:
     async def soft_off(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
         if guest_id not in await self._hypervisor.running():
             raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id))
+        async with self.hooks.stopping(task, guest_id):
+            await self._shut_down(task, guest_id, wait_s, force)
+            await self.devices.release_stopped(guest_id)
+
+    async def _shut_down(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
         with self._waiting(guest_id) as ended:
             try:
                 await self._until_gone(guest_id, ended, wait_s, ask=True)

@@ -20,6 +20,7 @@ from cluster.guests.drives import DriveWish, Wish, is_base, owner_of, read_wish
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.identifiers import Identifiers
 from cluster.guests.keys import Kind, is_drive, series_name
+from cluster.guests.layout import cloned_meta
 from cluster.guests.machine import MEMORY_MIB
 from cluster.guests.migration import rename_volumes
 from cluster.guests.properties import parse_properties
@@ -37,7 +38,7 @@ from cluster.node.guests.power import PowerControl, undo_all
 from cluster.node.guests.tasks import Task, Tasks
 from cluster.storage import names
 
-NOT_CLONED = ("lock", "parent", "template", "smbios1", "vmgenid", "description", "meta", "protection")
+NOT_CLONED = ("lock", "parent", "template", "smbios1", "vmgenid", "description", "protection")
 TRIES = 50  # while other nodes take the free IDs
 
 
@@ -88,10 +89,11 @@ class Provisioning:
         """Returns the UPID and the guest ID. Raises InvalidInput, and Conflict if the ID is in use."""
         values = kept(creation.checked(Kind.MACHINE, given, cpu_models=self._files.cpu_models()))
         self._disks.ownership.check_attachable(guest_id, values)
+        await self._machines.devices.resolver.check_settings(values)
         wishes = [read_wish(key, value) for key, value in values.items() if is_drive(key)]
         self._disks.check_formats(wishes)
         self._room.check_disks(wishes)
-        if start:
+        if start and "hugepages" not in values:
             memory = parse_properties(values.get("memory", ""), "current")
             self._room.check_memory(int(memory.get("current", MEMORY_MIB)))
         whole = self._completed(values)
@@ -212,6 +214,7 @@ class Provisioning:
             raise InvalidInput("Linked clone feature is not supported for guests other than templates.", fields=fields)
         links = is_template and not full
         values = snapshots.settings_of(source.config, snapshot) if snapshot else source.config.main
+        values = values | {"meta": cloned_meta(values, int(self._now_s()))}
         values = {key: value for key, value in values.items() if key not in NOT_CLONED and series_name(key) != "unused"}
         given = {"name": name or f"Copy-of-VM-{source.config.main.get('name', source_id)}"}
         values |= creation.checked(Kind.MACHINE, given | ({"description": description} if description else {}))

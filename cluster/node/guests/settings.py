@@ -17,6 +17,7 @@ from cluster.guests.keys import is_drive, series_of
 from cluster.guests.properties import parse_properties, render_properties, size_bytes, size_text
 from cluster.hypervisor.base import Hypervisor, has_disks_open
 from cluster.message import Message
+from cluster.node.devices.assignment import HostDevices
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests import removal
 from cluster.node.guests.cloud_init import kept
@@ -50,10 +51,11 @@ class Settings:
         hypervisor: Hypervisor,
         disks: Disks,
         random: Callable[[int], bytes],
+        devices: HostDevices,
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         self._files, self._hypervisor, self._disks, self._random = files, hypervisor, disks, random
-        self._hotplug = Hotplug(files, hypervisor, disks, vlans)
+        self._devices, self._hotplug = devices, Hotplug(files, hypervisor, disks, vlans, devices)
         self._changing: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
     async def change(self, guest_id: int, wanted: Wanted, user: str, report: Callable[[str], None]) -> list[str]:
@@ -133,6 +135,7 @@ class Settings:
         changed = changed_values(given, stored)
         values = kept(creation.checked(config.kind, changed, cpu_models=self._files.cpu_models()))
         self._disks.ownership.check_attachable(guest_id, values)
+        await self._devices.resolver.check_settings(values)
         wishes = [read_wish(key, value) for key, value in values.items() if is_drive(key)]
         self._disks.check_formats(wishes)
         for key, value in values.items():

@@ -15,6 +15,7 @@ from cluster.control.guest_requests import Snapshot
 from cluster.errors import Changed, InvalidInput, NotFound, QuireError, TaskFailed
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig
+from cluster.guests.host_resources import check_savable
 from cluster.guests.keys import Kind
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of
@@ -67,6 +68,7 @@ class GuestSnapshots:
             }
             kept = {snapshots.COPY_KEYS[key]: copy for key, copy in copies.items()}
             if memory and disks and (await self._hypervisor.running()).get(guest_id) is Run.RUNNING:
+                check_savable(found.config.main)
                 storage = storage_for_memory(self._disks, found.config, found.node)
                 kept["vmstate"] = self._disks.state_volume(storage, guest_id, unique)
                 kept["runningmachine"] = found.config.main.get("machine", "pc")

@@ -89,7 +89,10 @@ class Arrival:
             await self._power.guard(guest_id)
             await self._power.vlans.prepare(config, log.warning)
             self._power.make_folder(guest_id)
-            await self._hypervisor.migrator.expect(guest_id)
+            account = Account(request.task, request.user)
+            await self._power.hooks.before_start(account, guest_id)
+            async with self._power.devices.assigning(account, guest_id, config, memory_only=True):
+                await self._hypervisor.migrator.expect(guest_id)
             rename_volumes(config, unfinished.copies(config))
             return {volume: (await self._disks.for_vm(volume)).path for volume in opened_volumes(config)}
 
@@ -142,7 +145,9 @@ class Arrival:
                 await move_to_vlans(self._hypervisor, guest_id, config)
             is_there = await restore_run_state(self._hypervisor, guest_id, run)
             await self._files.change(guest_id, unfinished.end, task.user)
-        if run == Run.RUNNING.value and not is_there:
+        if is_there:
+            await self._power.hooks.notify(task, guest_id, "post-start")
+        elif run == Run.RUNNING.value:
             await cold_start(self._power, task, guest_id)
 
     async def _coming(self, request: OfMigration) -> Found:

@@ -8,6 +8,7 @@ from cluster.control import migration_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import InvalidInput
 from cluster.formats.transport import canonical_network
+from cluster.guests.host_resources import host_resources
 from cluster.guests.migration import Migrant, Plan, devices_of, is_iso, plan, storage_map
 from cluster.guests.placement import share
 from cluster.guests.processors import common_model
@@ -56,6 +57,7 @@ class MigrationHandlers:
         return {
             "running": migrant.running,
             "devices": devices_of(migrant.config),
+            "mappings": {each.key: each.mapping for each in host_resources(migrant.config.main) if each.mapping},
             "has_cpu": "cpu" in migrant.config.main,
             "local_disks": [
                 {"volid": volume, "size": image.size, "cdrom": int(is_iso(volume))}

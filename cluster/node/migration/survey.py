@@ -10,6 +10,7 @@ from pathlib import Path
 
 import psutil
 
+from cluster.devices.mappings import available_on
 from cluster.errors import InvalidInput, NotFound, Unavailable
 from cluster.guests import adoption
 from cluster.guests.drives import base_of
@@ -98,7 +99,10 @@ class Surveyor:
         host: Callable[[], Awaitable[Host]],
         memory_used: Callable[[int], int],
     ) -> None:
-        self._files, self._volumes, self.host, self._memory_used = files, volumes, host, memory_used
+        self._files, self._volumes, self._host, self._memory_used = files, volumes, host, memory_used
+
+    async def host(self) -> Host:
+        return replace(await self._host(), mappings=available_on(self._files.read, self._files.node))
 
     async def as_target(self, request: Survey) -> Host:
         host = await self.host()

@@ -32,6 +32,7 @@ from cluster.node.checks.verification import Verification
 from cluster.node.console_offers import Offers
 from cluster.node.containers.checks import ContainerChecks
 from cluster.node.containers.handlers import ContainerHandlers
+from cluster.node.devices.handlers import DeviceHandlers
 from cluster.node.evacuation.local import LocalEvacuation
 from cluster.node.evacuation.service import Evacuation
 from cluster.node.events.handlers import EventHandlers
@@ -263,6 +264,7 @@ def _guests(node: Services) -> list[object]:
             backup_jobs=node.jobs,
             rights=rights,
         ),
+        DeviceHandlers(guests.power.devices, files, ApiDoor(node.local_store), rights),
         TrashHandlers(guests.deleted, rights),
         AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
         PowerHandlers(files, guests.power, containers.power, guests.together, guests.boot, guests.agent),

@@ -1,0 +1,158 @@
+"""Reads and changes the host's devices and huge page pools through sysfs. Blocking."""
+
+from __future__ import annotations
+
+import errno
+import os
+import socket
+from collections.abc import Mapping
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+
+import psutil
+
+from cluster.devices.model import MediatedType, PciDevice, UsbDevice
+
+PCI_NAMES = Path("/usr/share/misc/pci.ids")
+
+
+class Sysfs:
+    """Changes raise OSError."""
+
+    def __init__(self, root: Path = Path("/sys")) -> None:
+        self._root, self._pci = root, root / "bus/pci/devices"
+
+    def pci(self) -> list[PciDevice]:
+        ids = {each: _id(each, "vendor", "device") for each in sorted(self._pci.glob("*"))}
+        names, used = _pci_names(frozenset(ids.values())), self._in_use()
+        return [
+            PciDevice(
+                address=path.name,
+                id=id_,
+                subsystem_id=_id(path, "subsystem_vendor", "subsystem_device"),
+                class_code=_read(path / "class").removeprefix("0x"),
+                group=int(_link(path / "iommu_group") or -1),
+                vendor_name=names.get(id_[:4], ""),
+                name=names.get(id_, ""),
+                driver=_link(path / "driver"),
+                host_use=_use_below(path, used),
+                mediated=tuple(
+                    MediatedType(each.name, int(_read(each / "available_instances") or 0), _read(each / "description"))
+                    for each in sorted(path.glob("mdev_supported_types/*"))
+                ),
+            )
+            for path, id_ in ids.items()
+        ]
+
+    def usb(self, *, with_use: bool = True) -> list[UsbDevice]:
+        """Without the root hubs. Finding the host's use opens every disk, so a poll leaves it out."""
+        used = self._in_use() if with_use else {}
+        return [
+            UsbDevice(
+                port=path.name,
+                bus=int(path.name.partition("-")[0]),
+                number=int(number),
+                id=_id(path, "idVendor", "idProduct"),
+                class_code=int(_read(path / "bDeviceClass") or "0", 16),
+                speed=_read(path / "speed"),
+                manufacturer=_read(path / "manufacturer"),
+                product=_read(path / "product"),
+                serial=_read(path / "serial"),
+                host_use=_use_below(path, used),
+            )
+            for path in sorted(self._root.glob("bus/usb/devices/*-*"))
+            if (number := _read(path / "devnum"))
+        ]
+
+    def unbind(self, address: str) -> None:
+        (self._pci / address / "driver/unbind").write_text(address)
+
+    def probe(self, address: str) -> None:
+        """Give an unbound device to its usual driver."""
+        (self._pci.parent / "drivers_probe").write_text(address)
+
+    def create_mediated(self, address: str, type_: str, uuid: str) -> None:
+        (self._pci / address / "mdev_supported_types" / type_ / "create").write_text(uuid)
+
+    def remove_mediated(self, uuid: str) -> None:
+        if (file := self._root / "bus/mdev/devices" / uuid / "remove").exists():
+            file.write_text("1")
+
+    def has_pages(self, size_kib: int) -> bool:
+        return self._pool(size_kib, "").is_dir()
+
+    def free_pages(self, size_kib: int, node: str) -> int:
+        """`node` is a NUMA node's number, or empty for the whole host."""
+        pool = self._pool(size_kib, node)
+        return int(_read(pool / "free_hugepages") or 0) - int(_read(pool / "resv_hugepages") or 0)
+
+    def add_pages(self, size_kib: int, node: str, count: int) -> int:
+        """Returns how many the kernel has added. A negative count frees pages."""
+        file = self._pool(size_kib, node) / "nr_hugepages"
+        before = int(file.read_text())
+        file.write_text(str(max(before + count, 0)))
+        return int(file.read_text()) - before
+
+    def _pool(self, size_kib: int, node: str) -> Path:
+        parent = f"devices/system/node/node{node}" if node else "kernel/mm"
+        return self._root / parent / f"hugepages/hugepages-{size_kib}kB"
+
+    def _in_use(self) -> dict[Path, str]:
+        """The names of the disks and network interfaces that the host uses, by their device."""
+        used: dict[Path, str] = {}
+        for device in self._root.glob("block/*/device"):
+            if _is_held(self._root.parent / "dev" / device.parent.name):
+                # With NVMe multipath, the device is a subsystem that links to its controllers.
+                used |= {each.resolve(): device.parent.name for each in (device, *device.glob("nvme*"))}
+        addressed = {name for name, found in psutil.net_if_addrs().items() if any(map(_is_configured, found))}
+        for device in self._root.glob("class/net/*/device"):
+            if device.parent.name in addressed or any(device.parent.glob("upper_*")):
+                used[device.resolve()] = device.parent.name
+        return used
+
+
+def _is_held(disk: Path) -> bool:
+    """File systems, swap, LVM, MD RAID and ZFS all open a disk or its partition exclusively."""
+    try:
+        os.close(os.open(disk, os.O_RDONLY | os.O_EXCL | os.O_NONBLOCK))
+    except OSError as error:
+        return error.errno == errno.EBUSY
+    return False
+
+
+def _is_configured(address: Any) -> bool:
+    return address.family in (socket.AF_INET, socket.AF_INET6) and not address.address.startswith("fe80:")
+
+
+def _use_below(device: Path, used: Mapping[Path, str]) -> str:
+    real = device.resolve()
+    return min((name for path, name in used.items() if path.is_relative_to(real)), default="")
+
+
+@lru_cache(maxsize=1)
+def _pci_names(ids: frozenset[str]) -> dict[str, str]:
+    """Of these devices and their vendors."""
+    names, vendor, vendors = {}, "", {each[:4] for each in ids}
+    for line in _read(PCI_NAMES).splitlines():
+        if line[:1] not in "\t#" and (vendor := line[:4]) in vendors:
+            names[vendor] = line[6:]
+        elif line.startswith("\t") and f"{vendor}:{line[1:5]}" in ids:
+            names[f"{vendor}:{line[1:5]}"] = line[7:]
+    return names
+
+
+def _id(device: Path, *files: str) -> str:
+    return ":".join(_read(device / each).removeprefix("0x") for each in files)
+
+
+def _link(path: Path) -> str:
+    return path.resolve().name if path.is_symlink() else ""
+
+
+def _read(path: Path) -> str:
+    """Empty for an attribute that the device lacks, and for a device that was just unplugged."""
+    try:
+        return path.read_text(errors="replace").strip()
+    except OSError:
+        return ""
