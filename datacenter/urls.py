@@ -18,6 +18,7 @@ from datacenter.firewall import views as firewall
 from datacenter.language.views import choose as choose_language
 from datacenter.live.views import why_not
 from datacenter.log import views as log
+from datacenter.mappings import sheets as mappings
 from datacenter.membership import checks, expected, join_tokens, link_dialog, link_history, removal, renaming, witness
 from datacenter.membership import views as membership
 from datacenter.metrics.views import metrics
@@ -75,6 +76,7 @@ urlpatterns = [
     *sheet_urls(options.ROOM, AUDIT),
     path("datacenter/acme/terms", acme.terms, name="acme-terms"),
     *sheet_urls(acme.ROOM, ROOT),
+    *sheet_urls(mappings.ROOM),
     path("datacenter/updates", updates.updates_page, name="updates"),
     path("datacenter/updates/nodes", updates.nodes, name="update-nodes"),
     path("datacenter/updates/plan", updates.plan, name="update-plan"),

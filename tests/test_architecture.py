@@ -42,8 +42,10 @@ SITE_MAY_SEE = {
     "cluster.guests.schema",  # pure: guest settings
     "cluster.guests.boot_order",
     "cluster.guests.keys",
+    "cluster.guests.pending",
     "cluster.guests.privileges",
     "cluster.guests.properties",
+    "cluster.appliances.plan",  # pure: the settings of an imported VM
     "cluster.storage.kinds",  # pure: what each storage type can do
     "cluster.model",
     "cluster.deadline",

@@ -100,9 +100,12 @@ def call(method: str, values: Values, daemon: BlockingClient) -> int:
             print_error(f"{name}: {reason}")
         return 255
     if not values.get("quiet"):
-        style = Style(style_of(values).format, border=not values.get("noborder"), header=not values.get("noheader"))
-        show(body.get("data"), style)
+        show(body.get("data"), table_style(values))
     return 0
+
+
+def table_style(values: Values) -> Style:
+    return Style(style_of(values).format, border=not values.get("noborder"), header=not values.get("noheader"))
 
 
 for _name, _method in METHODS.items():
@@ -137,8 +140,7 @@ def _expand(client: ApiClient, path: str, field: str) -> list[str]:
     return [str(row[field]) for row in rows if isinstance(row, dict) and field in row] if isinstance(rows, list) else []
 
 
-@COMMANDS.add("api usage", "Show the methods and parameters of an API path.", PATH, FORMAT)
-def usage(values: Values, daemon: BlockingClient) -> None:
+def usage(values: Values, daemon: BlockingClient, program: str = "pvecm api") -> None:
     path = _path(values)
     template, paths = ApiClient(daemon).lookup(path)
     if template not in paths:
@@ -148,13 +150,16 @@ def usage(values: Values, daemon: BlockingClient) -> None:
         return
     commands = {method.lower(): name for name, method in METHODS.items()}
     for method, operation in paths[template].items():
-        print(f"USAGE: pvecm api {commands[method]} {path} [OPTIONS]\n\n  {operation['summary']}\n")
+        print(f"USAGE: {program} {commands[method]} {path} [OPTIONS]\n\n  {operation['summary']}\n")
         for parameter in _parameters(operation):
             schema = parameter["schema"]
             kind = "|".join(map(str, schema.get("enum", ()))) or schema.get("type", "choice")
             optional = "" if parameter["required"] else " (optional)"
             print(f"  --{parameter['name']} <{kind}>{optional}\n          {schema.get('description', '')}")
         print(f"  Required permissions: {json.dumps(operation['x-permission'])}\n")
+
+
+COMMANDS.add("api usage", "Show the methods and parameters of an API path.", PATH, FORMAT)(usage)
 
 
 def _parameters(operation: Any) -> list[Any]:

@@ -6,6 +6,7 @@ checked here; the daemon validates the values.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from itertools import groupby
 from typing import Any, NamedTuple
@@ -15,6 +16,7 @@ from cluster.errors import InvalidInput
 
 TRUE_WORDS = ("1", "on", "yes", "true")
 BOOLEAN_WORDS = (*TRUE_WORDS, "0", "off", "no", "false")
+_OPTION = r"--[a-z][\w-]*(=.*)?"
 INVALID = "Parameter verification failed."
 USAGE_FAILED, INTERRUPTED = 255, 130
 
@@ -39,7 +41,7 @@ class Parameter(NamedTuple):
 
 
 class Command(NamedTuple):
-    """`name` can be two words. `run` returns the exit code, or None for 0; `failed` is the code if it raises an error.
+    """`name` has 1 to 3 words. `run` returns the exit code, or None for 0; `failed` is the code if it raises an error.
 
     An `open` command collects undeclared options as pairs in `values["given"]`. Its `settings` go there too, but can
     be abbreviated, and need no value if they are boolean.
@@ -55,6 +57,7 @@ class Command(NamedTuple):
     exits: tuple[tuple[int, str], ...] = ()
     program: str = "pvecm"
     settings: tuple[Parameter, ...] = ()
+    bare_flags: bool = False  # an undeclared option without a value is 1
 
 
 class Commands(dict[str, Command]):
@@ -73,17 +76,23 @@ class Commands(dict[str, Command]):
         exits: tuple[tuple[int, str], ...] = (),
         open: bool = False,
         settings: tuple[Parameter, ...] = (),
+        bare_flags: bool = False,
     ) -> Callable[[Run], Run]:
         """A decorator that registers a function as a command."""
         positional = tuple(each for each in parameters if each.positional)
         options = tuple(each for each in (*parameters, *self.common) if not each.positional)
-        is_open = open or bool(settings)
+        is_open = open or bool(settings) or bare_flags
 
         def register(run: Run) -> Run:
-            self[name] = Command(name, text, run, positional, options, failed, is_open, exits, self.program, settings)
+            self[name] = Command(
+                name, text, run, positional, options, failed, is_open, exits, self.program, settings, bare_flags
+            )
             return run
 
         return register
+
+    def alias(self, alias: str, name: str) -> None:
+        self[alias] = self[name]._replace(name=alias, text=f"The same as {self.program} {name}.")
 
 
 def argument(
@@ -159,7 +168,9 @@ def parse(command: Command, words: Sequence[str]) -> Values:
         if match is not None and match.kind == "boolean" and not has_value:
             follows = bool(rest) and rest[0].lower() in BOOLEAN_WORDS
             has_value, value = "=", rest.pop(0) if follows else "1"
-        if not matches and command.open and (has_value or rest):
+        if not matches and command.bare_flags and not has_value and (not rest or re.fullmatch(_OPTION, rest[0])):
+            values["given"].append((name, "1"))
+        elif not matches and command.open and (has_value or rest):
             values["given"].append((name, value if has_value else rest.pop(0)))
         elif match is None:
             candidates = [f"--{each.name}" for each in matches[:6]] + ["…"] * (len(matches) > 6)

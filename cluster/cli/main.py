@@ -89,7 +89,7 @@ def _dispatch(words: list[str], commands: Mapping[str, Command]) -> int:
     socket, words = _leading_socket(words)
     if words[:1] == ["help"] or words in (["--help"], ["-h"]):
         return _help(words[1:], commands)
-    command = commands.get(" ".join(words[:2])) or commands.get(" ".join(words[:1]))
+    command = next(filter(None, (commands.get(" ".join(words[:count])) for count in (3, 2, 1))), None)
     if command is None:
         return _unknown(words, commands)
     try:

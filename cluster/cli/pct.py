@@ -13,11 +13,11 @@ import tempfile
 from functools import partial
 from typing import IO, TYPE_CHECKING, Any
 
+from cluster.cli import guest_options, qm, restore
 from cluster.cli import main as pvecm
-from cluster.cli import qm, restore
-from cluster.cli.arguments import FORMAT, Commands, Parameter, Values, argument, flag, flags, option
+from cluster.cli.arguments import FORMAT, Commands, Parameter, Values, argument, flag, flags, option, pick
+from cluster.cli.guest_options import guest_task
 from cluster.cli.output import present
-from cluster.cli.qm import guest_task
 from cluster.cli.serial_terminal import attach
 from cluster.cli.terminal import print_error
 from cluster.control.blocking import BlockingClient
@@ -28,12 +28,13 @@ if TYPE_CHECKING:
     from cluster.control.guest_requests import StoredConfig
 
 COMMANDS = Commands("pct", common=(FORMAT,))
-VMID = qm.VMID._replace(text="ID of the container")
-SETTINGS = qm.settings_of(Kind.CONTAINER)
+VMID = guest_options.VMID._replace(text="ID of the container")
+SETTINGS = guest_options.settings_of(Kind.CONTAINER)
 FROM_QM = (
-    "status config set start shutdown stop reboot suspend resume resize "
+    "status config pending set start shutdown stop reboot suspend resume resize "
     "snapshot listsnapshot rollback delsnapshot unlock undelete"
 )
+MOUNT_S = 300.0
 VM_ONLY_OPTIONS = ("todisk", "statestorage", "vmstate")
 
 
@@ -99,7 +100,7 @@ COMMANDS.add(
     VMID,
     flag("force", "Delete the container even if it is running"),
     flag("for-good", "Delete the container and its volumes permanently"),
-    qm.PURGE,
+    guest_options.PURGE,
 )(qm.destroy)
 
 
@@ -107,14 +108,14 @@ COMMANDS.add(
     "clone",
     "Clone a container or template.",
     VMID,
-    qm.NEW_ID,
+    guest_options.NEW_ID,
     option("storage", "Target storage"),
     option("hostname", "Host name of the clone"),
     option("description", "Description of the clone"),
     flag("full", "Ignored: a container clone is always a full clone"),
     option("snapname", "Clone from this snapshot"),
     option("target", "Target node"),
-    qm.BANDWIDTH,
+    guest_options.BANDWIDTH,
 )
 def clone(values: Values, daemon: BlockingClient) -> int | None:
     return qm.clone(values | {"name": values.get("hostname", "")}, daemon)
@@ -132,7 +133,7 @@ def template(values: Values, daemon: BlockingClient) -> None:
     argument("volume", "Volume to move, such as rootfs or mp0"),
     argument("storage", "Target storage"),
     flag("delete", "Delete the source volume after copying it"),
-    qm.BANDWIDTH,
+    guest_options.BANDWIDTH,
 )
 def move_volume(values: Values, daemon: BlockingClient) -> int:
     fields = {"disk": values["volume"], "storage": values["storage"], **flags(values, "delete")}
@@ -143,12 +144,12 @@ def move_volume(values: Values, daemon: BlockingClient) -> int:
     "migrate",
     "Migrate a container to another node.",
     VMID,
-    qm.TARGET,
+    guest_options.TARGET,
     flag("restart", "Shut down a running container, and start it again on the target node"),
-    qm.TIMEOUT._replace(text="Seconds to wait for the shutdown (default: 180)"),
+    guest_options.TIMEOUT._replace(text="Seconds to wait for the shutdown (default: 180)"),
     option("target-storage", "Target storage for local volumes"),
-    qm.BANDWIDTH,
-    *qm.TRANSPORT,
+    guest_options.BANDWIDTH,
+    *guest_options.TRANSPORT,
 )
 def migrate(values: Values, daemon: BlockingClient) -> int:
     fields = {
@@ -159,6 +160,55 @@ def migrate(values: Values, daemon: BlockingClient) -> int:
         **qm.transport(values),
     }
     return guest_task(values, daemon, "guest.migrate", target=values["target"], **fields)
+
+
+@COMMANDS.add("mount", "Mount a stopped container's volumes on the host, and lock it.", VMID)
+def mount(values: Values, daemon: BlockingClient) -> None:
+    path = daemon.call({"method": "container.mount", "vmid": values["vmid"]}, MOUNT_S)
+    present(path, values, [f"mounted CT {values['vmid']} in '{path}'"])
+
+
+@COMMANDS.add("unmount", "Unmount a container's volumes, and unlock it.", VMID)
+def unmount(values: Values, daemon: BlockingClient) -> None:
+    daemon.call({"method": "container.unmount", "vmid": values["vmid"]}, MOUNT_S)
+
+
+@COMMANDS.add("df", "Show the disk usage of a container.", VMID)
+def disk_usage(values: Values, daemon: BlockingClient) -> None:
+    rows = daemon.call({"method": "container.df", "vmid": values["vmid"]}, MOUNT_S)
+    lines = [["MP", "Volume", "Size", "Used", "Avail", "Use%", "Path"]]
+    for row in sorted(rows, key=lambda each: each["key"] != "rootfs"):
+        sizes = (_size(row[name]) for name in ("size", "used", "available"))
+        lines.append([row["key"], row["volume"], *sizes, f"{100 * row['used'] / (row['size'] or 1):.1f}", row["path"]])
+    widths = (max(map(len, column)) for column in zip(*lines, strict=True))
+    layout = " ".join(f"{{:{side}{width}}}" for side, width in zip("<<>>>><", widths, strict=True))
+    present(rows, values, (layout.format(*line).rstrip() for line in lines))
+
+
+def _size(size: int) -> str:
+    power = min(max(size.bit_length() - 1, 0) // 10, 5)
+    return f"{size / 1024**power:.1f}{'BKMGTP'[power]}"
+
+
+@COMMANDS.add(
+    "fsck",
+    "Check and repair a file system of a stopped container.",
+    VMID,
+    option("device", "Volume to check, such as mp0 (default: rootfs)"),
+    flag("force", "Check even if the file system is marked clean"),
+)
+def check(values: Values, daemon: BlockingClient) -> int:
+    return guest_task(values, daemon, "container.fsck", **pick(values, "device", "force"))
+
+
+@COMMANDS.add(
+    "fstrim",
+    "Return a container's unused blocks to its storage.",
+    VMID,
+    flag("ignore-mountpoints", "Only trim the root disk"),
+)
+def trim(values: Values, daemon: BlockingClient) -> int:
+    return guest_task(values, daemon, "container.fstrim", **flags(values, "ignore-mountpoints"))
 
 
 @COMMANDS.add("console", "Connect to a container's console. Press Ctrl+O to exit.", VMID)

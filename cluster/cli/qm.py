@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+import math
 import os
 import re
+import shlex
 import sys
+import time
 from collections.abc import Iterable, Iterator
 from functools import partial
+from itertools import dropwhile
 from typing import TYPE_CHECKING
 
 from cluster.cli import main as pvecm
+from cluster.cli import qm_agent, qm_disks
 from cluster.cli.arguments import (
     FORMAT,
     INVALID,
     Command,
     Commands,
-    Parameter,
     Values,
     argument,
     flag,
@@ -24,15 +28,29 @@ from cluster.cli.arguments import (
     option,
     pick,
 )
+from cluster.cli.guest_options import (
+    BANDWIDTH,
+    DISK_FORMAT,
+    NEW_ID,
+    PURGE,
+    SETTINGS,
+    SKIP_LOCK,
+    SNAPSHOT,
+    TARGET,
+    TIMEOUT,
+    TRANSPORT,
+    VMID,
+    guest_task,
+)
 from cluster.cli.output import present
 from cluster.cli.serial_terminal import attach
-from cluster.cli.task import run_task
 from cluster.cli.terminal import print_error
 from cluster.control.blocking import BlockingClient
-from cluster.errors import InvalidInput, NotFound
+from cluster.errors import InvalidInput, NotFound, TaskFailed
 from cluster.formats.text import read_text
 from cluster.guests import schema
 from cluster.guests.keys import Kind
+from cluster.guests.pending import pending_rows
 
 if TYPE_CHECKING:
     from cluster.control.guest_requests import ConfigChanged, GuestStatus, Snapshot, StoredConfig
@@ -40,35 +58,10 @@ if TYPE_CHECKING:
 COMMANDS = Commands("qm", common=(FORMAT,))
 MIB, GIB = 1 << 20, 1 << 30
 KEY_FILE_BYTES_MAX = 64 << 10
+COPY_S = 6 * 3600.0  # a change may import a disk
 
-VMID = argument("vmid", "ID of the VM", "integer", minimum=100)
-NEW_ID = argument("newid", "ID of the clone", "integer", minimum=100)
-SNAPSHOT = argument("snapname", "Snapshot name")
-TARGET = argument("target", "Target node")
-TIMEOUT = number("timeout", "Seconds to wait for the shutdown", minimum=1)
-SKIP_LOCK = flag("skiplock", "Ignore the VM's lock")
-PURGE = flag("purge", "Also remove the guest from backup jobs")
-BANDWIDTH = number("bwlimit", "Bandwidth limit in KiB/s")
-TRANSPORT = (
-    option("migration_network", "Network for this migration, such as 10.1.2.0/24"),
-    option("migration_type", "secure or insecure; the data is encrypted in both cases"),
-)
-DISK_FORMAT = option("format", "Format of the copy: raw, qcow2 or vmdk")
-
-
-def settings_of(kind: Kind) -> tuple[Parameter, ...]:
-    """The config keys as options. The daemon validates their values."""
-    return tuple(
-        Parameter(key, "boolean" if setting.format.type is schema.Type.BOOLEAN else "string", setting.description)
-        for key, setting in schema.public(kind).items()
-    )
-
-
-SETTINGS = settings_of(Kind.MACHINE)
-
-
-def guest_task(values: Values, daemon: BlockingClient, method: str, /, **fields: object) -> int:
-    return run_task(values, daemon, {"method": method, "vmid": values["vmid"], **fields})
+for _module in (qm_agent, qm_disks):
+    COMMANDS.update(_module.COMMANDS)
 
 
 # --- status and configuration -----------------------------------------------------------------------------------------
@@ -86,6 +79,14 @@ def local_guests(daemon: BlockingClient, type_: str) -> list[GuestStatus]:
     return [guest for guest in guests if (guest["type"], guest["node"]) == (type_, node)]
 
 
+def _status_of(values: Values, daemon: BlockingClient) -> GuestStatus:
+    guests: list[GuestStatus] = daemon.call({"method": "guests"})
+    guest = next((each for each in guests if each["vmid"] == values["vmid"]), None)
+    if guest is None:
+        raise NotFound(f"Guest {values['vmid']} does not exist.")
+    return guest
+
+
 def _table(guests: list[GuestStatus]) -> Iterator[str]:
     yield f"{'VMID':>10} {'NAME':<20} {'STATUS':<10} {'MEM(MB)':<10} {'BOOTDISK(GB)':>12}"
     for guest in guests:
@@ -95,10 +96,7 @@ def _table(guests: list[GuestStatus]) -> Iterator[str]:
 
 @COMMANDS.add("status", "Show the status of a VM.", VMID, flag("verbose", "Also show resource usage and limits"))
 def status(values: Values, daemon: BlockingClient) -> None:
-    guests: list[GuestStatus] = daemon.call({"method": "guests"})
-    guest = next((each for each in guests if each["vmid"] == values["vmid"]), None)
-    if guest is None:
-        raise NotFound(f"Guest {values['vmid']} does not exist.")
+    guest = _status_of(values, daemon)
     fields = sorted(guest.items()) if values.get("verbose") else [("status", guest["status"])]
     present(guest, values, (f"{key}: {value}" for key, value in fields))
 
@@ -119,6 +117,59 @@ def config(values: Values, daemon: BlockingClient) -> None:
         settings |= pending
     present(settings, values, (f"{key}: {settings[key]}" for key in sorted(settings)))
     _warn([*stored["notes"], *schema.warnings(Kind(stored["type"]), settings)])
+
+
+@COMMANDS.add("pending", "Show the current and the pending settings of a VM.", VMID)
+def show_pending(values: Values, daemon: BlockingClient) -> None:
+    stored: StoredConfig = daemon.call({"method": "guest.config", "vmid": values["vmid"]})
+    _print_pending(values, pending_rows(stored["values"], stored["pending"]))
+
+
+def _print_pending(values: Values, rows: list[dict[str, str | int]]) -> None:
+    lines = (
+        f"{mark} {row['key']}: {row[name]}"
+        for row in rows
+        for name, mark in (("value", "del" if row.get("delete") else "cur"), ("pending", "new"))
+        if name in row
+    )
+    present(rows, values, lines)
+
+
+@COMMANDS.add("cloudinit pending", "Show the settings that the cloud-init drive has and will get.", VMID)
+def cloud_init_pending(values: Values, daemon: BlockingClient) -> None:
+    _print_pending(values, daemon.call({"method": "guest.cloud-init", "vmid": values["vmid"]}))
+
+
+@COMMANDS.add(
+    "cloudinit dump",
+    "Print a cloud-init file.",
+    VMID,
+    argument("type", "user, network or meta", choices=("user", "network", "meta")),
+)
+def cloud_init_dump(values: Values, daemon: BlockingClient) -> None:
+    text = daemon.call({"method": "guest.cloud-init-document", "vmid": values["vmid"], "part": values["type"]})
+    present(text, values, text.splitlines())
+
+
+@COMMANDS.add("cloudinit update", "Regenerate the cloud-init drive.", VMID)
+def cloud_init_update(values: Values, daemon: BlockingClient) -> None:
+    daemon.call({"method": "guest.renew-cloud-init", "vmid": values["vmid"]}, timeout_s=60)
+
+
+@COMMANDS.add(
+    "showcmd",
+    "Show the QEMU command line, without host devices and bridge ports.",
+    VMID,
+    flag("pretty", "Print each option on its own line"),
+    option("snapshot", "Use the configuration of this snapshot"),
+)
+def show_command(values: Values, daemon: BlockingClient) -> None:
+    line = daemon.call({"method": "guest.showcmd", **pick(values, "vmid", "snapshot")}, timeout_s=60)
+    words = list(dropwhile(lambda word: not word.startswith("/"), shlex.split(line)))  # without the environment
+    text = " ".join(
+        ("\\\n  " if values.get("pretty") and word.startswith("-") else "") + shlex.quote(word) for word in words
+    )
+    present(words, values, text.splitlines())
 
 
 def _warn(warnings: Iterable[str]) -> None:
@@ -150,7 +201,7 @@ def change(values: Values, daemon: BlockingClient) -> None:
     changes = {"set": _given_settings(values), "delete": delete, "revert": revert}
     if not any(changes.values()):
         raise InvalidInput("No changes specified.", fields={"key": "specify a setting, such as --memory 2048"})
-    result: ConfigChanged = daemon.call({"method": "guest.change", "vmid": values["vmid"], **changes})
+    result: ConfigChanged = daemon.call({"method": "guest.change", "vmid": values["vmid"], **changes}, COPY_S)
     _warn(result.get("warnings", ()))
     if result["pending"]:
         print(f"Pending until the next start: {', '.join(result['pending'])}")
@@ -232,6 +283,20 @@ def suspend(values: Values, daemon: BlockingClient) -> int:
     return guest_task(values, daemon, "guest.suspend", to_disk=bool(values.get("todisk")), storage=storage)
 
 
+@COMMANDS.add("wait", "Wait until a VM has stopped.", VMID, number("timeout", "Seconds to wait (default: no limit)", 1))
+def wait(values: Values, daemon: BlockingClient) -> None:
+    end_s = time.monotonic() + values.get("timeout", math.inf)
+    while _status_of(values, daemon)["status"] != "stopped":
+        if time.monotonic() > end_s:
+            raise TaskFailed("wait failed - got timeout")
+        time.sleep(0.5)
+
+
+@COMMANDS.add("sendkey", "Send a key press to a VM.", VMID, argument("key", "QEMU key names, such as ctrl-alt-delete"))
+def send_key(values: Values, daemon: BlockingClient) -> None:
+    daemon.call({"method": "guest.key", **pick(values, "vmid", "key")})
+
+
 @COMMANDS.add("resume", "Resume a suspended VM.", VMID)
 def resume(values: Values, daemon: BlockingClient) -> int:
     return guest_task(values, daemon, "guest.resume")
@@ -250,7 +315,7 @@ def terminal(values: Values, daemon: BlockingClient) -> None:
         attach(serial)
 
 
-# --- clones, migration and disks --------------------------------------------------------------------------------------
+# --- clones and migration ---------------------------------------------------------------------------------------------
 
 
 @COMMANDS.add(
@@ -299,32 +364,6 @@ def migrate(values: Values, daemon: BlockingClient) -> int:
     fields = {"storages": values.get("targetstorage", ""), "limit_kib_s": values.get("bwlimit"), **transport(values)}
     return guest_task(values, daemon, "guest.migrate", target=values["target"], **flags(values, "online"), **fields)
 
-
-@COMMANDS.add(
-    "resize",
-    "Increase the size of a disk.",
-    VMID,
-    argument("disk", "Disk to resize, such as scsi0"),
-    argument("size", "New size, such as 64G, or an increment, such as +8G"),
-)
-def resize(values: Values, daemon: BlockingClient) -> int:
-    return guest_task(values, daemon, "guest.resize", **pick(values, "disk", "size"))
-
-
-@COMMANDS.add(
-    "importdisk",
-    "Import a disk image as an unused disk of a VM.",
-    VMID,
-    argument("source", "Path of the disk image"),
-    argument("storage", "Target storage"),
-    DISK_FORMAT,
-)
-def import_disk(values: Values, daemon: BlockingClient) -> int:
-    path = os.path.abspath(values["source"])
-    return guest_task(values, daemon, "guest.import-disk", path=path, **pick(values, "storage", "format"))
-
-
-COMMANDS["disk import"] = COMMANDS["importdisk"]._replace(name="disk import")
 
 # --- snapshots --------------------------------------------------------------------------------------------------------
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, Protocol
 
 from cluster.cli.arguments import Values
 from cluster.cli.output import is_text, present
@@ -26,6 +26,10 @@ EMPTY = "no content"  # the placeholder line of an empty log
 MARKER = re.compile(r"TASK (?:OK|ERROR: .*|WARNINGS: \d+)")
 
 
+class TaskSource(Protocol):
+    def call(self, request: Mapping[str, Any], /) -> Any: ...
+
+
 def run_task(
     values: Values, daemon: BlockingClient, request: Mapping[str, object], timeout_s: float = CALL_TIMEOUT_S
 ) -> int:
@@ -33,7 +37,7 @@ def run_task(
     return follow(values, daemon, started["upid"])
 
 
-def follow(values: Values, daemon: BlockingClient, upid: str, wait_s: float = FOLLOW_S) -> int:
+def follow(values: Values, daemon: TaskSource, upid: str, wait_s: float = FOLLOW_S) -> int:
     """Print the log as it grows, or at the end as JSON or YAML. Returns 1 if the task failed."""
     lines: list[str] = []
     try:
@@ -51,7 +55,7 @@ def _print(line: str) -> None:
     print(printable(line), flush=True)
 
 
-def _poll(daemon: BlockingClient, upid: str, on_line: Callable[[str], None], wait_s: float) -> str:
+def _poll(daemon: TaskSource, upid: str, on_line: Callable[[str], None], wait_s: float) -> str:
     start = 0
     responded_s = time.monotonic()
     end_s = responded_s + wait_s

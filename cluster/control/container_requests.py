@@ -63,3 +63,44 @@ class PullImage(Request[TaskStarted], tag="storage.pull"):
     reference: str
     filename: str = ""
     user: str = "root@pam"
+
+
+class VolumeUsage(TypedDict):
+    """Sizes are in bytes."""
+
+    key: str
+    volume: str
+    path: str
+    size: int
+    used: int
+    available: int
+
+
+class MountContainer(Request[str], tag="container.mount"):
+    """Mount a stopped container's volumes on the host, and lock it. Returns the path."""
+
+    vmid: int
+    user: str = "root@pam"
+
+
+class UnmountContainer(Request[None], tag="container.unmount"):
+    vmid: int
+    user: str = "root@pam"
+
+
+class ContainerUsage(Request[list[VolumeUsage]], tag="container.df"):
+    vmid: int
+    user: str = "root@pam"
+
+
+class CheckContainer(Request[TaskStarted], tag="container.fsck"):
+    vmid: int
+    device: str = "rootfs"
+    force: bool = False
+    user: str = "root@pam"
+
+
+class TrimContainer(Request[TaskStarted], tag="container.fstrim"):
+    vmid: int
+    ignore_mountpoints: bool = False
+    user: str = "root@pam"

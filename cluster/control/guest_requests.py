@@ -409,6 +409,22 @@ class SendKey(Request[None], tag="guest.key"):
     user: str = "root@pam"
 
 
+class ShowCommand(Request[str], tag="guest.showcmd"):
+    """The QEMU command line of the next start, or of a snapshot."""
+
+    vmid: int
+    snapshot: str = ""
+    user: str = "root@pam"
+
+
+class RescanDisks(Request[list[str]], tag="guest.rescan"):
+    """Update the disk sizes in this node's VM configs, and add unreferenced volumes. Returns the changes."""
+
+    vmid: int | None = None
+    dryrun: bool = False
+    user: str = "root@pam"
+
+
 class StartGuests(Request[TaskStarted], tag="guest.start-all"):
     """Start this node's guests, or `vmids`, in startup order. Without `force`, only those with `onboot`."""
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import NotRequired, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
@@ -256,3 +256,30 @@ class Download(Request[TaskStarted], tag="storage.download"):
     algorithm: str = ""
     compression: str = ""
     verify: bool = True
+
+
+class ImportMetadata(Request[dict[str, Any]], tag="volume.import-metadata"):
+    """The VM that an OVA, OVF or VMX file describes."""
+
+    user: str
+    storage: str
+    volume: str
+
+
+CATALOG_PREFIX = "catalog:"  # before the name of a container template that is downloaded if it is missing
+
+
+class ListTemplates(Request[list[dict[str, str]]], tag="templates"):
+    """The catalog as of its last update on this node."""
+
+    user: str
+
+
+class UpdateTemplates(Request[None], tag="templates.update"):
+    user: str
+
+
+class DownloadTemplate(Request[TaskStarted], tag="templates.download"):
+    user: str
+    storage: str
+    template: str

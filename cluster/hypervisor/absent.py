@@ -54,4 +54,4 @@ class NoHypervisor:
 
     start = shut_down = stop = reset = pause = resume = attach = detach = change = monitor = ask_agent = _refuse
     mirror = end_mirror = console = save = restore = copy_memory = define = set_balloon = add_iothread = _refuse
-    move_nics = define_secret = _refuse
+    move_nics = command_line = define_secret = _refuse

@@ -102,6 +102,9 @@ class Hypervisor(Protocol):
 
     async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None: ...
 
+    async def command_line(self, xml: str) -> str:
+        """The QEMU command that `start` would run."""
+
     async def shut_down(self, guest_id: int) -> None:
         """Request a shutdown. The guest may delay or ignore it."""
 

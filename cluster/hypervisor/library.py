@@ -83,6 +83,7 @@ int virConnectDomainEventDeregisterAny(virConnectPtr, int);
 int virConnectGetAllDomainStats(virConnectPtr, unsigned int, virDomainStatsRecord ***, unsigned int);
 void virDomainStatsRecordListFree(virDomainStatsRecord **);
 virDomainPtr virDomainLookupByName(virConnectPtr, const char *);
+char *virConnectDomainXMLToNative(virConnectPtr, const char *, const char *, unsigned int);
 virDomainPtr virDomainCreateXML(virConnectPtr, const char *, unsigned int);
 const char *virDomainGetName(virDomainPtr);
 int virDomainGetState(virDomainPtr, int *, int *, unsigned int);

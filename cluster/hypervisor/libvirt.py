@@ -104,6 +104,19 @@ class LibvirtHypervisor:
 
         await self._libvirt.call(create, START_TIMEOUT_S)
 
+    async def command_line(self, xml: str) -> str:
+        """libvirt would create the taps, even in place of those of the running VM, so NICs appear without them."""
+        domain = ET.fromstring(xml)
+        for nic in domain.iterfind("devices/interface"):
+            nic.set("type", "user")
+            nic[:] = [each for each in nic if each.tag not in ("source", "target", "bandwidth", "mtu", "driver")]
+
+        def convert(lib: c.Libvirt, connection: Any) -> str:
+            line = lib.main.virConnectDomainXMLToNative(connection, b"qemu-argv", ET.tostring(domain), 0)
+            return taken(lib, checked(lib, line))
+
+        return await self._libvirt.call(convert)
+
     async def shut_down(self, guest_id: int) -> None:
         """By its agent where one answers, for which libvirt waits up to a minute; else by the power button."""
         await self._libvirt.on(

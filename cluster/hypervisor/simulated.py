@@ -64,6 +64,9 @@ class SimulatedHypervisor:
         self._machines[guest_id] = _Machine(xml, Run.PAUSED if paused else Run.RUNNING, self._now_s(), memory, workload)
         self._notify(guest_id, self._machines[guest_id].run)
 
+    async def command_line(self, xml: str) -> str:
+        raise TaskFailed("A simulated VM has no command line.")
+
     async def shut_down(self, guest_id: int) -> None:
         self._check("shut_down")
         self._found(guest_id)

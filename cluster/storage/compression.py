@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
+import fcntl
 import os
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Iterator
 from typing import IO
 
 from cluster.errors import InvalidInput, Unavailable
@@ -22,10 +24,12 @@ _PROGRAMS = {
     "gz": ("gzip",),
     "zst": ("zstd", "--memory=2048MB"),
     "bz2": ("bzip2",),
+    "lzo": ("lzop",),
 }
 _PACKAGES = {"xz": "xz-utils", "qemu-img": "qemu-utils", "qemu-storage-daemon": "qemu-system-common"}
 _GZIP_WARNING = 2  # OpenWrt appends a signature to its images, which gzip reports as trailing garbage
-COMPRESSIONS = tuple(_PROGRAMS)
+COMPRESSIONS = ("xz", "gz", "zst", "bz2")  # of images; only backups use lzo
+_PIPE_BYTES = 1 << 20
 
 
 def program(name: str) -> str:
@@ -37,23 +41,35 @@ def program(name: str) -> str:
 
 def unpacked(name: str, source: IO[bytes], compression: str) -> Generator[bytes]:
     """The decompressed content of the whole file, in chunks. Raises InvalidInput, Unavailable."""
+    size = 0
+    with unpacking(name, source, compression) as stream:
+        while chunk := stream.read(CHUNK_BYTES):
+            if (size := size + len(chunk)) > UNPACKED_BYTES_MAX:
+                raise InvalidInput(f"{name} decompresses to more than {UNPACKED_BYTES_MAX >> 40} TiB.")
+            yield chunk
+
+
+@contextlib.contextmanager
+def unpacking(name: str, source: IO[bytes], compression: str, *, whole: bool = True) -> Iterator[IO[bytes]]:
+    """Yields the decompressed stream. With `whole`, read it to its end, after which its checksum is verified."""
     tool, *options = _PROGRAMS[compression]
-    command, size = confined([program(tool), "-d", "-c", *options]), 0
+    command = confined([program(tool), "-d", "-c", *options])
     os.lseek(source.fileno(), 0, os.SEEK_SET)
     with (
         tempfile.TemporaryFile() as errors,
         subprocess.Popen(command, stdin=source, stdout=subprocess.PIPE, stderr=errors) as process,
     ):
         assert process.stdout is not None
+        with contextlib.suppress(PermissionError):  # above the system's limit
+            fcntl.fcntl(process.stdout, fcntl.F_SETPIPE_SZ, _PIPE_BYTES)
         try:
-            while chunk := process.stdout.read(CHUNK_BYTES):
-                if (size := size + len(chunk)) > UNPACKED_BYTES_MAX:
-                    raise InvalidInput(f"{name} decompresses to more than {UNPACKED_BYTES_MAX >> 40} TiB.")
-                yield chunk
+            yield process.stdout
         except BaseException:
             process.kill()
             raise
-        if process.wait() not in (0, _GZIP_WARNING if tool == "gzip" else 0):
+        if not whole:
+            process.kill()
+        elif process.wait() not in (0, _GZIP_WARNING if tool == "gzip" else 0):
             errors.seek(0)
             reason = " ".join(errors.read(500).decode(errors="replace").split())
             raise InvalidInput(f"Cannot decompress {name}: {reason}")

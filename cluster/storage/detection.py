@@ -26,14 +26,14 @@ _EXTRACT, _CONVERT = "Extract the disk image from it and import that.", "Convert
 _SNAPSHOT = "Merge its snapshots, or convert it to a standalone image, and import the result."
 _TEXT = rb"(?:\xef\xbb\xbf)?\s*"
 _NOT_IMAGES = (
-    (rb"(?i)[^\0]{1,96}\.ovf\0.*ustar", "an OVA archive", "Extract it with tar and import its .vmdk file."),
+    (rb"(?i)[^\0]{1,96}\.ovf\0.*ustar", "an OVA archive", "Use Import VM, or qm importovf."),
     (rb".{257}ustar[\0 ]", "a tar archive", _EXTRACT),
     (rb"PK\x03\x04", "a ZIP archive", _EXTRACT),
     (rb"7z\xbc\xaf\x27\x1c", "a 7z archive", _EXTRACT),
     (rb"Rar!\x1a\x07", "a RAR archive", _EXTRACT),
     (rb"\x89LZO\0", "an LZO file", _EXTRACT),
     (rb"\x04\x22\x4d\x18", "an LZ4 file", _EXTRACT),
-    (rb"VMA\0", "a VMA backup", "Extract it with Proxmox VE's vma and import its disks."),
+    (rb"VMA\0", "a VMA backup", "Restore it with qmrestore."),
     (rb"QFI\xfb\0\0\0\x01", "a qcow version 1 image", _CONVERT),
     (rb"QED\0", "a QED image", _CONVERT),
     (rb"WithoutFreeSpace|WithouFreSpacExt", "a Parallels image", _CONVERT),

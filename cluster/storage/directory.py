@@ -17,6 +17,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
+from typing import Any
 
 from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.formats.pool_names import base_name
@@ -58,7 +59,7 @@ class DirectoryVolumes:
     def look(self, name: str) -> tuple[Volume, str]:
         place, path = names.place_of(name), self._path(name)
         try:
-            status = path.stat()
+            status = self._path(names.without_member(name)).stat()
         except FileNotFoundError:
             raise self._missing(name) from None
         if place.content == "images":
@@ -236,6 +237,11 @@ class DirectoryVolumes:
         with path.open("rb") as file:
             start = file.read(detection.START_BYTES)
         return [each.file for each in detection.extents_of(path.name, start)] if detection.is_descriptor(start) else []
+
+    def appliance(self, name: str) -> dict[str, Any]:
+        from cluster.storage.appliances import import_metadata  # the worker starts often, and rarely needs it
+
+        return import_metadata(self._there(name), f"{self._storage.name}:import")
 
     def _new_name(self, guest: int, format: str, file: str) -> str:
         """The name for a new image; the guest's directory exists afterwards."""

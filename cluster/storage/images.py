@@ -12,6 +12,7 @@ import tempfile
 from pathlib import Path
 
 from cluster.errors import Unavailable
+from cluster.storage import progress
 
 CREATE_S, COPY_S = 3600.0, 24 * 3600.0
 # Zeros are skipped, which keeps the volume thin. Unordered writes hide the latency of a network.
@@ -41,7 +42,8 @@ def copy_into(source: str, source_format: str, target: str, snapshot: str = "", 
     read = ["-l", f"snapshot.name={snapshot}"] if snapshot else []
     shared = ["--force-share"] if snapshot or source_format == "raw" else []  # as in `copy` and `copy_locked`
     words = (*shared, *read, *limited(limit_kib_s), *_source_cache(source), "-f", source_format, *INTO_NEW_VOLUME)
-    qemu_img("convert", "-q", *words, "--", source, target, timeout_s=COPY_S)
+    with progress.from_output() as output:
+        qemu_img("convert", "-p", *words, "--", source, target, timeout_s=COPY_S, stdout=output)
 
 
 def overwrite(target: str, data: bytes) -> None:
@@ -121,13 +123,19 @@ def write(path: Path, format: str, data: bytes) -> None:
         qemu_img("convert", "-q", "-n", "-t", "writeback", "-f", "raw", "-O", format, "--", raw.name, str(path))
 
 
-def qemu_img(*words: str, timeout_s: float = CREATE_S) -> str:
+def qemu_img(*words: str, timeout_s: float = CREATE_S, stdout: int = subprocess.PIPE) -> str:
     """→ what it prints. Raises Unavailable with its reason."""
     try:
         ran = subprocess.run(
-            ["qemu-img", *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
-            timeout=timeout_s, check=False,
-        )  # fmt: skip
+            ["qemu-img", *words],
+            stdin=subprocess.DEVNULL,
+            stdout=stdout,
+            stderr=subprocess.PIPE,
+            text=True,
+            errors="replace",
+            timeout=timeout_s,
+            check=False,
+        )
     except FileNotFoundError:
         raise Unavailable("qemu-img is not installed on this node. Install the package qemu-utils.") from None
     except subprocess.TimeoutExpired:

@@ -59,10 +59,10 @@ def receive(source: str, partial: Path, start: int, size: int, checksum: str, al
 def prepare(partial: Path, content: str, name: str, *, unpack: bool) -> None:
     """Decompress the file where its stored name promises plain content, and check an image to import.
 
-    An OVA or OVF file is stored for other tools, and refused when it is imported. Raises InvalidInput, Unavailable.
+    An OVA, OVF or VMX file is checked when it is imported. Raises InvalidInput, Unavailable.
     """
     is_named_compressed = names.without_compression(name) != name
-    is_image = content == "import" and not name.lower().endswith((".ova", ".ovf"))
+    is_image = content == "import" and not names.is_appliance(name)
     with partial.open("rb") as file:
         kind = detection.compression_of(file.read(detection.START_BYTES))
         unpack = unpack or (content == "iso" and is_named_compressed)

@@ -39,13 +39,16 @@ _FILES = {
     "vztmpl": re.compile(rf"{_PART}\.tar(?:\.(gz|xz|zst|bz2))?", re.IGNORECASE),
     "backup": re.compile(rf"{_PART}\.(disks|tgz|(?:tar|vma)(?:\.(?:gz|lzo|zst|bz2))?)"),
     "snippets": re.compile(_PART),
-    "import": re.compile(rf"{_PART}\.((?:qcow2|raw|img|vmdk|vdi|vhdx?)(?:{_COMPRESSED})?|ova|ovf)", re.IGNORECASE),
+    "import": re.compile(rf"{_PART}\.((?:qcow2|raw|img|vmdk|vdi|vhdx?)(?:{_COMPRESSED})?|ova|ovf|vmx)", re.IGNORECASE),
 }
 _BACKUP = re.compile(r"vzdump-(lxc|openvz|qemu)-([1-9][0-9]{0,8})-(\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d)\..+")
 _ENDINGS = {
     "iso": Message(".iso or .img"),
     "vztmpl": Message(".tar, .tar.gz, .tar.xz, .tar.zst or .tar.bz2"),
-    "import": Message(".qcow2, .raw, .img, .vmdk, .vdi, .vhd or .vhdx, optionally followed by .xz, .gz, .zst or .bz2"),
+    "import": Message(
+        ".qcow2, .raw, .img, .vmdk, .vdi, .vhd or .vhdx, optionally followed by .xz, .gz, .zst or .bz2, "
+        "or in .ova, .ovf or .vmx"
+    ),
 }
 
 
@@ -79,6 +82,9 @@ def place_of(name: str) -> Place:
         kind, rest = parts[0], parts[1:]
         if len(rest) == 1 and kind in _FILES and (found := _FILES[kind].fullmatch(rest[0])):
             return Place(kind, rest[0], _format(kind, found), backed_up(rest[0])[0] if kind == "backup" else None)
+        if len(rest) == 2 and kind == "import" and without_member(name) != name and not is_appliance(name):
+            place_of(without_member(name))
+            return Place(kind, "/".join(rest), f"ova+{place_of(f'{kind}/{rest[1]}').format}")
         if len(rest) in (1, 3) and all(map(_GUEST.fullmatch, parts[::2])) and all(map(_IMAGE.fullmatch, parts[1::2])):
             base = "/".join(parts[:2]) if len(rest) == 3 else ""
             return Place("images", "/".join(parts[-2:]), parts[-1].rpartition(".")[2], int(parts[-2]), base)
@@ -95,6 +101,21 @@ def is_image(name: str) -> bool:
     """Whether this is a name like `100/vm-100-disk-0.raw`."""
     guest, _, file = name.partition("/")
     return bool(_GUEST.fullmatch(guest) and _IMAGE.fullmatch(file))
+
+
+def is_vma(backup: str) -> bool:
+    return bool(re.search(r"\.vma(\.(gz|lzo|zst|bz2))?\Z", backup))
+
+
+def is_appliance(file: str) -> bool:
+    """Whether the file describes a whole VM."""
+    return file.lower().endswith((".ova", ".ovf", ".vmx"))
+
+
+def without_member(volume: str) -> str:
+    """For a disk in an OVA, the ID or name of the OVA."""
+    outer = volume.rpartition("/")[0]
+    return outer if outer.lower().endswith(".ova") else volume
 
 
 def format_of_image(file: str) -> str:

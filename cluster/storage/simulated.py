@@ -9,8 +9,9 @@ import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
-from cluster.errors import Conflict, NotFound
+from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.formats.pool_names import base_name
 from cluster.guests.source import Source
 from cluster.storage import names
@@ -149,6 +150,10 @@ class SimulatedVolumes:
     def extents(self, name: str) -> Sequence[str]:
         self.look(name)
         return []
+
+    def appliance(self, name: str) -> dict[str, Any]:
+        self.look(name)
+        raise InvalidInput("The files of a simulated storage have no content to import.")
 
     def free(self, name: str) -> None:
         if self.look(name)[0].protected:

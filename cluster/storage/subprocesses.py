@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from cluster.deadline import time_limit, within
 from cluster.errors import Unavailable
 from cluster.message import Message
+from cluster.storage import progress
 
 SILENT = Message("The storage is not responding.")
 IDLE_S = 10.0  # a task makes several calls, seconds apart, and each is cheaper than the start of a worker
@@ -53,7 +54,9 @@ class Subprocesses:
         async with self._process(command, timeout_s, environment) as process:
             assert process.stdin is not None and process.stdout is not None
             process.stdin.write(line + b"\n")
-            if answer := await process.stdout.readline():
+            while (answer := await process.stdout.readline()).startswith(b"%"):
+                progress.report(float(answer[1:]))
+            if answer:
                 timer = asyncio.get_running_loop().call_later(IDLE_S, self._dismiss, process)
                 self._idle[process] = command, timer
                 return Ran(0, answer, "")

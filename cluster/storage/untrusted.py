@@ -14,13 +14,14 @@ import socket
 import stat
 import subprocess
 import tempfile
+import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
 from cluster.errors import InvalidInput, NotFound, QuireError, Unavailable
-from cluster.storage import compression, detection, names
+from cluster.storage import compression, detection, names, progress
 from cluster.storage.confinement import confined
 from cluster.storage.detection import DESCRIPTOR, START_BYTES, Extent
 from cluster.storage.headers import SECTOR
@@ -37,6 +38,14 @@ class Image:
     name: str
     format: str
     files: Sequence[IO[bytes]]
+    window: tuple[int, int] | None = None  # the image's offset and size in an archive
+
+    def options(self) -> dict[str, object]:
+        path = _path(self.files[0])
+        file: dict[str, object] = {"driver": _file_driver(path), "filename": path}
+        if self.window:
+            file = {"driver": "raw", "offset": self.window[0], "size": self.window[1], "file": file}
+        return {"driver": self.format, "file": file}
 
 
 def command(*words: str, reads: Iterable[object] = (), writes: Iterable[object] = ()) -> list[str]:
@@ -72,12 +81,12 @@ def copy(source: Path, target: Path, format: str, limit_kib_s: int = 0) -> None:
 @contextlib.contextmanager
 def served_file(source: Path) -> Iterator[str]:
     """As `served`, for an image of unknown format. Raises InvalidInput, NotFound, Unavailable."""
-    is_writable = source.is_file() and os.access(source.parent, os.W_OK)
-    with _opened(source, source.parent if is_writable else SCRATCH) as image:
+    outer = source.parent if source.parent.is_file() else source
+    is_writable = outer.is_file() and os.access(outer.parent, os.W_OK)
+    with _opened(source, outer.parent if is_writable else SCRATCH) as image:
         _check_intact(image)
         paths = [_path(file) for file in image.files]
-        options = {"driver": image.format, "file": {"driver": _file_driver(paths[0]), "filename": paths[0]}}
-        with served(options, paths, [file.fileno() for file in image.files]) as name:
+        with served(image.options(), paths, [file.fileno() for file in image.files]) as name:
             yield name
 
 
@@ -121,32 +130,36 @@ def _file_driver(path: str) -> str:
 
 
 def _check_intact(image: Image) -> None:
-    if image.format == "qcow2" and _qemu_img(image, "check").returncode == _CORRUPT:
+    if image.format == "qcow2" and _qemu_img(image, "check", "-q").returncode == _CORRUPT:
         raise InvalidInput(
             f"{image.name} is truncated or corrupt. Copy it again, or repair it with qemu-img check -r all."
         )
 
 
 def convert(image: Image, target: Path, format: str, limit_kib_s: int = 0) -> None:
-    result = _qemu_img(image, "convert", *limited(limit_kib_s), "-O", format, target=target)
+    result = _qemu_img(image, "convert", "-p", *limited(limit_kib_s), "-O", format, target=target)
     if result.returncode:
-        reason = result.stderr.strip()[-500:].replace(_path(image.files[0]), image.name).removeprefix("qemu-img: ")
+        reason = result.stderr.strip()[-500:].replace(_qemu_name(image), image.name).removeprefix("qemu-img: ")
         raise Unavailable(f"Cannot import {image.name}: {reason or 'qemu-img failed.'}")
 
 
 def _qemu_img(image: Image, *words: str, target: Path | None = None) -> subprocess.CompletedProcess[str]:
     reads, writes = [_path(file) for file in image.files], [str(target)] if target else []
     try:
-        return subprocess.run(
-            command("qemu-img", *words, "-q", "-f", image.format, "--", reads[0], *writes, reads=reads, writes=writes),
-            pass_fds=[file.fileno() for file in image.files],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            timeout=COPY_S,
-            check=False,
-        )
+        with progress.from_output() as output:
+            return subprocess.run(
+                command(
+                    "qemu-img", *words, "-f", image.format, "--", _qemu_name(image), *writes, reads=reads, writes=writes
+                ),
+                pass_fds=[file.fileno() for file in image.files],
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.PIPE,
+                text=True,
+                errors="replace",
+                timeout=COPY_S,
+                check=False,
+            )
     except subprocess.TimeoutExpired:
         raise Unavailable(f"Importing {image.name} took more than {COPY_S:g} s.") from None
 
@@ -154,9 +167,44 @@ def _qemu_img(image: Image, *words: str, target: Path | None = None) -> subproce
 @contextlib.contextmanager
 def _opened(source: Path, scratch: Path) -> Iterator[Image]:
     """Temporary files in `scratch` have no name, so they disappear even if this process is killed."""
+    if source.parent.is_file():
+        with _opened_member(source, scratch) as image:
+            yield image
+    else:
+        with _open(source) as file, _opened_file(source, file, scratch) as image:
+            yield image
+
+
+@contextlib.contextmanager
+def _opened_member(source: Path, scratch: Path) -> Iterator[Image]:
+    """A disk in an OVA is read in place, unless it is compressed or split. Its checksum is verified meanwhile."""
+    from concurrent.futures import ThreadPoolExecutor  # the worker starts often, and rarely needs these
+
+    from cluster.storage.ova import Ova
+
+    with _open(source.parent) as file, ThreadPoolExecutor(1) as thread, contextlib.ExitStack() as stack:
+        archive, canceled = Ova(source.parent.name, file), threading.Event()
+        first, *more = archive.parts(source.name)
+        if detection.is_descriptor(start := archive.start(first, START_BYTES)):
+            raise InvalidInput(f"{source.name} refers to another file. Extract the OVA with tar, and import its .ovf.")
+        verified = thread.submit(archive.verify, source.name, canceled)
+        stack.callback(canceled.set)
+        if more or detection.compression_of(start):
+            copy = stack.enter_context(tempfile.TemporaryFile(dir=scratch))
+            compression.write_sparse(source.name, archive.content([first, *more]), copy)
+            yield stack.enter_context(_opened_file(source, copy, scratch))
+        else:
+            format = detection.format_of(
+                source.name, start, os.pread(file.fileno(), SECTOR, first.offset + first.size - SECTOR)
+            )
+            yield Image(source.name, format, [file], (first.offset, first.size + -first.size % SECTOR))
+        verified.result()
+
+
+@contextlib.contextmanager
+def _opened_file(source: Path, file: IO[bytes], scratch: Path) -> Iterator[Image]:
     name = source.name
     with contextlib.ExitStack() as stack:
-        file = stack.enter_context(_open(source))
         if packed := detection.compression_of(_start(file)):
             with contextlib.closing(compression.unpacked(name, file, packed)) as chunks:
                 first = next(chunks, b"")
@@ -212,6 +260,10 @@ def _descriptor(extents: Sequence[Extent], files: Sequence[IO[bytes]]) -> str:
 def _format_of(name: str, file: IO[bytes]) -> str:
     size = os.lseek(file.fileno(), 0, os.SEEK_END)
     return detection.format_of(name, _start(file), os.pread(file.fileno(), SECTOR, max(size - SECTOR, 0)))
+
+
+def _qemu_name(image: Image) -> str:
+    return f"json:{json.dumps(image.options())}" if image.window else _path(image.files[0])
 
 
 def _start(file: IO[bytes]) -> bytes:

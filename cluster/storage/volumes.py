@@ -121,6 +121,9 @@ class Volumes(Protocol):
     def extents(self, name: str) -> Sequence[str]:
         """The files that a VMDK descriptor needs beside it; none for any other file. Raises NotFound."""
 
+    def appliance(self, name: str) -> dict[str, Any]:
+        """The VM that an OVA, OVF or VMX file describes, as `import-metadata`. Raises NotFound."""
+
     def free(self, name: str) -> None:
         """Raises NotFound, Conflict for one that is protected, or that others are clones of."""
 
@@ -164,7 +167,7 @@ def check_extension(file: str, format: str) -> None:
 ACTS = (
     "list", "look", "allocate", "copy", "link", "resize", "snapshot", "hand_over", "become_base", "read", "fill",
     "free", "describe", "take", "measure", "duplicate", "shares_blocks", "snapshot_names", "dump",
-    "digest", "extents", "attach", "detach",
+    "digest", "extents", "attach", "detach", "appliance",
 )  # fmt: skip
 POOL_ACTS = (  # of the classes in `pools/`
     "usage", "release_idle", "note_clients", "fence", "finish_receiving", "drop_snapshots", "begin_replication",

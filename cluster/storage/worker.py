@@ -12,7 +12,7 @@ from typing import Any
 
 from cluster.control.failures import to_wire
 from cluster.errors import QuireError
-from cluster.storage import os_errors
+from cluster.storage import os_errors, progress
 from cluster.storage.definition import Storage, from_wire
 from cluster.storage.drivers import volumes_of
 from cluster.storage.mount_table import check_mounted
@@ -41,5 +41,6 @@ def _run(storage: Storage, name: str, given: dict[str, Any]) -> Any:
 
 
 if __name__ == "__main__":
-    for each in sys.stdin:
-        print(answer(each), flush=True)
+    with progress.listening(lambda share: print(f"%{share}", flush=True)):
+        for each in sys.stdin:
+            print(answer(each), flush=True)

@@ -1,4 +1,4 @@
-"""Lists of what this product has none of yet: mappings, metric servers … Typed, and empty.
+"""Lists of what this product has none of yet: metric servers … Typed, and empty.
 
 Programs that walk through everything find each list where they look for it, with rows described as they would be.
 What could not be an empty list without being a lie is refused with a reason instead: `not_implemented.py`.
@@ -15,7 +15,6 @@ from datacenter.api.endpoint import Endpoint, NoParameters, OpenRow, Parameters
 from datacenter.api.permission import AUDIT, NODE_AUDIT, SIGNED_IN, Permission, perm
 from datacenter.api.types import Filter, NodeName
 
-MAPPING = perm("/mapping", "Mapping.Audit", "Mapping.Use", "Mapping.Modify", any=True)
 NOTIFICATIONS = perm("/mapping/notifications", "Mapping.Audit", "Mapping.Use", "Mapping.Modify", any=True)
 
 # path: (who may, what a row is called, the fields it always has)
@@ -31,25 +30,18 @@ CLUSTER: dict[str, tuple[Permission, str, dict[str, type]]] = {
     "/cluster/notifications/endpoints/webhook": (NOTIFICATIONS, "WebhookTarget", {"name": str}),
     "/cluster/notifications/targets": (NOTIFICATIONS, "NotificationTarget", {"name": str, "type": str}),
     "/cluster/notifications/matchers": (NOTIFICATIONS, "NotificationMatcher", {"name": str}),
-    "/cluster/mapping/pci": (MAPPING, "PciMapping", {"id": str}),
-    "/cluster/mapping/usb": (MAPPING, "UsbMapping", {"id": str}),
-    "/cluster/mapping/dir": (MAPPING, "DirMapping", {"id": str}),
     "/cluster/sdn/controllers": (SIGNED_IN, "SdnController", {"controller": str}),
     "/cluster/sdn/dns": (SIGNED_IN, "SdnDns", {"dns": str}),
     "/cluster/ceph/flags": (AUDIT, "CephFlag", {"name": str}),
 }
 NODE: dict[str, tuple[Permission, str, dict[str, type]]] = {
     "/nodes/{node}/netstat": (NODE_AUDIT, "GuestTraffic", {"vmid": int, "dev": str}),
-    "/nodes/{node}/aplinfo": (SIGNED_IN, "Template", {"template": str, "type": str}),
 }
 
 
 # What these lists can be asked by, besides `type` and `full`: name → its type.
 SHOWN: dict[str, Any] = {"pending": bool, "running": bool}
 FILTERS: dict[str, dict[str, Any]] = {
-    "/cluster/mapping/dir": {"check-node": NodeName},
-    "/cluster/mapping/pci": {"check-node": NodeName},
-    "/cluster/mapping/usb": {"check-node": NodeName},
     "/cluster/sdn/controllers": SHOWN,
     "/cluster/sdn/dns": {},
 }

@@ -81,6 +81,7 @@ class Endpoint:
     on_node: bool = False
     secret: bool = False
     deep: bool = False
+    node_parameter: str = ""  # a query parameter that names the node that must respond
 
     def match(self, segments: list[str]) -> dict[str, str] | None:
         """The path's parameters when `segments` are of this endpoint's path, else None."""

@@ -14,6 +14,7 @@ from cluster.control.storage_requests import PoolChange
 from cluster.errors import InvalidInput
 from cluster.guests import schema
 from cluster.guests.keys import Kind
+from cluster.guests.pending import pending_rows
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
@@ -78,10 +79,12 @@ class Change(OfGuest, kw_only=True):
 
 
 class MachineCreation(Creation, kw_only=True):
-    """With `archive` it is restored from that backup."""
+    """With `archive` it is restored from that backup. An OVA is read in place, so `import-working-storage` stays unused.
+    An import with `live-restore` starts once its disks are copied."""
 
     archive: Text | None = None
     live_restore: bool = msgspec.field(default=False, name="live-restore")
+    working_storage: StorageId | None = msgspec.field(default=None, name="import-working-storage")
 
 
 NewGuest = with_keys("NewGuest", MachineCreation, KEYS)
@@ -139,7 +142,9 @@ class PendingRow(Row, kw_only=True):
 async def create(call: Call, params: Any) -> str:
     if params.archive:
         return await restore(call, params, params.archive, "qemu", live=params.live_restore)
-    request = requests.CreateGuest(given(params), params.vmid, params.start, call.user, params.bwlimit)
+    values = given(params)
+    start = params.start or (params.live_restore and any("import-from=" in each for each in values.values()))
+    request = requests.CreateGuest(values, params.vmid, start, call.user, params.bwlimit)
     return await made_in_pool(call, request, params.pool)
 
 
@@ -172,15 +177,6 @@ async def config(call: Call, params: ConfigParameters) -> dict[str, Any]:
 async def pending(call: Call, params: OfGuest) -> list[dict[str, Any]]:
     found = await gateway.call(requests.GuestConfig(params.vmid, user=call.user))
     return typed_rows(pending_rows(found["values"], found["pending"]), found["type"])
-
-
-def pending_rows(values: dict[str, str], pending: dict[str, str]) -> list[dict[str, str | int]]:
-    deleted, rows = listed(pending.get("delete", "")), []
-    for key in sorted({*values, *pending} - {"delete"}):
-        row: dict[str, str | int] = {"key": key}
-        row |= {name: section[key] for name, section in (("value", values), ("pending", pending)) if key in section}
-        rows.append(row | {"delete": 1} if key in deleted else row)
-    return rows
 
 
 def typed_rows(rows: list[dict[str, str | int]], type_: str = "qemu") -> list[dict[str, Any]]:

@@ -42,6 +42,8 @@ async def ask(request: Any, method: str, path: str, given: Mapping[str, Any] | N
     await require(call, found.permission.at(in_path))
     if elsewhere and found.on_node:
         return await _from_node(request, found, in_path, given)
+    if found.node_parameter in given and await forward.resolve(named := {"node": given[found.node_parameter]}):
+        return await _from_node(request, found, named, given)
     answer = await found.handler(call, parameters.read(found.parameters, {**given, **in_path}))
     return answer.rows if isinstance(answer, Listed | WithChanges) else answer
 

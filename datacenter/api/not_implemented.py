@@ -16,7 +16,6 @@ CEPH = "Quire uses an existing Ceph cluster, and does not deploy or change it"
 SDN = "Quire supports simple, VLAN and VXLAN zones, but no controllers, fabrics, VNet firewalls, external IPAM or DNS"
 NOTIFICATIONS = "Quire does not support this notification API: use /cluster/alerts"
 METRICS = "Quire does not support external metric servers"
-MAPPING = "Quire does not support mapping host hardware to guests"
 SUBSCRIPTION = "Quire does not require a subscription"
 
 # "METHOD /path" or "/path" for all methods.
@@ -25,12 +24,10 @@ REASONS: dict[str, str] = {
     "/nodes/*/lxc": GUESTS,
     "/nodes/*/suspendall": GUESTS,
     "/nodes/*/capabilities": GUESTS,
-    "/nodes/*/aplinfo": GUESTS,
     "/nodes/*/query-oci-repo-tags": STORAGE,
     "/nodes/*/storage": STORAGE,
     "/nodes/*/scan": STORAGE,
     "/nodes/*/disks": DISKS,
-    "/nodes/*/hardware": MAPPING,
     "/nodes/*/apt": PACKAGES,
     "/nodes/*/ceph": CEPH,
     "/nodes/*/sdn": SDN,
@@ -45,7 +42,6 @@ REASONS: dict[str, str] = {
     "/cluster/ceph": CEPH,
     "/cluster/ha/groups": "Quire uses HA rules instead of HA groups: see /cluster/ha/rules",
     "/cluster/jobs": "Quire does not support scheduled realm synchronization",
-    "/cluster/mapping": MAPPING,
     "/cluster/metrics": METRICS,
     "/cluster/notifications": NOTIFICATIONS,
     "/cluster/qemu": GUESTS,

@@ -132,6 +132,7 @@ OPTIONS = {
     "keyboard": Option(_("a keyboard layout"), OneOf(_KEYBOARDS)),
     "language": Option(_("a language code"), OneOf(_LANGUAGES)),
     "http_proxy": Option(_("a URL like http://proxy:3128"), URL),
+    "template-server": Option(_("a URL like https://images.linuxcontainers.org"), URL),
     "console": Option(_("applet, vv, html5 or xtermjs"), OneOf("applet vv html5 xtermjs")),
     "email_from": Option(_("an e-mail address"), _fits(r"[^\s@,]{1,64}@[^\s@,]{1,190}")),
     "consent-text": Option(_("text of at most 64 KiB")),

@@ -36,8 +36,10 @@ class ContentParameters(OneNodeStorage, kw_only=True):
 
 
 class NewImage(OneNodeStorage, kw_only=True):
+    """An empty `filename` takes the next free name."""
+
     vmid: GuestId
-    filename: FileName
+    filename: Annotated[str, Meta(max_length=255, description="a file name of at most 255 characters")]
     size: Size
     format: Literal["raw", "qcow2", "subvol", "vmdk"] | None = None
 

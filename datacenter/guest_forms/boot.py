@@ -11,9 +11,10 @@ from datacenter.guest_forms.form import Form, Summary
 from datacenter.guest_forms.inputs import Codec, Config, Input
 from datacenter.guest_forms.vm_devices import NIC
 from datacenter.guest_forms.vm_drives import CD_DRIVE, DISK
+from datacenter.guest_forms.vm_passthrough import PCI, USB
 from datacenter.sheets.sheet import Choices
 
-_BOOTABLE = (DISK, CD_DRIVE, NIC)
+_BOOTABLE = (DISK, CD_DRIVE, NIC, PCI, USB)
 
 
 def choices(config: Config) -> Choices:

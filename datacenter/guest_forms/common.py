@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from django.utils.translation import gettext_noop as _
@@ -55,6 +56,10 @@ STARTUP = Form(
         Input("startup.up", _("Startup delay (s)")),
         Input("startup.down", _("Shutdown timeout (s)")),
     ),
+)
+HOOK_SCRIPT = replace(
+    single("hookscript", _("Hook script"), placeholder=_("None"), hint=_("Example: local:snippets/hook.sh")),
+    root_only=True,
 )
 CPU_LIMIT = Input("cpulimit", _("CPU limit"), placeholder=_("Unlimited"), advanced=True)
 CPU_UNITS = Input("cpuunits", _("CPU units"), advanced=True)

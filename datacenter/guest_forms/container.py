@@ -178,6 +178,7 @@ OPTIONS = (
         ),
     ),
     common.PROTECTION,
+    common.HOOK_SCRIPT,
     Form("unprivileged", _("Unprivileged container"), (), headline=_privilege_summary),
     Form(
         "features",

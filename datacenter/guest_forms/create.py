@@ -1,4 +1,4 @@
-"""The views of Create VM and Create Container, which open from any page."""
+"""The views of Create VM, Create Container and Import VM, which open from any page."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from typing import Any
 
 from django.http import HttpResponse
 from django.utils.translation import gettext
-from django.views.decorators.http import require_http_methods
+from django.views.decorators.http import require_http_methods, require_POST
 
 from cluster import codec
-from cluster.errors import Forbidden
+from cluster.errors import Forbidden, QuireError
 from datacenter.api import internal_call
-from datacenter.guest_forms import create_container, create_vm, lookups
+from datacenter.guest_forms import create_container, create_vm, import_vm, lookups
+from datacenter.pages import fragment
 from datacenter.session.page import page
 from datacenter.sheets import views
 from datacenter.sheets.own import Own
@@ -40,6 +41,30 @@ async def container(request: Any) -> HttpResponse:
     return await _dialog(request, create_container.CREATE)
 
 
+@require_http_methods(["GET", "POST"])
+@page
+async def import_source(request: Any) -> HttpResponse:
+    return await _dialog(request, import_vm.CHOOSE)
+
+
+@require_http_methods(["GET", "POST"])
+@page
+async def import_settings(request: Any) -> HttpResponse:
+    return await _dialog(request, import_vm.CONFIGURE)
+
+
+@require_POST
+@page
+async def update_catalog(request: Any) -> HttpResponse:
+    try:
+        await internal_call.ask(request, "POST", "/nodes/{node}/aplinfo/update", {"node": "localhost"})
+    except QuireError as error:
+        return fragment(request, "guest_forms/_catalog.html", error=error.message)
+    catalog = await lookups.catalog(request)
+    choices = create_container.template_choices(await files(request), catalog)
+    return fragment(request, "guest_forms/_catalog.html", choices=choices, total=len(catalog))
+
+
 async def _dialog(request: Any, act: Act) -> HttpResponse:
     """`?node=NAME` preselects a node."""
     if not may_create(await Own.of(request)):
@@ -56,13 +81,24 @@ async def _choices(request: Any) -> dict[str, Choices]:
     nodes.sort(key=_free_memory, reverse=True)
     library, bridges = await asyncio.gather(files(request), lookups.bridges(request, [each["node"] for each in nodes]))
 
+    templates = create_container.template_choices(library, await lookups.catalog(request))
+
     def of_content(content: str) -> Choices:
-        return tuple({each["volume"]: each["file"] for each in library if each["content"] == content}.items())
+        return tuple(
+            {
+                each["volume"]: each["file"]
+                for each in library
+                if each["content"] == content and not each["is_appliance"]
+            }.items()
+        )
 
     return {
         "nodes": tuple((each["node"], _node_label(each)) for each in nodes),
+        "appliances": tuple(
+            (f"{each['node']}/{each['volume']}", each["label"]) for each in library if each["is_appliance"]
+        ),
         **create_vm.choices(_storages(resources, "images"), bridges, of_content("iso"), of_content("import")),
-        **create_container.choices(_storages(resources, "rootdir"), bridges, of_content("vztmpl")),
+        **create_container.choices(_storages(resources, "rootdir"), bridges, templates),
     }
 
 

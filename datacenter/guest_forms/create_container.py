@@ -2,23 +2,35 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.storage_requests import CATALOG_PREFIX
 from cluster.errors import InvalidInput
 from datacenter.guest_forms.create_vm import GUEST_ID, NODE, START, chosen_storage
 from datacenter.guest_forms.volumes import gib
-from datacenter.sheets.sheet import Act, Choices, Field
+from datacenter.sheets.sheet import Act, Choices, Field, Values
 
 # systemd needs nesting as well. In an unprivileged container it grants no rights on the host.
 NESTING = "nesting=1,keyctl=1"
-_TEMPLATE_HINT = _("Download or upload templates under Datacenter → Images.")
+_TEMPLATE_HINT = _("Update the catalog to choose a distribution, or add templates under Datacenter → Images.")
 
 
 def choices(storages: Choices, bridges: Choices, templates: Choices) -> dict[str, Choices]:
     return {"roots": storages, "bridges": (*bridges, ("", _("No network"))), "templates": templates}
+
+
+def template_choices(library: Sequence[Values], catalog: Sequence[Values]) -> Choices:
+    """The stored templates, and then the others in the catalog."""
+    stored = {each["volume"]: each["file"] for each in library if each["content"] == "vztmpl"}
+    missing = (each["template"] for each in catalog if each["template"] not in stored.values())
+    return (
+        *stored.items(),
+        *((CATALOG_PREFIX + name, gettext("{name} (download)").format(name=name)) for name in missing),
+    )
 
 
 def settings(values: dict[str, Any]) -> dict[str, Any]:
@@ -50,7 +62,14 @@ CREATE = Act(
     (
         Field("hostname", _("Hostname"), beside=True, optional=True),
         NODE,
-        Field("ostemplate", _("Template"), "choice", _TEMPLATE_HINT, choices="templates"),
+        Field(
+            "ostemplate",
+            _("Template"),
+            "choice",
+            _TEMPLATE_HINT,
+            choices="templates",
+            reload=(_("Update catalog"), "update-catalog"),
+        ),
         Field("cores", _("Cores"), "number", value="1", beside=True, optional=True, placeholder=_("Unlimited")),
         Field("memory", _("Memory (MiB)"), "number", value="512", beside=True, required=True),
         Field("size", _("Disk size (GiB)"), value="8", beside=True, required=True, parameter="rootfs"),

@@ -158,6 +158,8 @@ def with_options(setting: schema.Setting, text: str, edits: Mapping[str, str]) -
 def _bare_device(setting: schema.Setting) -> str:
     """A device whose last option is removed must not disappear with it."""
     assert isinstance(setting.format, schema.Options)
+    if "mapping" in setting.options:
+        raise InvalidInput("no device", fields={"host": gettext("Select either a host device or a resource mapping.")})
     return setting.options[setting.format.default].default if setting.format.default else ""
 
 

@@ -1,4 +1,4 @@
-"""The choices that depend on the cluster: storages, bridges and ISO images."""
+"""The choices that depend on the cluster: storages, bridges, images and host devices."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from cluster.storage.kinds import KINDS
 from datacenter.api import internal_call
 from datacenter.guest_forms import boot
 from datacenter.guest_forms.config import Guest
+from datacenter.guest_forms.host_devices import pci_choices, usb_choices
 from datacenter.sheets.sheet import Choices, Values
 
 GIB = 1 << 30
@@ -53,12 +54,21 @@ def bridge_choices(by_node: Sequence[Sequence[Values]]) -> Choices:
     return tuple((name, label(name)) for name in sorted(set.intersection(*usable) if usable else (), key=order))
 
 
+async def storages(request: Any, node: str, content: str) -> Choices:
+    rows = await _rows(request, "/nodes/{node}/storage", node=node, content=content, enabled="1")
+    return storage_choices({each["storage"]: each.get("avail", 0) for each in rows})
+
+
 def storage_choices(free_bytes: dict[str, int]) -> Choices:
     """The storage with the most free space comes first."""
     return tuple(
         (name, gettext("%(storage)s (%(free)s GiB free)") % {"storage": name, "free": free // GIB})
         for name, free in sorted(free_bytes.items(), key=lambda each: (-each[1], each[0]))
     )
+
+
+async def catalog(request: Any) -> list[dict[str, Any]]:
+    return await _rows(request, "/nodes/{node}/aplinfo", node="localhost")
 
 
 async def storage_types(request: Any) -> dict[str, bool]:
@@ -72,11 +82,17 @@ async def _lookup(request: Any, guest: Guest, name: str) -> Choices:
         return boot.choices(guest.config)
     if name == "bridges":
         return await bridges(request, [guest.node])
-    storages = await _rows(request, "/nodes/{node}/storage", node=guest.node, content=name, enabled="1")
+    if name in ("pci", "usb"):
+        rows = await _rows(request, f"/nodes/{{node}}/hardware/{name}", node=guest.node)
+        return pci_choices(rows) if name == "pci" else usb_choices(rows)
+    if name.startswith("mapping/"):
+        rows = await _rows(request, f"/cluster/{name}")
+        return tuple((row["id"], " · ".join(filter(None, (row["id"], row.get("description"))))) for row in rows)
+    choices = await storages(request, guest.node, name)
     if name != "iso":
-        return storage_choices({each["storage"]: each.get("avail", 0) for each in storages})
+        return choices
     path = "/nodes/{node}/storage/{storage}/content"
-    found = (_rows(request, path, node=guest.node, storage=each["storage"], content="iso") for each in storages)
+    found = (_rows(request, path, node=guest.node, storage=each, content="iso") for each, _ in choices)
     volumes = sorted(each["volid"] for rows in await asyncio.gather(*found) for each in rows)
     images = ((volume, f"{volume.rpartition('/')[2]} ({volume.partition(':')[0]})") for volume in volumes)
     return (*images, ("cdrom", gettext("Physical drive of the host")))

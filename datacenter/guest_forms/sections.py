@@ -10,7 +10,17 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from cluster.guests.keys import Kind, series_of
-from datacenter.guest_forms import cloud_init, config, container, dialogs, rows, vm_devices, vm_drives, vm_options
+from datacenter.guest_forms import (
+    cloud_init,
+    config,
+    container,
+    dialogs,
+    rows,
+    vm_devices,
+    vm_drives,
+    vm_options,
+    vm_passthrough,
+)
 from datacenter.guest_forms import volume_actions as volumes
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.form import Addition, Form
@@ -34,6 +44,8 @@ _VM_HARDWARE = (
     vm_drives.TPM,
     vm_devices.SERIAL_PORT,
     vm_devices.RNG,
+    *vm_passthrough.FORMS,
+    vm_devices.WATCHDOG,
     UNUSED,
 )
 _CONTAINER_RESOURCES = (
@@ -58,6 +70,7 @@ ADDITIONS: dict[Kind, tuple[Addition, ...]] = {
         vm_drives.NEW_TPM,
         vm_devices.NEW_SERIAL_PORT,
         vm_drives.NEW_CLOUD_INIT_DRIVE,
+        *vm_passthrough.ADDITIONS,
         vm_devices.NEW_RNG,
         vm_devices.NEW_NUMA_NODE,
     ),
@@ -149,7 +162,18 @@ SECTIONS: dict[str, tuple[Sheet, ...]] = {
             volumes.resizing("disk"),
             volumes.moving("images", *_VM_VOLUMES, fields=(vm_drives.TARGET_FORMAT,)),
             volumes.detaching(*_VM_VOLUMES),
-            _removing("cd-drive", "cloud-init", "nic", "serial", "rng", "numa-node", "unsupported"),
+            _removing(
+                "cd-drive",
+                "cloud-init",
+                "nic",
+                "serial",
+                "rng",
+                "numa-node",
+                "hostpci",
+                "usb",
+                "virtiofs",
+                "unsupported",
+            ),
             volumes.DELETE,
             heading=_("Device"),
             more_rows=lambda guest: _unsupported_rows(guest, devices=True),

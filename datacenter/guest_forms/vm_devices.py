@@ -98,6 +98,14 @@ MEMORY = Form(
             when=("ballooning", "1"),
         ),
         Input("shares", _("Ballooning shares"), advanced=True),
+        Input(
+            "hugepages",
+            _("Huge pages"),
+            labels=(("2", "2 MiB"), ("1024", "1 GiB"), ("any", _("Any"))),
+            placeholder=_("None"),
+            advanced=True,
+        ),
+        Input("keephugepages", _("Keep huge pages after stop"), advanced=True),
         Input("allow-ksm", _("Allow KSM"), advanced=True),
     ),
     "memory",
@@ -230,6 +238,35 @@ RNG = Form(
     "lock",
     ("rng",),
 )
+WATCHDOG = Form(
+    "watchdog",
+    "Watchdog",
+    (
+        Input(
+            "watchdog.model",
+            _("Model"),
+            labels=(("", _("None")), ("i6300esb", "Intel 6300ESB"), ("ib700", "iBASE 700")),
+            codec=Codec(lambda text, config: text if "watchdog" in config else ""),
+            detail="",
+        ),
+        Input(
+            "watchdog.action",
+            _("Action"),
+            labels=(
+                ("reset", _("Reset")),
+                ("shutdown", _("Shut down")),
+                ("poweroff", _("Stop")),
+                ("pause", _("Pause")),
+                ("none", _("None")),
+            ),
+            when=("model", "i6300esb", "ib700"),
+        ),
+    ),
+    "clock",
+    headline=lambda key, config: Summary(
+        parse_properties(config[key], "model").get("model", "i6300esb") if key in config else ""
+    ),
+)
 NUMA_NODE = Form(
     "numa-node",
     _("NUMA node"),
@@ -252,9 +289,6 @@ NEW_NUMA_NODE = Addition(NUMA_NODE, lead=_("NUMA nodes are used only if NUMA is 
 
 # Quire keeps these devices in the config but does not provide them.
 UNSUPPORTED = {
-    "usb": _("USB device"),
-    "hostpci": _("PCI device"),
     "audio": _("Audio device"),
-    "virtiofs": "Virtiofs",
     "parallel": _("Parallel port"),
 }

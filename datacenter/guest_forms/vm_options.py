@@ -83,6 +83,7 @@ FORMS = (
         placeholder=_("Disabled"),
     ),
     common.PROTECTION,
+    common.HOOK_SCRIPT,
     single("tablet", _("Use tablet for pointer")),
     single("keyboard", _("Keyboard layout")),
     single("acpi", _("ACPI support")),

@@ -142,6 +142,7 @@ STORED_ONLY: dict[str, Input | Structured] = {
     "keyboard": Input(_("Keyboard layout")),
     "language": Input(_("Language")),
     "http_proxy": Input(_("HTTP proxy"), expected=_URL),
+    "template-server": Input(_("Container template server"), expected=_URL),
     "console": Input(
         _("Console viewer"), words={"applet": "Java", "vv": "SPICE", "html5": "noVNC", "xtermjs": "xterm.js"}
     ),

@@ -49,6 +49,7 @@ class Field:
     when: tuple[str, ...] = ()  # an earlier field's name, then the values for which this field is shown and submitted
     parameter: str = ""  # the API parameters whose errors appear here: `net0`, or `net0.tag` for one of its options
     presets: Mapping[str, Values] | None = None  # by choice, the values of other fields that the user has not edited
+    reload: tuple[str, ...] = ()  # the label of a button that replaces the choices, and the name of its view
 
     @property
     def row(self) -> str:

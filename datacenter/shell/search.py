@@ -57,7 +57,11 @@ async def index(request: Any) -> dict[str, Any]:
         )
         entries.append(entry(guest, guest.node, _guest_commands(row, own)))
     entries += [entry(storage, storage.node, []) for storage in await resources.storage_items(request)]
-    dialogs = [(gettext("Create VM"), reverse("create-vm")), (gettext("Create Container"), reverse("create-container"))]
+    dialogs = [
+        (gettext("Create VM"), reverse("create-vm")),
+        (gettext("Create Container"), reverse("create-container")),
+        (gettext("Import VM"), reverse("import-vm")),
+    ]
     return {
         "resources": entries,
         "commands": [asdict(command) for command in commands],

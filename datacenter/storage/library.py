@@ -78,12 +78,20 @@ async def _notes(request: Any, _own: Own) -> list[str]:
 
 def _row(place: dict[str, str], volume: dict[str, Any]) -> dict[str, Any]:
     file, where = volume["volid"].rpartition("/")[2], _words(place)
+    is_appliance = volume["format"] in ("ova", "ovf", "vmx")
     return {
-        "node": place["node"], "storage": place["storage"], "where": where,
-        "volume": volume["volid"], "file": file, "kind": KINDS[volume["content"]],
-        "content": volume["content"], "size": volume["used"] or volume["size"], "made": volume["ctime"],
+        "node": place["node"],
+        "storage": place["storage"],
+        "where": where,
+        "volume": volume["volid"],
+        "file": file,
+        "kind": _("VM to import") if is_appliance else KINDS[volume["content"]],
+        "is_appliance": is_appliance,
+        "content": volume["content"],
+        "size": volume["used"] or volume["size"],
+        "made": volume["ctime"],
         "label": f"{file} · {where}",
-    }  # fmt: skip
+    }
 
 
 async def _choices(request: Any) -> dict[str, Choices]:
@@ -135,7 +143,7 @@ DOWNLOAD = _fetch_act(
     "POST",
     "/nodes/{node}/storage/{storage}/download-url",
     fields=(
-        Field("url", _("URL"), hint=_("A cloud image (.qcow2, .img), an ISO image or a container template.")),
+        Field("url", _("URL"), hint=_("A cloud image (.qcow2, .img), an ISO image, an OVA or a container template.")),
         Field("checksum", _("Checksum"), optional=True, hint=_("Optional. MD5, SHA-1 or SHA-2.")),
         _STORAGE,
     ),

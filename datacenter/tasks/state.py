@@ -75,6 +75,8 @@ DESCRIPTIONS = {
     "vzsnapshot": _("Take Snapshot"),
     "vzdelsnapshot": _("Delete Snapshot"),
     "vzrollback": _("Roll Back Snapshot"),
+    "vzfsck": _("Check File System"),
+    "vzfstrim": _("Trim Volumes"),
     "move_volume": _("Move Volume"),
     "ociregistrypull": _("Pull OCI Image"),
     "startall": _("Bulk Start"),

@@ -6,7 +6,7 @@ const PART_MS = 600_000;
 const TRIES = 100;
 const PAUSE_MS = 3000;
 const QCOW2 = 0x514649fb;
-const ENDINGS = /\.(iso|qcow2|img|raw|vmdk|vdi|vhdx?)(\.(xz|gz|zst|bz2))?$/i;
+const ENDINGS = /\.(iso|qcow2|img|raw|vmdk|vdi|vhdx?)(\.(xz|gz|zst|bz2))?$|\.(ova|ovf|vmx)$/i;
 
 export function begin(dialog) {
   const form = dialog.querySelector("form");

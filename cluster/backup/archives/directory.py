@@ -14,7 +14,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from cluster.backup.archives import layers, tars
+from cluster.backup.archives import layers, tars, vma_files
 from cluster.backup.archives.programs import Progress
 from cluster.errors import Conflict, NotFound, TaskFailed
 from cluster.message import Message
@@ -105,6 +105,9 @@ class DirectoryArchives:
     def restore_disk(self, name: str, key: str, target: str, format: str, limit_kib_s: int) -> None:
         layers.restore(layers.layers_of(self._there(name), key), target, format, limit_kib_s, self._progress)
 
+    def restore_vma(self, name: str, targets: dict[str, Texts], limit_kib_s: int) -> None:
+        vma_files.restore(self._there(name), targets, limit_kib_s, self._progress)
+
     def unpack(self, name: str, config: str, paths: dict[str, str], ignore_errors: bool, limit_kib_s: int = 0) -> None:
         if paths:
             tars.on_tree(
@@ -121,7 +124,9 @@ class DirectoryArchives:
 
     def lend(self, name: str, guest: int, targets: dict[str, str]) -> bool:
         """For a live restore: backs empty qcow2 images with hard links to the backup's files, which survive its
-        removal. Returns False if the storage has no hard links."""
+        removal. Returns False if the storage has no hard links, or the backup is a stream."""
+        if names.is_vma(name):
+            return False
         path, lent = self._there(name), self._lent(guest)
         self.end_loan(guest)
         try:
@@ -146,7 +151,7 @@ class DirectoryArchives:
 
     def files(self, name: str, path: str, cache: str) -> Rows:
         """`cache` is a directory on the node. Paths in a VM's backup begin with the disk and the file system."""
-        archive = self._there(name)
+        archive = self._browsable(name)
         if not archive.is_dir():
             return tars.listing(archive, _index(archive, cache), path)
         from cluster.backup.archives import disk_files
@@ -163,7 +168,7 @@ class DirectoryArchives:
 
     def extract(self, name: str, path: str, cache: str, target: str) -> bool:
         """Returns whether the path is a directory, which is extracted as a tar."""
-        archive = self._there(name)
+        archive = self._browsable(name)
         with open(target, "wb") as file:
             if not archive.is_dir():
                 return tars.extract(archive, _index(archive, cache), path, file)
@@ -188,15 +193,18 @@ class DirectoryArchives:
         except FileExistsError:
             raise Conflict(f"The backup {self._storage.name}:{name} already exists. Try again.") from None
 
+    def _browsable(self, name: str) -> Path:
+        if names.is_vma(name):
+            raise Conflict(Message("Single files cannot be read from a .vma backup. Restore a disk instead."))
+        return self._there(name)
+
     def _there(self, name: str) -> Path:
-        if names.place_of(name).format.startswith("vma"):
-            raise Conflict(
-                Message("Quire does not read .vma files. Unpack it with Proxmox VE's vma, and import its disks.")
-            )
         return Path(self._volumes.look(name)[1])
 
 
 def settings_of(path: Path) -> dict[str, Any]:
+    if names.is_vma(path.name):
+        return vma_files.settings(path)
     if not path.is_dir():
         return {"type": "lxc", "sizes": {}, **tars.settings(path)}
     sizes = {key: layers.size_of(layers.layers_of(path, key)) for key in layers.keys_in(path)}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Protocol
+from typing import Any, Protocol
 
 from cluster.control.container_requests import Interface
 from cluster.control.line import Line
@@ -88,6 +88,9 @@ class ContainerHost(Protocol):
 
     async def grow(self, guest_id: int, image: str) -> None:
         """Its file system, to the size of the image."""
+
+    async def maintain(self, guest_id: int, act: str, config: GuestConfig, paths: Paths) -> Any:
+        """Run one of the operations in `maintenance.py`."""
 
     def know(self, adopted: Adopted) -> None:
         """These names count as ours."""

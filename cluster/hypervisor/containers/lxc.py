@@ -187,6 +187,9 @@ class LxcContainers:
     async def copy_files(self, source: str, target: str, limit_kib_s: int) -> None:
         await self._work("copy", COPY_S, source=source, target=target, limit_kib_s=limit_kib_s)
 
+    async def maintain(self, guest_id: int, act: str, config: GuestConfig, paths: Paths) -> Any:
+        return await self._work(act, WORK_S, config=config, paths=paths, root=f"{FOLDER}/{guest_id}/rootfs")
+
     async def grow(self, guest_id: int, image: str) -> None:
         running = (await self._all()).get(guest_id)
         await self._work("grow", WORK_S, image=image, holder=running.monitor.pid if running else 0)

@@ -8,7 +8,7 @@ from typing import Any
 
 from cluster.control.container_requests import Interface
 from cluster.control.line import Line
-from cluster.errors import Conflict
+from cluster.errors import Conflict, TaskFailed
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.container import MEMORY_MIB, series
 from cluster.hypervisor.base import Abilities, Adopted, Run, RunEvent, Usage
@@ -71,6 +71,10 @@ class SimulatedContainers:
 
     async def unpack(self, config: GuestConfig, paths: Paths, seed: Seed) -> Values:
         return {"ostype": "unmanaged", "arch": "amd64"}
+
+    async def maintain(self, guest_id: int, act: str, config: GuestConfig, paths: Paths) -> Any:
+        if act != "unmount":
+            raise TaskFailed("A simulated container has no file systems.")
 
     def know(self, adopted: Adopted) -> None:
         return

@@ -24,7 +24,7 @@ from cluster.guests.id_maps import IdRange, id_map, on_host
 from cluster.guests.keys import Kind
 from cluster.guests.lxc_file import LXCFS, MARK, Surroundings, lxc_file, restricts_mounts
 from cluster.guests.properties import is_true, parse_properties
-from cluster.hypervisor.containers import cgroups, inside, nics, templates
+from cluster.hypervisor.containers import cgroups, inside, maintenance, nics, templates
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
 from cluster.message import Message
 from cluster.storage import file_systems
@@ -244,7 +244,7 @@ def _text(path: str) -> str:
 
 ACTS: dict[str, Callable[..., Any]] = {
     "start": start, "launch": launch, "unpack": unpack, "renew": renew_identity, "format": format_image,
-    "grow": file_systems.grow, "copy": copy_files, "release": await_release,
+    "grow": file_systems.grow, "copy": copy_files, "release": await_release, **maintenance.ACTS,
 }  # fmt: skip
 
 

@@ -179,7 +179,8 @@ class Restores:
             lent = await self._lend(archive, guest_id, backup, plan, volumes) if wants_live else []
             if wants_live and not lent:
                 task.log(
-                    "Starting after the restore: live restore needs qcow2 disks and backup storage with hard links."
+                    "Starting after the restore: live restore needs qcow2 disks and backup storage with hard links, "
+                    "and cannot use a .vma file."
                 )
             rest = replace(plan, wishes=[each for each in plan.wishes if each.key not in lent])
             await self._restore_volumes.fill(

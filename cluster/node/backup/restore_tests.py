@@ -40,11 +40,12 @@ from cluster.node.guests.capacity import Room
 from cluster.node.guests.host import this_node
 from cluster.node.guests.tasks import Task
 from cluster.node.storage.watch import StorageWatch
+from cluster.storage.names import is_vma
 
 TEST_ID = 99
 POLL_S = 0.5
 AGENT_PATIENCE = 3  # factor on the wait for a still screen if a guest agent is expected
-UNPACKED = 4  # the assumed compression ratio of a container's backup
+UNPACKED = 4  # the assumed compression ratio of a container's backup or a .vma file
 TEXT_MAX = 4000
 _ESCAPES = re.compile(r"\x1b(\[[0-9;?]*[ -~]|.)|[\x00-\x09\x0b-\x1f\x7f]")
 
@@ -129,7 +130,7 @@ class RestoreTests:
                 Room(lambda: int(psutil.virtual_memory().available)).check_memory(memory_mib)
         except QuireError as error:
             raise Busy(Message("The restore test was skipped. {reason}", reason=error.message)) from None
-        needed = backup.size * (UNPACKED if plan.config.kind is Kind.CONTAINER else 1)
+        needed = backup.size * (UNPACKED if plan.config.kind is Kind.CONTAINER or is_vma(backup.name) else 1)
         for storage in {each.storage for each in plan.wishes}:
             if (room := self._storages.room(storage)) is not None and needed > room / 2:
                 raise Busy(

@@ -20,6 +20,7 @@ from cluster.node.backup.archives import Archive
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.tasks import Task
 from cluster.node.storage.watch import StorageWatch
+from cluster.storage.names import is_vma
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +113,13 @@ class RestoreVolumes:
                 ignore_errors=ignore_errors,
                 limit_kib_s=limit,
             )
-        for number, wish in enumerate(wishes if plan.config.kind is Kind.MACHINE else ()):
+        elif is_vma(backup.name):
+            targets = {key: (source.path, source.format) for key, source in sources.items()}
+            step = partial(task.step, Message("Copying disks"))
+            await archive.do("restore_vma", step, filled, name=backup.name, targets=targets, limit_kib_s=limit)
+            for key in targets:
+                task.log(f"{key}: {volumes[key]}")
+        for number, wish in enumerate(() if is_container or is_vma(backup.name) else wishes):
 
             def progress(share: float, number: int = number, key: str = wish.key) -> None:
                 task.step(Message("Disk {key}", key=key), (number + share) / len(wishes))

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from cluster.control import container_requests as requests
 from cluster.control.guest_requests import GuestCreated
+from cluster.control.storage_requests import CATALOG_PREFIX
 from cluster.errors import InvalidInput
 from cluster.guests.properties import is_true
 from cluster.hypervisor.containers.base import ContainerHost, Seed
@@ -19,6 +20,7 @@ from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.password_hash import hashed
+from cluster.node.storage.catalog import TemplateCatalog
 
 
 def _may_create(rights: Rights, request: requests.CreateContainer) -> None:
@@ -33,6 +35,7 @@ class ContainerHandlers:
     host: ContainerHost
     provisioning: ContainerProvisioning
     checks: ContainerChecks
+    catalog: TemplateCatalog
     rights: Rights
 
     @handles(requests.GuestKind, require.active_user)
@@ -42,15 +45,20 @@ class ContainerHandlers:
 
     @handles(requests.CreateContainer, _may_create)
     async def create(self, request: requests.CreateContainer) -> GuestCreated:
-        if ":vztmpl/" not in request.template:
+        template, fetch = request.template, None
+        if template.startswith(CATALOG_PREFIX) and "/" not in template:
+            storage, fetch = self.catalog.default_storage(), self.catalog.fetch
+            self.rights.demand(request.user, f"/storage/{storage}", "Datastore.AllocateTemplate")
+            template = f"{storage}:vztmpl/{template.removeprefix(CATALOG_PREFIX)}"
+        if ":vztmpl/" not in template:
             reason = Message("must be like {example}", example="local:vztmpl/debian.tar.zst")
             raise InvalidInput(Message("The volume is not a container template."), fields={"ostemplate": reason})
-        demand_read(self.rights, request.user, request.template)
+        demand_read(self.rights, request.user, template)
         values = request.settings()
         self.checks.values(request.user, request.vmid, values, privileged=not is_true(values.get("unprivileged"), True))
-        seed = Seed(request.template, hashed(request.password.reveal()) if request.password else "", request.ssh_keys)
+        seed = Seed(template, hashed(request.password.reveal()) if request.password else "", request.ssh_keys)
         upid, guest_id = await self.provisioning.create(
-            values, seed, request.user, request.vmid, request.start, request.limit_kib_s
+            values, seed, request.user, request.vmid, request.start, request.limit_kib_s, fetch
         )
         return {"upid": upid, "vmid": guest_id}
 

@@ -7,7 +7,7 @@ import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 
-from cluster.errors import Conflict, InvalidInput, TaskFailed
+from cluster.errors import Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.guests import container, schema, snapshots, ssh_keys, unfinished
 from cluster.guests.changes import check_removable
 from cluster.guests.config import GuestConfig, Values
@@ -51,6 +51,7 @@ class ContainerProvisioning:
         wanted_id: int | None = None,
         start: bool = False,
         limit_kib_s: int | None = None,
+        fetch: Callable[[Task, str], Awaitable[None]] | None = None,  # downloads a template that no node has
     ) -> tuple[str, int]:
         """Returns the UPID and the guest ID. The seed's template is a volume."""
         values = container.checked(DEFAULTS | dict(given), os.urandom, {}, self.files.mac_prefix())
@@ -72,7 +73,12 @@ class ContainerProvisioning:
             for warning in schema.warnings(Kind.CONTAINER, values):
                 task.warn(warning)
             async with self._making(task, guest_id, config):
-                await self.bring(task, seed.template)
+                try:
+                    await self.bring(task, seed.template)
+                except NotFound:
+                    if fetch is None:
+                        raise
+                    await fetch(task, seed.template)
                 template = (await self.disks.source(seed.template)).path
                 new = await self.disks.planned(guest_id, wishes)
                 await self._note(task, guest_id, new.values())

@@ -27,11 +27,16 @@ class GuestAgent:
         if command not in READ_ONLY_COMMANDS:
             reason = f"one of {', '.join(sorted(READ_ONLY_COMMANDS))}"
             raise InvalidInput("This agent command is not supported.", fields={"command": reason})
+        return await self.call(guest_id, command)
+
+    async def call(self, guest_id: int, command: str, arguments: dict[str, Any] | None = None) -> Any:
+        """Any command. The caller checks the permissions."""
+        self._files.check_vm(guest_id)
         config = self._files.here(guest_id).config
         if not is_true(parse_properties(config.main.get("agent", "0"), "enabled").get("enabled")):
             raise TaskFailed("No QEMU guest agent configured")
         try:
-            return await self._hypervisor.ask_agent(guest_id, f"guest-{command}")
+            return await self._hypervisor.ask_agent(guest_id, f"guest-{command}", arguments)
         except NotFound:
             raise TaskFailed(f"VM {guest_id} is not running") from None
         except Unavailable:

@@ -11,7 +11,7 @@ from weakref import WeakValueDictionary
 
 import msgspec
 
-from cluster.errors import InvalidInput, NotFound, QuireError
+from cluster.errors import InvalidInput, NotFound, QuireError, wrong_field
 from cluster.guests.drives import DriveWish, Wish, owner_of
 from cluster.guests.keys import is_mount
 from cluster.guests.source import RbdImage, Source
@@ -132,6 +132,8 @@ class Disks:
         if wish.wish is Wish.THERE:
             if wish.source in ("none", "cdrom") or wish.source.startswith("/"):
                 return wish.value(wish.source)
+            if names.without_member(wish.source) != wish.source:
+                raise wrong_field(wish.key, "is a disk in an OVA: write STORAGE:0,import-from=VOLUME")
             found = await self._volumes.look(wish.storage, "look", name=wish.source.partition(":")[2])
             return wish.value(wish.source, found["size"])
         self._check_holds_disks(wish.storage, wish.key)

@@ -44,7 +44,7 @@ class Images:
     async def bring(self, task: Task, wish: DriveWish) -> DriveWish:
         """Returns `wish` with a local source volume. Raises Conflict, and like `Downloads.bring`."""
         if is_of_library(wish.source):
-            await self.from_peers(task, wish.source)
+            await self.from_peers(task, names.without_member(wish.source))
         if not is_address(wish.source):
             return wish
         algorithm, _, checksum = wish.checksum.rpartition(":")

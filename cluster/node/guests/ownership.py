@@ -82,6 +82,11 @@ class Ownership:
             used |= {path for (path, is_shared), holder in places if is_shared or holder == self._files.node}
         return {each for each in volumes if _locate(each, storages)[0] not in used}
 
+    def distinct(self, volumes: Iterable[str]) -> list[str]:
+        """Two storages on one directory list the same volume under two names."""
+        storages = {each.name: each for each in self.storages()}
+        return list({_locate(each, storages)[0]: each for each in volumes}.values())
+
     def obstacle(self, guest_id: int | None, volume: str, ignoring: Ignored = nothing) -> str:
         """Why the volume may not be deleted, renamed or overwritten; empty if it may.
 

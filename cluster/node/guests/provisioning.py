@@ -36,7 +36,7 @@ from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.ownership import settings_of
 from cluster.node.guests.power import PowerControl, undo_all
 from cluster.node.guests.tasks import Task, Tasks
-from cluster.storage import names
+from cluster.storage import names, progress
 
 NOT_CLONED = ("lock", "parent", "template", "smbios1", "vmgenid", "description", "protection")
 TRIES = 50  # while other nodes take the free IDs
@@ -155,7 +155,7 @@ class Provisioning:
             made: Values = {}
             limits: dict[str, int] = {}
             for number, wish in enumerate(wishes):
-                task.step(f"disk {wish.key}", number / len(wishes))
+                _show_progress(task, wish.key, number, len(wishes), 0)
                 is_state = bool(source_id) and wish.key in STATE_DISKS
                 if wish.key in in_use or is_state:
                     wish = replace(wish, wish=Wish.NEW, size=await self._disks.size(wish.source))
@@ -164,7 +164,8 @@ class Provisioning:
                 if wish.wish is Wish.COPY or wish.key in in_use:
                     limits[wish.key] = self._disks.limit(task, "clone", (wish.source, wish.storage), limit_kib_s)
                 volume = planned.get(wish.key, "")
-                made[wish.key] = await self._disks.make(guest_id, wish, [], volume, limits.get(wish.key))
+                with progress.listening(partial(_show_progress, task, wish.key, number, len(wishes))):
+                    made[wish.key] = await self._disks.make(guest_id, wish, [], volume, limits.get(wish.key))
                 if is_state:
                     await self._machines.firmware.copy(source_id, wish.key, snapshot, planned[wish.key])
                 task.log(f"{wish.key}: {made[wish.key]}")
@@ -301,6 +302,10 @@ class Provisioning:
             await self._deleted.discard(task, guest_id, for_good=for_good)
 
         return self._tasks.start("qmdestroy", str(guest_id), user, work)
+
+
+def _show_progress(task: Task, key: str, number: int, count: int, share: float) -> None:
+    task.step(f"disk {key}", (number + share) / count)
 
 
 def _copied(key: str, value: str, storage: str, format: str, template_id: int | None) -> DriveWish:

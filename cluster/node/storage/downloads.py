@@ -6,14 +6,17 @@ The free space of both limits its size. A URL's query may contain a secret, so i
 from __future__ import annotations
 
 import asyncio
+import io
 import shutil
 import threading
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol
 from urllib.parse import urlsplit
 
+from cluster.deadline import within
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
 from cluster.node.outgoing.web_file import About, WebFiles
@@ -74,6 +77,21 @@ class Downloads:
     async def look(self, url: str, verify: bool = True) -> About:
         """Raises InvalidInput, Unavailable."""
         return await asyncio.to_thread(self._web.look, url, verify)
+
+    async def read(self, url: str, bytes_max: int, timeout_s: float) -> bytes:
+        """A small file. Raises InvalidInput, Unavailable."""
+        file, end_s = io.BytesIO(), time.monotonic() + timeout_s
+        late = Unavailable(f"{without_secrets(url)} did not respond within {timeout_s:g} s.")
+
+        def check_time(_done: int, _size: int | None) -> None:
+            if time.monotonic() > end_s:
+                raise late
+
+        try:
+            await within(asyncio.to_thread(self._web.fetch, url, file, bytes_max, True, check_time), timeout_s)
+        except TimeoutError:
+            raise late from None
+        return file.getvalue()
 
     async def bring(self, task: Task, storage: str, image: WebImage, existing: str = "replace") -> str:
         """Returns the volume's name. `existing` is as in `take`. Raises InvalidInput, Unavailable, Busy, Conflict."""

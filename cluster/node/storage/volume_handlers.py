@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import contextlib
 from dataclasses import dataclass
+from typing import Any
 
 from cluster.control import storage_requests as requests
 from cluster.control.storage_requests import VolumeDetails, VolumeRow
-from cluster.errors import Conflict, InvalidInput, Unavailable
+from cluster.errors import Conflict, InvalidInput, Unavailable, wrong_field
 from cluster.guests.keys import Kind
 from cluster.message import Message
 from cluster.node.access import require
@@ -32,7 +33,7 @@ from cluster.storage.volumes import UNKNOWN
 OPTIONAL = ("guest", "parent", "notes", "protected", "kind")
 
 
-def _may_read(rights: Rights, request: requests.VolumeShow | requests.VolumeChange) -> None:
+def _may_read(rights: Rights, request: requests.VolumeShow | requests.VolumeChange | requests.ImportMetadata) -> None:
     rights.demand_active(request.user)
     demand_read(rights, request.user, f"{request.storage}:{request.volume}")
 
@@ -84,6 +85,12 @@ class VolumeHandlers:
         volume: VolumeDetails = await self.volumes.look(request.storage, "look", name=request.volume)
         self._complete(volume, f"{request.storage}:{volume['name']}")
         return volume
+
+    @handles(requests.ImportMetadata, _may_read)
+    async def import_metadata(self, request: requests.ImportMetadata) -> dict[str, Any]:
+        if parse(request.volume).content != "import":
+            raise wrong_field("volume", Message("must be like {example}", example="import/appliance.ova"))
+        return dict(await self.volumes.look(request.storage, "appliance", name=request.volume))
 
     @handles(requests.VolumeAllocate, require.on_storage("Datastore.AllocateSpace"))
     async def allocate(self, request: requests.VolumeAllocate) -> str:

@@ -31,6 +31,7 @@ from cluster.node.checks.surveys import Surveys
 from cluster.node.checks.verification import Verification
 from cluster.node.console_offers import Offers
 from cluster.node.containers.checks import ContainerChecks
+from cluster.node.containers.file_system_handlers import FileSystemHandlers
 from cluster.node.containers.handlers import ContainerHandlers
 from cluster.node.devices.handlers import DeviceHandlers
 from cluster.node.evacuation.local import LocalEvacuation
@@ -38,9 +39,11 @@ from cluster.node.evacuation.service import Evacuation
 from cluster.node.events.handlers import EventHandlers
 from cluster.node.firewall.handlers import FirewallHandlers
 from cluster.node.guest_networks.handlers import VnetStatusHandlers
+from cluster.node.guests.agent_handlers import AgentHandlers
 from cluster.node.guests.config_handlers import ConfigHandlers
 from cluster.node.guests.console_handlers import ConsoleHandlers
 from cluster.node.guests.disk_handlers import DiskHandlers, SnapshotHandlers
+from cluster.node.guests.inspection_handlers import InspectionHandlers
 from cluster.node.guests.inventory import Inventory
 from cluster.node.guests.lifecycle_handlers import AdoptionHandlers, ProvisioningHandlers, TrashHandlers
 from cluster.node.guests.power_handlers import PowerHandlers
@@ -66,6 +69,7 @@ from cluster.node.replication.handlers import ReplicationHandlers
 from cluster.node.shell.handlers import ShellHandlers
 from cluster.node.status.handlers import StatusHandlers
 from cluster.node.status.replies import Replies
+from cluster.node.storage.catalog import TemplateCatalog
 from cluster.node.storage.download_handlers import DownloadHandlers
 from cluster.node.storage.handlers import StorageHandlers
 from cluster.node.storage.pool_handlers import PoolHandlers
@@ -245,6 +249,9 @@ def _guests(node: Services) -> list[object]:
     guests, rights, ha = node.guests, node.access.rights, node.availability.report
     files, containers, migration = guests.files, guests.containers, guests.migration
     checks = ContainerChecks(rights, guests.disks.ownership, node.storages)
+    catalog = TemplateCatalog(
+        node.options.state_dir / "templates.json", files.read, node.downloads, node.storages, node.tasks
+    )
     inventory = Inventory(files, node.jobs.files, ha.of_guest)
     return [
         GuestStatusHandlers(
@@ -272,7 +279,11 @@ def _guests(node: Services) -> list[object]:
             files, guests.tasks, guests.settings, guests.disk_moves, containers.volumes, containers.power, checks
         ),
         SnapshotHandlers(files, guests.snapshots, containers.snapshots, guests.hypervisor, containers.power),
-        ContainerHandlers(files, containers.host, containers.provisioning, checks, rights),
+        ContainerHandlers(files, containers.host, containers.provisioning, checks, catalog, rights),
+        FileSystemHandlers(files, guests.tasks, containers.power, containers.volumes, guests.disks),
+        catalog,
+        AgentHandlers(guests.agent),
+        InspectionHandlers(files, guests.tasks, guests.disks, guests.power, guests.hypervisor, node.storages),
         ConsoleHandlers(guests.consoles, node.keys, node.served),
         MigrationHandlers(
             files, migration.planning, migration.departure, migration.maintenance, migration.balance, node.forwarding

@@ -99,8 +99,11 @@ class PoolVolumes:
 
         if source_format:
             return fill(source, source_format)
-        with untrusted.served_file(Path(source)) as image:
-            return fill(image, "raw")
+        with contextlib.ExitStack() as undo:
+            with untrusted.served_file(Path(source)) as image:  # verifies an OVA's checksum at its end
+                undo.callback(self._pool.delete, made := fill(image, "raw"))
+            undo.pop_all()
+        return made
 
     def duplicate(self, guest: int, source: str, name: str, limit_kib_s: int = 0) -> str:
         return self.copy(guest, source, "raw", "raw", name=name, limit_kib_s=limit_kib_s)
@@ -182,7 +185,7 @@ class PoolVolumes:
     def _no_files(self, *_arguments: object, **_named: object) -> NoReturn:
         raise InvalidInput(Message("Storage {name} holds only guest disks.", name=self._storage.name))
 
-    measure = read = digest = extents = describe = take = _no_files
+    measure = read = digest = extents = appliance = describe = take = _no_files
 
     # --- names --------------------------------------------------------------------------------------------------------
 

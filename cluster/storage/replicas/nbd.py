@@ -45,7 +45,7 @@ def _library() -> ctypes.CDLL:
     try:
         library = ctypes.CDLL(LIBRARY)
     except OSError:
-        raise Unavailable(Message("Replicating VM disks requires the package libnbd0.")) from None
+        raise Unavailable(Message("This operation requires the package libnbd0.")) from None
     library.nbd_create.restype, library.nbd_get_error.restype = c_void_p, c_char_p
     for name, (result, *given) in _FUNCTIONS.items():
         function = getattr(library, f"nbd_{name}")

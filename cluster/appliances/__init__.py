@@ -1,0 +1,1 @@
+"""Descriptions of VMs from other hypervisors, and the settings that they become. Pure."""

@@ -1,0 +1,155 @@
+"""Reads an untrusted OVF description. Exporters disagree on namespaces, so only local names count."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+from urllib.parse import unquote
+from xml.etree import ElementTree as ET
+from xml.parsers import expat
+
+from cluster.appliances.model import Appliance, SourceDisk, SourceNic, decoded, number_in
+from cluster.errors import InvalidInput
+from cluster.guests.properties import is_true
+
+DEPTH_MAX, ELEMENTS_MAX = 32, 50_000
+# CIM's resource types
+_CPU, _MEMORY, _NIC, _SERIAL, _CDROMS, _DISKS = "3", "4", "10", "21", ("15", "16"), ("17", "31")
+_BUSES = {"5": "ide", "6": "scsi", "20": "sata"}
+_SKIPPED = {"14": "floppy", "22": "parallel", "35": "sound"}
+_ITEMS = ("Item", "StorageItem", "EthernetPortItem")
+_UNITS = re.compile(r"bytes?(?:\*(2|10)\^([0-9]{1,2}))?|([kmgt])(?:i?b|[a-z]{3}bytes?)")
+
+Item = defaultdict[str, str]
+
+
+def read_ovf(data: bytes) -> Appliance:
+    """Raises InvalidInput."""
+    root = _parse(decoded(data))
+    systems = list(root.iter("VirtualSystem"))
+    if len(systems) != 1:
+        raise InvalidInput(f"The OVF file describes {len(systems)} VMs. Export each VM separately.")
+    system, options = systems[0], root.findall("DeploymentOptionSection/Configuration")
+    chosen = next((each.get("id", "") for each in sorted(options, key=lambda one: not is_true(one.get("default")))), "")
+    hardware, guest = _first(system, "VirtualHardwareSection"), _first(system, "OperatingSystemSection")
+    extra = {each.get("key"): each.get("value", "").lower() for each in hardware if each.tag.endswith("Config")}
+    items = [_item(each) for each in hardware if each.tag in _ITEMS and _applies(each, chosen)]
+    appliance = Appliance(
+        name=system.findtext("Name", "").strip() or system.get("id", ""),
+        uefi=extra.get("firmware") == "efi" or _first(system, "Machine//Firmware").get("type", "").startswith("EFI"),
+        secure_boot=is_true(extra.get("bootOptions.efiSecureBootEnabled", extra.get("uefi.secureBoot.enabled"))),
+        os=guest.get("osType") or guest.findtext("OSType") or "",
+        os_id=number_in("The operating system", guest.get("id", "0")),
+        configuration=chosen,
+        has_properties=system.find("ProductSection/Property") is not None,
+        disks=list(_disks(root, items, chosen)),
+    )
+    adapters = system.iterfind("Machine//Adapter[@enabled='true']")  # VirtualBox keeps the MAC addresses here
+    for item in items:
+        if item["ResourceType"] == _NIC:
+            mac = item["Address"] or next(adapters, ET.Element("")).get("MACAddress", "")
+            appliance.nics.append(SourceNic(item["ResourceSubType"].lower(), item["Connection"], mac))
+        else:
+            _add_device(appliance, item)
+    return appliance
+
+
+def _add_device(appliance: Appliance, item: Item) -> None:
+    type_, model = item["ResourceType"], item["ResourceSubType"].lower()
+    if type_ == _CPU:
+        appliance.cpus = number_in("The number of CPUs", item["VirtualQuantity"])
+        appliance.cores_per_socket = number_in("CoresPerSocket", item["CoresPerSocket"] or "0")
+    elif type_ == _MEMORY:
+        size = number_in("The memory", item["VirtualQuantity"]) * _unit(item["AllocationUnits"] or "MB")
+        appliance.memory_mib = size >> 20
+    elif type_ in _CDROMS:
+        appliance.cdroms.append(item["HostResource"])
+    elif type_ == _SERIAL:
+        appliance.serial_ports += 1
+    elif model == "vmware.vtpm":
+        appliance.tpm = True
+    elif type_ in _SKIPPED or model.startswith(("vmware.soundcard", "vmware.pcipassthrough")):
+        appliance.skipped.append(_SKIPPED.get(type_) or model.split(".")[1])
+
+
+def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceDisk]:
+    files = {each.get("id"): each.get("href", "") for each in root.iterfind("References/File")}
+    disks = {each.get("diskId"): each for each in root.iterfind("DiskSection/Disk")}
+    controllers = {each["InstanceID"]: each for each in items if each["ResourceType"] in _BUSES}
+    properties = {
+        f"${{{each.get('key')}}}": next((one for one in each.iterfind("Value") if _applies(one, chosen)), each)
+        for each in root.iter("Property")
+    }
+    for item in (each for each in items if each["ResourceType"] in _DISKS):
+        disk = disks.get(item["HostResource"].rpartition("/")[2])
+        if disk is None and not item["HostResource"] and item["VirtualQuantity"]:
+            disk = ET.Element("", capacity=item["VirtualQuantity"], capacityAllocationUnits=item["AllocationUnits"])
+        if disk is None or (disk.get("fileRef") and not files.get(disk.get("fileRef"))):
+            raise InvalidInput(f"The OVF file does not define the disk {item['HostResource'][:80]!r}.")
+        if disk.get("parentRef"):
+            raise InvalidInput("The OVF file has a disk with a parent. Merge the snapshots and export the VM again.")
+        capacity, parent = disk.get("capacity", "0"), controllers.get(item["Parent"], Item(str))
+        capacity = properties[capacity].get("value", "") if capacity in properties else capacity
+        model = parent["ResourceSubType"].lower()
+        yield SourceDisk(
+            bus="nvme" if "nvme" in model else _BUSES.get(parent["ResourceType"], "sata"),
+            controller=number_in("A controller's address", parent["Address"] or "0"),
+            unit=number_in("A disk's address", item["AddressOnParent"] or "0"),
+            file=_file_name(files[disk.get("fileRef")]) if disk.get("fileRef") else "",
+            size=number_in("A disk's capacity", capacity) * _unit(disk.get("capacityAllocationUnits") or "byte"),
+            model=model,
+        )
+
+
+def _file_name(reference: str) -> str:
+    name = unquote(reference).removeprefix("./")
+    if not re.fullmatch(r"[^/\\\x00-\x1f]{1,255}", name) or name in (".", ".."):
+        raise InvalidInput(f"The OVF file refers to {name[:80]!r}, which is not a file beside it.")
+    return name
+
+
+def _unit(text: str) -> int:
+    if (found := _UNITS.fullmatch("".join(text.lower().split()))) is None:
+        raise InvalidInput(f"The OVF file uses the unknown unit {text[:40]!r}.")
+    return 1 << 10 * " kmgt".index(found[3]) if found[3] else int(int(found[1] or 1) ** int(found[2] or 0))
+
+
+def _applies(element: ET.Element, chosen: str) -> bool:
+    listed = element.get("configuration", "").split()
+    return (not listed or chosen in listed) and element.get("bound", "normal") == "normal"
+
+
+def _item(element: ET.Element) -> Item:
+    return Item(str, {each.tag: (each.text or "").strip() for each in element})
+
+
+def _first(parent: ET.Element, path: str) -> ET.Element:
+    return next(parent.iterfind(path), ET.Element(""))
+
+
+def _parse(text: str) -> ET.Element:
+    builder, parser, depth, count = ET.TreeBuilder(), expat.ParserCreate(), 0, 0
+
+    def start(tag: str, attributes: dict[str, str]) -> None:
+        nonlocal depth, count
+        depth, count = depth + 1, count + 1
+        if depth > DEPTH_MAX or count > ELEMENTS_MAX:
+            raise InvalidInput(f"The OVF file has more than {DEPTH_MAX} levels or {ELEMENTS_MAX} elements.")
+        builder.start(tag.rpartition(":")[2], {name.rpartition(":")[2]: value for name, value in attributes.items()})
+
+    def end(tag: str) -> None:
+        nonlocal depth
+        depth -= 1
+        builder.end(tag.rpartition(":")[2])
+
+    def refuse_doctype(*_: object) -> None:
+        raise InvalidInput("The OVF file has a DOCTYPE, which is not allowed because it can define entities.")
+
+    parser.StartElementHandler, parser.EndElementHandler = start, end
+    parser.CharacterDataHandler, parser.StartDoctypeDeclHandler = builder.data, refuse_doctype
+    try:
+        parser.Parse(text.strip(), True)
+    except expat.ExpatError as error:
+        raise InvalidInput(f"The OVF file is not valid XML: {error}.") from None
+    return builder.close()

@@ -1,0 +1,103 @@
+"""Handlers for `qm showcmd` and `qm rescan`. Only root may use them."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from functools import partial
+
+from cluster.control import guest_requests as requests
+from cluster.errors import Changed, Conflict, NotFound, QuireError
+from cluster.guests import changes, snapshots
+from cluster.guests.adoption import is_adopted
+from cluster.guests.cloud_init import is_disc
+from cluster.guests.config import GuestConfig
+from cluster.guests.domain import domain_xml
+from cluster.guests.drives import is_memory, owner_of
+from cluster.guests.firmware import choose_ovmf
+from cluster.guests.keys import Kind, is_drive
+from cluster.guests.machine import describe
+from cluster.guests.properties import parse_properties, render_properties, size_bytes, size_text
+from cluster.hypervisor.base import Hypervisor
+from cluster.node.access import require
+from cluster.node.dispatch import handles
+from cluster.node.guests.disks import Disks
+from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.host import this_node
+from cluster.node.guests.power import PowerControl, opened_volumes
+from cluster.node.guests.tasks import GuestTasks
+from cluster.node.storage.watch import StorageWatch
+
+
+@dataclass(frozen=True)
+class InspectionHandlers:
+    files: GuestFiles
+    tasks: GuestTasks
+    disks: Disks
+    power: PowerControl
+    hypervisor: Hypervisor
+    storages: StorageWatch
+
+    @handles(requests.ShowCommand, require.root)
+    async def show_command(self, request: requests.ShowCommand) -> str:
+        """Host devices and huge pages are assigned by a start, so they are left out."""
+        self.files.check_vm(request.vmid)
+        self.files.check_native(request.vmid)
+        config = self.files.here(request.vmid).config
+        changes.apply_pending(config)
+        if request.snapshot:
+            config.main = snapshots.settings_of(config, request.snapshot)
+        sources = {volume: await self.disks.for_vm(volume) for volume in opened_volumes(config)}
+        machine = describe(
+            config, request.vmid, this_node(self.files, await self.hypervisor.abilities(), sources.__getitem__)
+        )
+        if machine.firmware.variables is not None:
+            machine = replace(
+                machine, firmware=replace(machine.firmware, ovmf=choose_ovmf(config.main, 0, os.path.exists))
+            )
+        return await self.hypervisor.command_line(domain_xml(machine, self.power.make_folder(request.vmid)))
+
+    @handles(requests.RescanDisks, require.root)
+    async def rescan(self, request: requests.RescanDisks) -> list[str]:
+        """A VM whose config changes during the scan is skipped, because its volumes may have changed too."""
+        guests = [self.files.here(each) for each in ([request.vmid] if request.vmid else self.files.own_ids())]
+        sizes, lines = dict[str, int](), []
+        for storage in (each.name for each in self.storages.enabled() if "images" in each.content and each.is_used):
+            try:
+                listed = await self.disks.on_storage(storage, "list", content="images", guest=request.vmid)
+                sizes |= {f"{storage}:{each['name']}": each["size"] for each in listed if each["format"] != "subvol"}
+            except QuireError as error:
+                lines.append(f"WARN: storage {storage} is skipped: {error.message}")
+        loose = defaultdict(list)
+        for volume in self.disks.ownership.distinct(sorted(self.disks.ownership.unreferenced(sizes))):
+            if not is_memory(volume) and not is_disc(volume):
+                loose[owner_of(volume)].append(volume)
+        for found in (each for each in guests if each.kind is Kind.MACHINE and not is_adopted(each.config)):
+            edit = partial(_rescanned, found.guest_id, sizes, loose[found.guest_id])
+            try:
+                if self.tasks.is_held(found.guest_id):
+                    raise Conflict("a task is running")
+                lines += (
+                    edit(found.config)
+                    if request.dryrun
+                    else await self.files.change(found.guest_id, edit, request.user, found.digest)
+                )
+            except (Conflict, Changed, NotFound) as error:
+                lines.append(f"WARN: VM {found.guest_id} is skipped: {error.message}")
+        return lines
+
+
+def _rescanned(guest_id: int, sizes: Mapping[str, int], loose: list[str], config: GuestConfig) -> list[str]:
+    snapshots.check_unlocked(config)
+    lines = []
+    for key, volume in list(snapshots.volumes(config, config.main)):
+        options = parse_properties(config.main[key], "file")
+        if is_drive(key) and volume in sizes and size_bytes(old := options.get("size", "0")) != sizes[volume]:
+            config.main[key] = render_properties(options | {"size": (new := size_text(sizes[volume]))}, "file")
+            lines.append(f"VM {guest_id} ({key}): size of disk '{volume}' updated from {old} to {new}")
+    for volume in loose:
+        config.main[key := snapshots.free_unused(config.main)] = volume
+        lines.append(f"VM {guest_id} add unreferenced volume '{volume}' as '{key}' to config")
+    return lines

@@ -1,0 +1,48 @@
+"""Writes to a new, empty volume of any storage type, in any order. Blocking."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import os
+from collections.abc import Callable, Iterator
+
+from cluster.storage.replicas.nbd import Export
+
+WRITEBACK_BYTES = 16 << 20
+_SYNC_FILE_RANGE_WRITE = 2
+
+Write = Callable[[int, memoryview], None]  # takes the offset
+
+
+def writing(path: str, format: str) -> contextlib.AbstractContextManager[Write]:
+    """The data is on disk once the context is left without an error."""
+    return _raw(path) if format == "raw" and path.startswith("/") else _through_qemu(path, format)
+
+
+@contextlib.contextmanager
+def _raw(path: str) -> Iterator[Write]:
+    """Writeback starts early, so that the disk works while the data arrives."""
+    libc, everything, pending = ctypes.CDLL(None), ctypes.c_int64(0), 0
+
+    def write(offset: int, data: memoryview) -> None:
+        nonlocal pending
+        done = 0
+        while done < len(data):
+            done += os.pwrite(file.fileno(), data[done:], offset + done)
+        if (pending := pending + done) >= WRITEBACK_BYTES:
+            libc.sync_file_range(file.fileno(), everything, everything, _SYNC_FILE_RANGE_WRITE)
+            pending = 0
+
+    with open(path, "r+b", buffering=0) as file:
+        yield write
+        os.fsync(file.fileno())
+
+
+@contextlib.contextmanager
+def _through_qemu(path: str, format: str) -> Iterator[Write]:
+    with contextlib.closing(
+        Export(command=("qemu-nbd", "--cache=writeback", f"--format={format}", "--", path))
+    ) as disk:
+        yield lambda offset, data: disk.write(offset, bytes(data))
+        disk.flush()

@@ -1,0 +1,165 @@
+"""The tables of PCI, USB and directory mappings. Each dialog edits a mapping's entries for all nodes at once."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from django.utils.translation import gettext
+from django.utils.translation import gettext_noop as _
+
+from cluster.deadline import within
+from cluster.errors import InvalidInput, QuireError, wrong_field
+from cluster.guests.properties import parse_properties, render_properties
+from datacenter.api import internal_call
+from datacenter.guest_forms.host_devices import pci_choices, usb_choices, usb_names
+from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.sheets.tab import Room
+
+CHECK_S = 3.0  # a node that hangs must not hold up the page
+_DESCRIPTION = Field("description", _("Description"), beside=True)
+_MEDIATED = Field("mdev", _("Use with mediated devices"), "check", advanced=True)
+
+
+async def _rows(kind: str, request: Any) -> list[dict[str, Any]]:
+    path = f"/cluster/mapping/{kind}"
+    rows = await internal_call.ask(request, "GET", path)
+
+    async def problems(node: str) -> dict[str, list[str]]:
+        try:
+            checked = await within(internal_call.ask(request, "GET", path, {"check-node": node}), CHECK_S)
+        except (QuireError, TimeoutError):
+            return {row["id"]: [gettext("The node could not be checked.")] for row in rows}
+        return {row["id"]: [each["message"] for each in row["checks"]] for row in checked}
+
+    nodes = sorted({node for row in rows for node in _by_node(row["map"])})
+    found = dict(zip(nodes, await asyncio.gather(*map(problems, nodes)), strict=True))
+    for row in rows:
+        entries = [
+            {"node": node, "device": ", ".join(map(_device, own)), "problems": found[node].get(row["id"], [])}
+            for node, own in sorted(_by_node(row["map"]).items())
+        ]
+        row["nodes"] = {"template": "mappings/_entries.html", "entries": entries}
+    return list(rows)
+
+
+def _by_node(entries: Sequence[str]) -> dict[str, list[str]]:
+    found: dict[str, list[str]] = {}
+    for entry in entries:
+        found.setdefault(parse_properties(entry).get("node", ""), []).append(entry)
+    return found
+
+
+def _device(entry: str) -> str:
+    options = parse_properties(entry)
+    return options.get("path") or options.get("id", "")
+
+
+async def _prepare(kind: str, request: Any, act: Act, keys: Values) -> Act:
+    stored = await internal_call.ask(request, "GET", act.path, keys) if keys else {"map": []}
+    before = _by_node(stored["map"])
+    members = await internal_call.ask(request, "GET", "/cluster/resources", {"type": "node"})
+    nodes = sorted({*(each["node"] for each in members if "witness" not in each), *before})
+    listed = [] if kind == "dir" else await internal_call.ask_nodes(request, f"/nodes/{{node}}/hardware/{kind}")
+    devices = {node: [row for row in listed if row["node"] == node] for node in nodes}
+
+    async def fill(_request: Any, _values: Values) -> Values:
+        return {**stored, "label": stored.get("id", "")}
+
+    async def run(request: Any, values: dict[str, Any]) -> None:
+        entries = []
+        for node in nodes:
+            chosen = values.pop(f"on-{node}")
+            for device in filter(None, chosen.split(",") if kind == "pci" else [chosen]):
+                entries.append(_entry(kind, node, device, devices[node], before.get(node, [])))
+        if not entries:
+            raise InvalidInput(gettext("The mapping needs an entry for at least one node."))
+        await internal_call.ask(request, act.method, act.path, values | {"map": entries})
+
+    own = (_node_field(kind, node, devices[node], before.get(node, [])) for node in nodes)
+    return replace(act, fields=(*act.fields, *own), fill=fill, run=run)
+
+
+def _node_field(kind: str, node: str, devices: Sequence[Values], before: Sequence[str]) -> Field:
+    """A stored device stays a choice while its node is offline."""
+    field = Field(f"on-{node}", node, value=",".join(map(_device, before)))
+    if kind == "dir":
+        return replace(field, placeholder=_("Path, such as /srv/share"))
+    offered = dict(pci_choices(devices) if kind == "pci" else (("", _("None")), *usb_choices(devices)))
+    missing = ((each, each) for each in map(_device, before) if each not in offered)
+    return replace(field, kind="several" if kind == "pci" else "choice", choices=(*offered.items(), *missing))
+
+
+def _entry(kind: str, node: str, device: str, devices: Sequence[Values], before: Sequence[str]) -> str:
+    """With the device's current IDs. Raises InvalidInput."""
+    options = next((parse_properties(each) for each in before if _device(each) == device), {}) | {"node": node}
+    if kind == "dir":
+        if not device.startswith("/") or set(device) & set(",;="):
+            raise wrong_field(f"on-{node}", gettext("Enter an absolute path without , ; or =."))
+        return render_properties(options | {"path": device})
+    rows = [row for row in devices if device in (usb_names(row) if kind == "usb" else (row["id"], row["id"][:-2]))]
+    if used := next((row["used-by-host"] for row in rows if "used-by-host" in row), ""):
+        raise wrong_field(f"on-{node}", gettext("The host needs this device for {name}.").format(name=used))
+    if rows and kind == "usb":
+        options |= {"id": usb_names(rows[0])[0], **({} if ":" in device else {"path": device})}
+    elif rows:
+        ids = (f"{rows[0][f'{each}vendor'][2:]}:{rows[0][f'{each}device'][2:]}" for each in ("", "subsystem_"))
+        options |= dict(
+            zip(("id", "subsystem-id"), ids, strict=True), path=device, iommugroup=str(rows[0]["iommugroup"])
+        )
+    return render_properties(options)
+
+
+def _sheet(kind: str, title: str, icon: str, *more: Field) -> Sheet:
+    path, acl, prepare = f"/cluster/mapping/{kind}", f"/mapping/{kind}", partial(_prepare, kind)
+    act = partial(Act, may=lambda own, row: own.holds("Mapping.Modify", acl), why=_("Requires Mapping.Modify."))
+    name, digest = Field("id", _("Name"), required=True, beside=True), Field("digest", "", "hidden")
+    return Sheet(
+        kind,
+        title,
+        icon,
+        (
+            Column("id", _("Name"), "name"),
+            Column("nodes", _("Nodes"), "drawn"),
+            Column("description", _("Description")),
+        ),
+        partial(_rows, kind),
+        (_("No mappings"), _("A mapping names a resource on each node, so that a VM can use it wherever it starts.")),
+        acts=(
+            act(
+                "add",
+                _("Add"),
+                _("Add mapping"),
+                "POST",
+                path,
+                (name, _DESCRIPTION, *more),
+                icon="plus",
+                prepare=prepare,
+            ),
+        ),
+        of_row=(
+            act(
+                "edit",
+                _("Edit"),
+                _("Edit mapping"),
+                "PUT",
+                f"{path}/{{id}}",
+                (_DESCRIPTION, digest, *more),
+                ("id",),
+                prepare=prepare,
+                may=lambda own, row: own.holds("Mapping.Modify", f"{acl}/{row['id']}"),
+            ),
+            act("remove", _("Remove"), _("Remove mapping"), "DELETE", f"{path}/{{id}}", keys=("id",), dangerous=True),
+        ),
+    )
+
+
+_SHEETS = (
+    _sheet("pci", _("PCI devices"), "cpu", _MEDIATED),
+    _sheet("usb", _("USB devices"), "keyboard"),
+    _sheet("dir", _("Directories"), "folder"),
+)
+ROOM = Room("mappings", _("Resource Mappings"), "mappings-sheet", {each.name: each for each in _SHEETS})
