@@ -163,6 +163,15 @@ class Visited:
     def pvecm(self, *words: str, timeout_s: float = 30) -> subprocess.CompletedProcess[str]:
         return self.command(PVECM, "--socket", self.socket, *words, timeout_s=timeout_s)
 
+    def tool(self, name: str, *words: object, timeout_s: float = 180) -> str:
+        """The output of one of Quire's commands on the node. Raises Refused."""
+        done = self.command(
+            str(Path(PVECM).with_name(name)), "--socket", self.socket, *map(str, words), timeout_s=timeout_s
+        )
+        if done.returncode:
+            raise Refused(done.returncode, done.stderr, {})
+        return done.stdout
+
     def kill(self) -> None:
         """kill -9 of the node's process; with real corosync that goes on running, as on a real host."""
         os.kill(self.pid, signal.SIGKILL)

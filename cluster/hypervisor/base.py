@@ -150,7 +150,9 @@ class Hypervisor(Protocol):
     async def monitor(self, guest_id: int, command: str, arguments: dict[str, Any] | None = None) -> Any:
         """Run a QMP command and return its result."""
 
-    async def ask_agent(self, guest_id: int, command: str, arguments: dict[str, Any] | None = None) -> Any: ...
+    async def ask_agent(
+        self, guest_id: int, command: str, arguments: dict[str, Any] | None = None, wait_s: int = 5
+    ) -> Any: ...
 
     async def console(self, guest_id: int, socket: Path) -> Line:
         """Connect to a VM's socket: `screen` speaks RFB, and `serial0` is text for one client at a time."""

@@ -131,7 +131,9 @@ class SimulatedHypervisor:
         self._note(guest_id, command, arguments)
         return {}
 
-    async def ask_agent(self, guest_id: int, command: str, arguments: dict[str, Any] | None = None) -> Any:
+    async def ask_agent(
+        self, guest_id: int, command: str, arguments: dict[str, Any] | None = None, wait_s: int = 5
+    ) -> Any:
         self._note(guest_id, f"agent {command}", arguments)
         return _interfaces(guest_id, self._found(guest_id).xml) if command == "guest-network-get-interfaces" else {}
 

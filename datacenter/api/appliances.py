@@ -31,7 +31,7 @@ class Template(OpenRow, kw_only=True):
 
 
 class ImportDescription(OpenRow, kw_only=True):
-    """Beyond Proxmox VE's fields, it has `empty-disks` (sizes in bytes), `secure-boot`, `tpm` and each NIC's `network`."""
+    """Quire adds `empty-disks` (sizes in bytes), `secure-boot`, `tpm` and each NIC's `network`."""
 
     type: str
     source: str

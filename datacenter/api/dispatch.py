@@ -87,6 +87,8 @@ async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str
         if elsewhere and endpoint.on_node:
             return await forward.to_node(request, form, endpoint, in_path)
         wanted = parameters.read(endpoint.parameters, parameters.given(request, in_path))
+        if (node := request.GET.get(endpoint.node_parameter)) and await forward.resolve(named := {"node": node}):
+            return await forward.to_node(request, form, endpoint, named)
         result = await endpoint.handler(call, wanted)
         if isinstance(result, Pieces):
             return await attachments.answer(request, result)

@@ -79,7 +79,7 @@ class Change(OfGuest, kw_only=True):
 
 
 class MachineCreation(Creation, kw_only=True):
-    """With `archive` it is restored from that backup. An OVA is read in place, so `import-working-storage` stays unused.
+    """With `archive` it is restored from that backup. An OVA is read in place, so `import-working-storage` is unused.
     An import with `live-restore` starts once its disks are copied."""
 
     archive: Text | None = None

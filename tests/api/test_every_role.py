@@ -46,6 +46,7 @@ CHECKS = [status_code_conformance, content_type_conformance, response_schema_con
 # Failed sign-ins are slowed down; whose sessions end, or whose password is changed, cannot go on here.
 NOT_SENT = {"POST /access/ticket", "POST /access/openid/login", "DELETE /access/sessions", "PUT /access/password"}
 NOT_SENT |= {"GET /cluster/acme/meta", "GET /cluster/acme/tos"}  # they would contact Let's Encrypt
+NOT_SENT |= {"POST /nodes/{node}/aplinfo", "POST /nodes/{node}/aplinfo/update"}  # and these the image server
 REFUSALS = {500, 501, 503, 504, 506, 595, 596}
 
 

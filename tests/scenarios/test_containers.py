@@ -184,6 +184,31 @@ def test_it_is_kept_broken_taken_back_cloned_grown_and_moved_to_another_storage(
     copy.pct("destroy", "--force", "--for-good")
 
 
+def test_pct_measures_trims_checks_and_mounts_its_volumes(web: Container) -> None:
+    node, root = web.create(mp0="local:0.0625,mp=/srv").node, f"/var/lib/lxc/{web.vmid}/rootfs"
+
+    def pct(command, *words):
+        return node.tool("pct", command, web.vmid, *words)
+
+    pct("exec", "--", "sh", "-c", "echo inside >/srv/note")
+    assert [line.split()[::6] for line in pct("df").splitlines()] == [["MP", "Path"], ["rootfs", "/"], ["mp0", "/srv"]]
+    assert pct("fstrim").count("trimmed") == 2
+    for command in ("mount", "fsck"):
+        with pytest.raises(Refused, match="is running"):
+            pct(command)
+    pct("stop")
+    assert "files" in pct("fsck", "--device", "mp0", "--force")
+    assert pct("mount") == f"mounted CT {web.vmid} in '{root}'\n"
+    assert node.command("cat", f"{root}/srv/note").stdout == "inside\n"
+    with pytest.raises(Refused, match="mounted"):
+        pct("start")
+    assert node.command("sh", "-ec", 'cd "$0"; umount srv; rmdir srv; ln -s /mnt srv', root).returncode == 0
+    pct("unmount")
+    with pytest.raises(Refused, match="symbolic link"):
+        pct("mount")
+    assert node.command("ls", root).stdout == "" and "lock" not in pct("config")
+
+
 def test_links_in_it_lead_to_no_file_of_the_host(web: Container, tmp_path: Path) -> None:
     web.make(net0=CARD).sh(f"rm -r /etc/network; mkdir -p {tmp_path}; ln -s {tmp_path} /etc/network")
     web.do("status/stop")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import json
 import shutil
 import struct
 import subprocess
@@ -124,6 +125,24 @@ def start_until(machine, text):
             printed += piece
 
 
+def check_agent(machine):
+    node, agent = machine.node, f"{machine.path}/agent"
+    node.post(f"{agent}/file-write", file="/root/grüße", content="Grüße, world")
+    assert node.get(f"{agent}/file-read", file="/root/grüße")["content"] == "Grüße, world"
+    assert node.get(f"{agent}/file-read", file="/root/grüße", offset=9, count=3) == {
+        "content": "wor",
+        "bytes-read": 3,
+        "truncated": 1,
+    }
+    node.post(f"{agent}/set-user-password", username="ada", password="$6$salt$hash", crypted=1)
+    script = "udevadm test-builtin net_id /sys/class/net/eth0; ls /dev/disk/by-id; grep ^ada /etc/shadow >&2; exit 3"
+    result = json.loads(node.tool("qm", "guest", "exec", machine.vmid, "--timeout", 120, "--", "sh", "-c", script))
+    assert result["exitcode"] == 3 and "ada:$6$salt$hash:" in result["err-data"]
+    # The names that the same config has on Proxmox VE
+    assert {"ID_NET_NAME_PATH=enp6s18", "scsi-0QEMU_QEMU_HARDDISK_drive-scsi0"} <= set(result["out-data"].split())
+    assert "OVMF_CODE" in node.tool("qm", "showcmd", machine.vmid)
+
+
 def test_the_image_boots_with_bios(unpacked):
     start_until(unpacked, ROOT_MOUNTED)
     unpacked.do("status/stop")
@@ -187,6 +206,7 @@ def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backu
     assert int(memory_kib) > 400 << 10  # 512 MiB, less what the firmware and the kernel reserve
     interfaces = machine.node.get(f"{machine.path}/agent/network-get-interfaces")["result"]
     assert ADDRESS in [each["ip-address"] for card in interfaces for each in card.get("ip-addresses", ())]
+    check_agent(machine)
     index = struct.pack(">HHIHIHH", 0, 14, NV_INDEX, SHA256, OWNER_READ_WRITE, 0, NOTE_BYTES)
     tpm_result(*shell.run(tpm_command(NV_DEFINE, [OWNER], index)))
     shell.write_note("note-001")

@@ -1,6 +1,7 @@
 """Real VMs on a real Ceph pool, on three hosts with real corosync."""
 
 import itertools
+import os
 import signal
 
 import pytest
@@ -11,6 +12,7 @@ from demo.backups import back_up, backups_of, restore, write
 from demo.machines import IMAGE, Machine, furnish, lab_of
 from demo.visitor import Refused, eventually
 from lab import libvirt, processes
+from lab.appliances import BACKUP, pack_ova, pack_vma
 from lab.ceph import POOL
 from lab.power import powered
 from tests.browser.conftest import browser, visitor
@@ -166,6 +168,16 @@ def test_backups_are_incremental_and_restore_the_same_bytes(web, ceph):
     assert restored["used"] <= 28 * MIB
     copy.do("status/start")
     assert copy.ask() == ("one", 0)
+
+
+def test_an_ova_and_a_vma_backup_arrive_on_the_pool(web, hosts, ceph):
+    disk, other = hosts.state / "disk.raw", Machine(web.node, next(IDS))
+    disk.write_bytes((os.urandom(5000) + bytes(100_000) + os.urandom(200_000)).ljust(4 * MIB, b"\0"))
+    backup = pack_vma({"qemu-server.conf": "scsi0: old:vm-900-disk-0\n"}, {"drive-scsi0": disk}, hosts.state / BACKUP)
+    web.node.tool("qmrestore", backup, web.vmid, "--storage", "ceph")
+    web.node.tool("qm", "importovf", other.vmid, pack_ova(disk, hosts.state / "web.ova"), "ceph")
+    for machine in (web, other):
+        assert ceph.rbd("export", f"{POOL}/vm-{machine.vmid}-disk-0", "-") == disk.read_bytes()
 
 
 def test_efi_tpm_and_cloud_init_volumes_on_the_pool_follow_their_vm(web, hosts, ceph):

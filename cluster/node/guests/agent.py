@@ -17,6 +17,7 @@ READ_ONLY_COMMANDS = frozenset({
 })  # fmt: skip
 _KEY = re.compile(r"[a-z0-9_]+(-[a-z0-9_]+)*")
 KEY_LENGTH_MAX = 64
+QUERY_S, WORK_S = 5, 25
 
 
 class GuestAgent:
@@ -36,7 +37,9 @@ class GuestAgent:
         if not is_true(parse_properties(config.main.get("agent", "0"), "enabled").get("enabled")):
             raise TaskFailed("No QEMU guest agent configured")
         try:
-            return await self._hypervisor.ask_agent(guest_id, f"guest-{command}", arguments)
+            return await self._hypervisor.ask_agent(
+                guest_id, f"guest-{command}", arguments, WORK_S if arguments else QUERY_S
+            )
         except NotFound:
             raise TaskFailed(f"VM {guest_id} is not running") from None
         except Unavailable:

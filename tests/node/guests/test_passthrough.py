@@ -1,0 +1,168 @@
+"""Host resources and hook scripts, on a made-up sysfs. tests/hosts/test_passthrough.py has a real kernel."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from cluster.devices import mappings
+from cluster.devices.sysfs import Sysfs
+from cluster.errors import Conflict, InvalidInput
+from cluster.guests.config import parse
+from cluster.guests.layout import Layout, layout_of
+from cluster.guests.migration import Host, Migrant, plan
+from cluster.membership import references
+from cluster.membership.rename.changes import renamed
+from cluster.node.availability import survey
+from cluster.node.devices.assignment import HostDevices
+from cluster.node.devices.claims import Claims
+from cluster.node.guests.settings import Wanted
+from cluster.replica.operations import Mkdir, Write
+from cluster.storage.definition import storages
+from cluster.storage.directory import DirectoryVolumes
+from cluster.store import syntax
+from tests.node.guests.office import Office
+
+ROOT = "root@pam"
+MAPPED = b"nic\n\tmap id=8086:1520,node=alpha,path=0000:01:00.0\n\tmap id=8086:1520,node=alpha,path=0000:02:00.0\n"
+
+
+def write(folder, **files):
+    folder.mkdir(parents=True, exist_ok=True)
+    for name, text in files.items():
+        (folder / name).write_text(f"{text}\n")
+
+
+def plug(sys, port, number):
+    write(sys / "bus/usb/devices" / port, devnum=number, idVendor="1a86", idProduct="55d4")
+
+
+@pytest.fixture
+def sys(tmp_path):
+    """Group 1 has two functions, group 2 one, and group 3 holds a port of the host's bridge."""
+    root, pci = tmp_path / "sys", tmp_path / "sys/bus/pci/devices"
+    write(root / "igb")
+    for address in ("01:00.0", "01:00.1", "02:00.0", "03:00.0", "03:00.1"):
+        write(device := pci / f"0000:{address}", vendor="0x8086", device="0x1520", **{"class": "0x020000"})
+        (device / "iommu_group").symlink_to(root / address[1])
+        (device / "driver").symlink_to(root / "igb")
+    write(root / "class/net/eno1", upper_vmbr0="")
+    (root / "class/net/eno1/device").symlink_to(pci / "0000:03:00.1")
+    write(root / "kernel/mm/hugepages/hugepages-2048kB", nr_hugepages=6, free_hugepages=6)
+    return root
+
+
+@pytest.fixture
+async def office(tmp_path, sys, monkeypatch):
+    monkeypatch.setattr("cluster.node.devices.assignment.SimulatedSysfs", lambda: Sysfs(sys))
+    office = Office(tmp_path / "guests")
+    await office.store.propose([Mkdir("mapping"), Write("mapping/pci.cfg", MAPPED)], ROOT)
+    return office
+
+
+async def start(office, guest_id, config=None):
+    if config is not None:
+        await office.files.create(guest_id, parse(config.encode()), ROOT)
+    office.power.start(guest_id, ROOT)
+    return await office.tasks.outcome()
+
+
+async def stop(office, guest_id):
+    office.power.stop(guest_id, ROOT)
+    assert await office.tasks.outcome() == "OK"
+
+
+def assigned(office, guest_id):
+    return Claims(office.folder)[guest_id].assigned
+
+
+async def test_a_mapping_hands_out_its_free_devices_with_their_whole_group(office, sys):
+    assert [await start(office, each, "hostpci0: mapping=nic") for each in (100, 101)] == ["OK", "OK"]
+    assert assigned(office, 101).pci == {"hostpci0": ["0000:02:00.0"]}
+    assert (sys / "igb/unbind").read_text() == "0000:01:00.1"
+    assert "VM 100 is using 0000:01:00.0" in await start(office, 102, "hostpci0: 01:00.1")
+    with pytest.raises(Conflict, match="RAM cannot be saved"):
+        office.power.hibernate(100, ROOT)
+    await stop(office, 100)
+    assert (sys / "bus/pci/drivers_probe").read_text() == "0000:01:00.1"
+    assert await start(office, 102) == "OK"
+
+
+async def test_the_hosts_network_and_a_replaced_card_are_refused(office, sys):
+    assert "holds eno1" in await start(office, 100, "hostpci0: 03:00.0")
+    with pytest.raises(InvalidInput, match="holds eno1"):
+        await office.settings.change(100, Wanted({"hostpci1": "03:00"}), ROOT, print)
+    write(sys / "bus/pci/devices/0000:01:00.0", device="0x9999")
+    (sys / "bus/pci/devices/0000:02:00.0/iommu_group").unlink()
+    refusal = await start(office, 101, "hostpci0: mapping=nic")
+    assert "is now 8086:9999" in refusal and "no active IOMMU" in refusal
+    assert not (sys / "igb/unbind").exists() and not Claims(office.folder)
+
+
+async def test_a_restarted_daemon_returns_huge_pages_and_mediated_devices(office, sys):
+    uuid, pages = "00000001-0000-0000-0000-000000000100", sys / "kernel/mm/hugepages/hugepages-2048kB/nr_hugepages"
+    write(type_ := sys / "bus/pci/devices/0000:02:00.0/mdev_supported_types/small", available_instances=1)
+    assert await start(office, 100, "hostpci1: mapping=nic,mdev=small\nhugepages: any\nmemory: 1024") == "OK"
+    assert ((type_ / "create").read_text(), pages.read_text()) == (uuid, "512")
+    write(device := sys / "bus/mdev/devices" / uuid, remove="")
+    await office.hypervisor.stop(100)
+    await HostDevices(office.files, office.hypervisor, office.folder).poll()
+    assert ((device / "remove").read_text(), pages.read_text()) == ("1", "6")
+
+
+async def test_identical_usb_devices_stay_with_their_vms_when_one_is_plugged_in_again(office, sys):
+    plug(sys, "1-2", 4)
+    assert [await start(office, each, "usb0: 1A86:55D4") for each in (100, 101)] == ["OK", "OK"]
+    assert any("in use by the host or a VM" in line for line in office.tasks.lines)
+    for number in (5, 6):
+        plug(sys, "1-1", number)
+        await office.power.devices.poll()
+        assert [assigned(office, each).usb for each in (100, 101)] == [{"usb0": (1, 4)}, {"usb0": (1, number)}]
+    assert await office.settings.change(100, Wanted({}, ("usb0",)), ROOT, print) == []
+    assert assigned(office, 100).usb == {}
+
+
+async def test_a_hook_script_sees_every_phase_and_can_refuse_a_start(office, tmp_path):
+    (storage,) = (each for each in storages(f"dir: fast\n\tpath {tmp_path}\n".encode()) if each.name == "fast")
+    office.volumes.storages["fast"] = DirectoryVolumes(storage)
+    write(tmp_path / "snippets", hook=f'#!/bin/sh\necho "$1:$2" | tee -a {tmp_path}/log; [ "$1" = 100 ]')
+    assert "exit status 126" in await start(office, 100, "hookscript: fast:snippets/hook")
+    (tmp_path / "snippets/hook").chmod(0o755)
+    assert await start(office, 100) == "OK"
+    await stop(office, 100)
+    phases = [f"100:{each}" for each in ("pre-start", "post-start", "pre-stop", "post-stop")]
+    assert [line for line in office.tasks.lines if line.startswith("100:")] == phases
+    assert await start(office, 100) == "OK"
+    await office.hypervisor.stop(100)
+    await office.power.hooks.poll()
+    assert (tmp_path / "log").read_text().split() == [*phases, *phases[:2], phases[3]]
+    assert "hookscript error for 101 on pre-start" in await start(office, 101, "hookscript: fast:snippets/hook")
+    assert await office.hypervisor.running() == {}
+
+
+async def test_migration_and_ha_choose_only_nodes_with_the_mapping(office):
+    stopped, tree = Migrant(100, parse(b"hostpci0: mapping=nic"), {}), office.store.tree
+    alpha, beta = (Host(name, mappings=mappings.available_on(tree.read, name)) for name in ("alpha", "beta"))
+    assert plan(stopped, beta, alpha).refusal == ""
+    assert "no entry for beta" in plan(stopped, alpha, beta).refusal
+    assert "migrate it offline" in plan(replace(stopped, running=True), beta, alpha).refusal
+    await office.files.create(100, stopped.config, ROOT)
+    nodes = dict.fromkeys(("alpha", "beta", "gamma"), SimpleNamespace(is_witness=False, no_machines=""))
+    assert survey._places(tree, "vm:100", "gamma", survey.described(tree, "alpha", "vm:100"), nodes)[0] == ("alpha",)
+
+
+def test_a_mapping_file_passes_the_editor_and_follows_its_nodes():
+    path = "mapping/pci.cfg"
+    assert syntax.check(path, MAPPED) == () and mappings.render(mappings.parse(MAPPED)) == MAPPED
+    assert renamed(path, MAPPED, "alpha", "delta") == MAPPED.replace(b"alpha", b"delta")
+    assert references.cleaned({path: MAPPED}, "alpha") == {path: b"nic\n"}
+
+
+@pytest.mark.parametrize(
+    ("meta", "layout"), [("ctime=1", Layout.LEGACY), ("creation-qemu=8.1,ctime=1", Layout.STANDARD)]
+)
+async def test_a_clone_has_the_layout_of_its_source(office, meta, layout):
+    await office.files.create(100, parse(f"meta: {meta}".encode()), ROOT)
+    await office.provisioning.clone(100, ROOT, 101)
+    assert await office.tasks.outcome() == "OK"
+    assert layout_of(office.files.settings(101)) is layout

@@ -1,0 +1,144 @@
+"""The command-line tools as scripts use them, on two nodes with simulated guests and real files."""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from demo.visitor import Refused, Visited, eventually
+from lab.appliances import BACKUP, pack_vma
+from tests.scenarios.ansible import Ansible
+from tests.scenarios.conftest import demo_of, form_quietly
+from tests.scenarios.image_server import LISTED, STREAMED, image_server
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with demo_of("loopback", 2) as visit:
+        form_quietly(visit)
+        yield visit
+
+
+@pytest.fixture
+def sh(cluster):
+    return lambda line: cluster.first.tool(*shlex.split(line))
+
+
+def test_pvesh_waits_for_a_task_on_another_node(sh):
+    assert re.fullmatch(r"pve-manager/[0-9.]+/\w+ \(running kernel: \S+\)\n", sh("pveversion"))
+    assert "corosync: " in sh("pveversion -v")
+    vmid = int(sh("pvesh get /cluster/nextid"))
+    upid = json.loads(sh(f"pvesh create /nodes/beta/qemu -vmid {vmid} --onboot yes --start --output-format json"))
+    assert json.loads(sh(f"pvesh get /nodes/beta/tasks/{upid}/status --output-format=json"))["exitstatus"] == "OK"
+    with pytest.raises(Refused, match="already running"):
+        sh(f"pvesh create /nodes/beta/qemu/{vmid}/status/start")
+
+
+def test_volumes_are_allocated_rescanned_moved_and_freed(sh, cluster, tmp_path):
+    sh(f"pvesm add dir extra --path {tmp_path} --content images --nodes alpha")
+    eventually(
+        "it is active", lambda: sh("pvesm status --storage extra").split()[7:10] == ["extra", "dir", "active"], 60
+    )
+    sh("qm create 200 --scsi0 extra:0.0078125,format=raw --ide2 local:cloudinit --ciuser ada")
+    volume = sh("pvesm alloc extra 200 '' 4M --format raw").split("'")[1]
+    assert sh("pvesm list extra").splitlines()[-1].split() == [volume, "raw", "images", "4194304", "200"]
+    with pytest.raises(Refused, match="200"):
+        sh("pvesm free extra:200/vm-200-disk-0.raw")
+    os.truncate(sh("pvesm path extra:200/vm-200-disk-0.raw").strip(), 16 << 20)
+    assert sh("qm rescan --dryrun") == sh("qm disk rescan --vmid 200")
+    sh("qm disk move 200 scsi0 local --delete")
+    config = cluster.first.get("/nodes/alpha/qemu/200/config")
+    assert config["unused0"] == volume and re.fullmatch("local:.*size=16M", config["scsi0"])
+    sh("qm disk unlink 200 --idlist unused0")
+    assert not list(tmp_path.glob("images/*/*"))
+    sh("pvesm remove extra")
+
+    sh("qm start 200")
+    sh("qm set 200 --cores 2 --delete ciuser")
+    assert {"new cores: 2", "del ciuser: ada"} <= set(sh("qm pending 200").splitlines())
+    assert "ciuser: ada" in sh("qm cloudinit pending 200")
+    sh("qm cloudinit update 200")
+    assert sh("qm cloudinit dump 200 user").startswith("#cloud-config")
+    sh("qm sendkey 200 ret")
+    with pytest.raises(Refused, match="got timeout"):
+        sh("qm wait 200 --timeout 1")
+    sh("qm stop 200")
+    sh("qm wait 200")
+
+
+def test_a_user_made_with_pveum_gets_only_mapped_devices_and_no_commands(sh, cluster):
+    sh("pveum role add Builder -privs 'VM.Allocate VM.Audit VM.Clone VM.Config.HWType VM.GuestAgent.Audit'")
+    sh("pveum useradd ada@pve --password long-enough")
+    sh("pveum aclmod /vms -user ada@pve -role Builder")
+    assert (
+        json.loads(sh("pveum user token add ada@pve ci --privsep=0 --output-format json"))["full-tokenid"]
+        == "ada@pve!ci"
+    )
+    assert sh("pveum acl list --noborder --noheader").split() == ["/vms", "Builder", "user", "ada@pve", "1"]
+    assert "VM.Clone (*)" in sh("pveum user permissions ada@pve --path /vms")
+    entry = "id=1000:0097,path=0000:03:00.0,node="
+    sh(f"pvesh create /cluster/mapping/pci --id hba --map {entry}alpha --map {entry}beta,iommugroup=3")
+    checks = [cluster.first.get("/cluster/mapping/pci", **{"check-node": name})[0]["checks"] for name in cluster.nodes]
+    assert checks[0] == [] and "iommugroup" in checks[1][0]["message"]
+
+    ada = Visited("alpha", cluster.first.url, "", [], 0, [], "ada@pve", "long-enough").sign_in()
+    sh("qm create 300 --hostpci0 mapping=hba --agent 1")
+    for path, given, reason in (
+        ("", {"usb0": "1-2"}, "Only root"),
+        ("", {"hostpci0": "mapping=hba"}, "Mapping.Use"),
+        ("/300/clone", {}, "Mapping.Use"),
+        ("/300/agent/exec", {"command": "id"}, "Unrestricted"),
+        ("/300/agent/file-write", {"file": "a", "content": "b"}, "FileWrite"),
+    ):
+        with pytest.raises(Refused, match=reason):
+            ada.post(f"/nodes/alpha/qemu{path}", **given)
+    assert ada.get("/cluster/mapping/pci") == []
+    sh("pveum acl modify /mapping/pci/hba --users ada@pve --roles PVEMappingUser")
+    assert ada.task_end(ada.post("/nodes/alpha/qemu/300/clone", newid=301)) == "OK"
+    with pytest.raises(Refused, match="VM 300 uses this mapping"):
+        sh("pvesh delete /cluster/mapping/pci/hba")
+    sh("qm migrate 300 beta")
+
+
+def test_a_vma_backup_is_restored_and_a_truncated_one_changes_nothing(sh, cluster, tmp_path):
+    (disk := tmp_path / "disk.raw").write_bytes(os.urandom(1 << 20) + bytes(7 << 20))
+    config = {"qemu-server.conf": "name: old\nlock: backup\nscsi0: nas:900/vm-900-disk-0.qcow2,size=8M\n"}
+    backup = pack_vma(config, {"drive-scsi0": disk}, tmp_path / f"{BACKUP}.zst")
+    sh(f"qmrestore {backup} 400")
+    before = sh("pvesm list local"), sh("qm list"), sh("qm config 400")
+    os.truncate(backup, backup.stat().st_size - 1000)
+    for target in ("400 --force", "401"):
+        with pytest.raises(Refused, match="truncated"):
+            sh(f"qmrestore {backup} {target}")
+    assert (sh("pvesm list local"), sh("qm list"), sh("qm config 400")) == before
+    subprocess.run(["qemu-img", "compare", disk, sh("pvesm path local:400/vm-400-disk-0.qcow2").strip()], check=True)
+
+
+def test_pveam_and_ansible_download_verified_templates(sh, cluster, tmp_path):
+    with image_server(tmp_path, b"template") as url:
+        cluster.first.put("/cluster/options", **{"template-server": url})
+        sh("pveam update")
+        assert sh("pveam available --section system").split() == ["system", STREAMED]
+        sh(f"pveam download local {STREAMED}")
+        assert Path(sh(f"pvesm path local:vztmpl/{STREAMED}").strip()).read_bytes() == b"template"
+        sh(f"pveam remove local:vztmpl/{STREAMED}")
+
+        cluster.first.put("/cluster/options", **{"template-server": f"{url}/aplinfo.dat"})
+        for name, reason in (("wrong", "checksum mismatch"), ("unchecked", "no such template")):
+            with pytest.raises(Refused, match=reason):
+                sh(f"pveam download local {name}.tar.xz")
+        assert sh("pveam list local").split() == ["NAME", "SIZE"]
+        steps = (
+            {"template": LISTED},
+            {"template": LISTED},
+            {"template": LISTED, "state": "absent"},
+            {"src": str(tmp_path / LISTED)},
+        )
+        results = [Ansible(cluster).run("proxmox_template", node="alpha", **each) for each in steps]
+        assert [each.get("changed") for each in results] == [True, False, True, True], results
