@@ -53,7 +53,8 @@ def _add_drive(appliance: Appliance, values: Mapping[str, str], drive: re.Match[
     type_ = values.get(f"{drive[0]}.devicetype", "").lower()
     file = re.split(r"[/\\]", values.get(f"{drive[0]}.filename", ""))[-1]
     if "cdrom" in type_:
-        appliance.cdroms.append(file if file.lower().endswith(".iso") else "")
+        if not is_true(values.get(f"{drive[0]}.clientdevice")):  # that is a drive of VMware's remote console
+            appliance.cdroms.append(file if file.lower().endswith(".iso") else "")
     elif file.lower().endswith(".vmdk"):
         model = values.get(f"{drive[1]}{drive[2]}.virtualdev", "").lower()
         appliance.disks.append(SourceDisk(drive[1], int(drive[2]), int(drive[3]), file, model=model))

@@ -19,14 +19,20 @@ from tests.peers import peer_data
 
 CASES = [case for kind in ("ovf", "vmx") for case in json.loads(peer_data(f"import/{kind}.json").read_text())]
 # By file and field, why Quire differs.
-DIFFERENCES = {}
-LIBVIRT_MODELS = {"pvscsi": "vmpvscsi"}
+DIFFERENCES = {
+    ("ovf/pve-Win10-Liz.ovf", "pve.ostype"): "VMware's name says Windows 10; Proxmox VE reads only the CIM number",
+    ("ovf/pve-Win10-Liz_no_default_ns.ovf", "pve.ostype"): "the same",
+    ("vmx/v2v-2.vmx", "cdroms"): "the file has a SATA CD drive, which virt-v2v leaves out",
+    ("vmx/v2v-7.vmx", "cdroms"): "the same",
+    ("vmx/v2v-5.vmx", "networks"): "the NIC names no network, and virt-v2v makes one up",
+    ("vmx/libvirt-ws-in-the-wild-1.vmx", "uuid"): "the file has none; libvirt prints zeros, and Quire generates one",
+}
+SPELLINGS = {"pvscsi": "vmpvscsi", "virtualscsi": "VirtualSCSI", "ich6": "ICH6", "ahci": "AHCI"}
 
 
 def facts(appliance):
     disks = [
-        asdict(each)
-        | {"file": each.file or None, "bytes": each.size, "model": LIBVIRT_MODELS.get(each.model, each.model)}
+        asdict(each) | {"file": each.file or None, "bytes": each.size, "model": SPELLINGS.get(each.model, each.model)}
         for each in appliance.disks
     ]
     return asdict(appliance) | {

@@ -44,10 +44,11 @@ def listed(folder, files, backing=(), guest=None):
 @cases("names", "name")
 def test_names(case):
     place, expected = place_or_none(case["name"]), case["expect"]
-    if expected is None or ".ova/" in case["name"]:  # difference: an OVA is imported as a whole
+    if expected is None:
         assert place is None
         return
-    assert (place.content, Path(place.file).name) == (expected["content"], expected["file"])
+    file = place.file if place.content == "import" else Path(place.file).name
+    assert (place.content, file) == (expected["content"], expected["file"])
     assert place.guest == expected.get("vmid")
     assert Path(place.base).name == expected.get("base", "")
     if place.content == "images":  # difference: for other content, this format is that of the listing

@@ -11,7 +11,7 @@ STREAMED, LISTED = "busybox-1-default_amd64.tar.xz", "busybox_1_amd64.tar.xz"
 
 
 @contextlib.contextmanager
-def image_server(folder, template, address="127.0.0.1"):
+def image_server(folder, template, address):
     """Yields its URL. The checksum of `wrong.tar.xz` does not match."""
     (folder / "streams/v1").mkdir(parents=True)
     (folder / LISTED).write_bytes(template)

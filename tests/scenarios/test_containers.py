@@ -22,6 +22,7 @@ from lab import containers
 from lab.inside import run_inside
 from tests.scenarios.ansible import Ansible
 from tests.scenarios.conftest import hosts_with_libvirt
+from tests.scenarios.image_server import LISTED, STREAMED, image_server
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 
@@ -300,6 +301,36 @@ def test_one_made_with_lxc_is_adopted_while_it_runs_and_given_back(hosts: Visit,
         web.node.delete(f"{web.path}?force=1")
     web.do("give-back")
     assert web.node.get("/nodes/alpha/foreign-guests") == [found] and (folder / "config").read_text().startswith(text)
+
+
+def test_pveam_and_ansible_download_verified_templates(hosts, tmp_path):
+    def sh(line):
+        return hosts.first.tool(*line.split())
+
+    before = sh("pveam list local")
+    with image_server(tmp_path, b"template", lab_of(hosts).outside_address) as url:
+        hosts.first.put("/cluster/options", **{"template-server": url})
+        sh("pveam update")
+        assert sh("pveam available --section system").split() == ["system", STREAMED]
+        sh(f"pveam download local {STREAMED}")
+        assert (
+            lab_of(hosts).path("alpha", sh(f"pvesm path local:vztmpl/{STREAMED}").strip()).read_bytes() == b"template"
+        )
+        sh(f"pveam remove local:vztmpl/{STREAMED}")
+
+        hosts.first.put("/cluster/options", **{"template-server": f"{url}/aplinfo.dat"})
+        for name, reason in (("wrong", "checksum mismatch"), ("unchecked", "no such template")):
+            with pytest.raises(Refused, match=reason):
+                sh(f"pveam download local {name}.tar.xz")
+        assert sh("pveam list local") == before
+        steps = (
+            {"template": LISTED},
+            {"template": LISTED},
+            {"template": LISTED, "state": "absent"},
+            {"src": str(tmp_path / LISTED)},
+        )
+        results = [Ansible(hosts).run("proxmox_template", node="alpha", **each) for each in steps]
+        assert [each.get("changed") for each in results] == [True, False, True, True], results
 
 
 def test_a_playbook_makes_changes_starts_and_removes_one(hosts: Visit, web: Container) -> None:

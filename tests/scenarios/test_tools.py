@@ -5,15 +5,12 @@ import os
 import re
 import shlex
 import subprocess
-from pathlib import Path
 
 import pytest
 
 from demo.visitor import Refused, Visited, eventually
 from lab.appliances import BACKUP, pack_vma
-from tests.scenarios.ansible import Ansible
-from tests.scenarios.conftest import demo_of, form_quietly
-from tests.scenarios.image_server import LISTED, STREAMED, image_server
+from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 
@@ -21,7 +18,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 @pytest.fixture(scope="module")
 def cluster():
     with demo_of("loopback", 2) as visit:
-        form_quietly(visit)
+        visit.form()
         yield visit
 
 
@@ -118,27 +115,3 @@ def test_a_vma_backup_is_restored_and_a_truncated_one_changes_nothing(sh, cluste
             sh(f"qmrestore {backup} {target}")
     assert (sh("pvesm list local"), sh("qm list"), sh("qm config 400")) == before
     subprocess.run(["qemu-img", "compare", disk, sh("pvesm path local:400/vm-400-disk-0.qcow2").strip()], check=True)
-
-
-def test_pveam_and_ansible_download_verified_templates(sh, cluster, tmp_path):
-    with image_server(tmp_path, b"template") as url:
-        cluster.first.put("/cluster/options", **{"template-server": url})
-        sh("pveam update")
-        assert sh("pveam available --section system").split() == ["system", STREAMED]
-        sh(f"pveam download local {STREAMED}")
-        assert Path(sh(f"pvesm path local:vztmpl/{STREAMED}").strip()).read_bytes() == b"template"
-        sh(f"pveam remove local:vztmpl/{STREAMED}")
-
-        cluster.first.put("/cluster/options", **{"template-server": f"{url}/aplinfo.dat"})
-        for name, reason in (("wrong", "checksum mismatch"), ("unchecked", "no such template")):
-            with pytest.raises(Refused, match=reason):
-                sh(f"pveam download local {name}.tar.xz")
-        assert sh("pveam list local").split() == ["NAME", "SIZE"]
-        steps = (
-            {"template": LISTED},
-            {"template": LISTED},
-            {"template": LISTED, "state": "absent"},
-            {"src": str(tmp_path / LISTED)},
-        )
-        results = [Ansible(cluster).run("proxmox_template", node="alpha", **each) for each in steps]
-        assert [each.get("changed") for each in results] == [True, False, True, True], results

@@ -19,7 +19,10 @@ from tests.releases.before import release_before
 __all__ = ["daemon", "host"]
 pytestmark = [pytest.mark.slow, pytest.mark.corosync, pytest.mark.timeout(1500)]
 
-CONFIG = "agent: 1\nboot: order=scsi0\nostype: l26\nscsihw: virtio-scsi-single\nnet0: virtio=BC:24:11:00:00:01,bridge=vmbr0\n"
+CONFIG = (
+    "agent: 1\nboot: order=scsi0\nostype: l26\nscsihw: virtio-scsi-single\n"
+    "net0: virtio=BC:24:11:00:00:01,bridge=vmbr0\n"
+)
 OLD, PROXMOX = "meta: ctime=1\n", "meta: creation-qemu=9.0.2,ctime=1\n"
 OLD_XML = """
 import pathlib, sys
