@@ -44,6 +44,8 @@ nav:
           - tasks/containers.md
           - tasks/disks.md
           - tasks/uefi-and-tpm.md
+          - tasks/import.md
+          - tasks/passthrough.md
           - tasks/migration.md
       - Storage and network:
           - tasks/storage.md
