@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, NotRequired, TypedDict
+from typing import NotRequired, TypedDict
 
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
@@ -258,7 +258,7 @@ class Download(Request[TaskStarted], tag="storage.download"):
     verify: bool = True
 
 
-class ImportMetadata(Request[dict[str, Any]], tag="volume.import-metadata"):
+class ImportMetadata(Request[dict[str, object]], tag="volume.import-metadata"):
     """The VM that an OVA, OVF or VMX file describes."""
 
     user: str

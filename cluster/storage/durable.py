@@ -8,6 +8,7 @@ import os
 from pathlib import Path
 
 _AT_FDCWD, _RENAME_NOREPLACE = -100, 1
+_SYNC_FILE_RANGE_WRITE = 2
 _NO_HARD_LINKS = (errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK)
 
 
@@ -22,6 +23,11 @@ def flush(*paths: Path) -> None:
                 raise
         finally:
             os.close(descriptor)
+
+
+def start_writeback(descriptor: int) -> None:
+    """Makes a later sync shorter. That sync also reports any error."""
+    ctypes.CDLL(None).sync_file_range(descriptor, ctypes.c_int64(0), ctypes.c_int64(0), _SYNC_FILE_RANGE_WRITE)
 
 
 def make_directory(path: Path) -> None:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import os
 from collections.abc import Callable, Iterator
 
+from cluster.storage import durable
 from cluster.storage.replicas.nbd import Export
 
 WRITEBACK_BYTES = 16 << 20
-_SYNC_FILE_RANGE_WRITE = 2
 
 Write = Callable[[int, memoryview], None]  # takes the offset
 
@@ -23,7 +22,7 @@ def writing(path: str, format: str) -> contextlib.AbstractContextManager[Write]:
 @contextlib.contextmanager
 def _raw(path: str) -> Iterator[Write]:
     """Writeback starts early, so that the disk works while the data arrives."""
-    libc, everything, pending = ctypes.CDLL(None), ctypes.c_int64(0), 0
+    pending = 0
 
     def write(offset: int, data: memoryview) -> None:
         nonlocal pending
@@ -31,7 +30,7 @@ def _raw(path: str) -> Iterator[Write]:
         while done < len(data):
             done += os.pwrite(file.fileno(), data[done:], offset + done)
         if (pending := pending + done) >= WRITEBACK_BYTES:
-            libc.sync_file_range(file.fileno(), everything, everything, _SYNC_FILE_RANGE_WRITE)
+            durable.start_writeback(file.fileno())
             pending = 0
 
     with open(path, "r+b", buffering=0) as file:

@@ -68,6 +68,7 @@ _WHEN = {"auto": _("Automatic"), "always": _("Always"), "never": _("Never")}
 
 APPLIED: dict[str, Input | Structured] = {
     "mac_prefix": Input(_("MAC address prefix"), expected=_("Enter a unicast prefix, such as BC:24:11.")),
+    "template-server": Input(_("Container template server"), expected=_URL),
     "next-id": Structured(
         _("Guest ID range"),
         {"lower": _number(_("Lowest ID"), "100"), "upper": _number(_("Upper limit (exclusive)"), "1000000")},
@@ -142,7 +143,6 @@ STORED_ONLY: dict[str, Input | Structured] = {
     "keyboard": Input(_("Keyboard layout")),
     "language": Input(_("Language")),
     "http_proxy": Input(_("HTTP proxy"), expected=_URL),
-    "template-server": Input(_("Container template server"), expected=_URL),
     "console": Input(
         _("Console viewer"), words={"applet": "Java", "vv": "SPICE", "html5": "noVNC", "xtermjs": "xterm.js"}
     ),

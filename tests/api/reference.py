@@ -212,7 +212,7 @@ TEXT = """
 /nodes/{node}/execute -POST
 /nodes/{node}/firewall GET
 /nodes/{node}/firewall/rules GET
-/nodes/{node}/hardware -GET
+/nodes/{node}/hardware GET
 /nodes/{node}/hosts GET
 /nodes/{node}/hosts -POST
 /nodes/{node}/journal GET since until lastentries startcursor endcursor

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from cluster.backup.options import PARAMETERS
-from cluster.cli import ha_manager, pct, pvesr, qm, qmrestore, vzdump
+from cluster.cli import ha_manager, pct, pveam, pvesh, pvesm, pvesr, pveum, qm, qmrestore, vzdump
 from cluster.cli.arguments import Command, Parameter, help_text, parse, usage
 from cluster.cli.main import COMMANDS
 from cluster.errors import InvalidInput
@@ -154,7 +154,11 @@ def test_vzdump_documents_every_backup_option() -> None:
 
 
 def test_the_help_of_the_other_programs_lists_every_option_within_120_columns() -> None:
-    commands = [command for program in (qm, pct, pvesr, ha_manager) for command in program.COMMANDS.values()]
+    commands = [
+        command
+        for program in (qm, pct, pvesr, ha_manager, pvesh, pvesm, pveum, pveam)
+        for command in program.COMMANDS.values()
+    ]
     for command in (*commands, qmrestore.COMMAND, vzdump.COMMAND._replace(options=vzdump.BACKUP_OPTIONS)):
         text = help_text(command)
         assert all(f"  --{each.name} " in text for each in command.options), text

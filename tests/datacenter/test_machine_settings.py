@@ -161,16 +161,26 @@ async def test_a_disk_is_added_edited_resized_detached_attached_and_deleted(node
 async def test_every_device_of_the_add_menu_is_added_with_its_defaults(node: Alone, root: Reader) -> None:
     await shows(root, f"{HARDWARE}/add-disk", '<option value="vm"')
     typed = {"disk": {"size": "1"}, "numa-node": {"cpus": "0-1"}}
+    typed |= {"hostpci": {"host": "0000:03:00.0"}, "usb": {"host": "1-2"}}
+    await save(root, "/datacenter/mappings/dir/add", id="share", **{"on-alpha": "/srv"})
     for name in re.findall(rf'hx-get="{HARDWARE}/add-([^"]+)"', await root.page(HARDWARE)):
         await save(root, f"{HARDWARE}/add-{name}", **typed.get(name, {}))
     added = config(node)
     assert added.keys() - parse(WEB.encode()).main.keys() == {
-        *("scsi0", "ide0", "net1", "efidisk0", "tpmstate0", "serial0", "scsi1", "rng0", "numa0")
+        *("scsi0", "ide0", "net1", "efidisk0", "tpmstate0", "serial0", "scsi1", "rng0", "numa0"),
+        *("hostpci0", "usb0", "virtiofs0"),
     }
     assert "efitype=4m,pre-enrolled-keys=1" in added["efidisk0"] and "version=v2.0" in added["tpmstate0"]
     assert "cloudinit" in added["scsi1"] and added["ide0"] == "none,media=cdrom"
     page = await root.page(HARDWARE)
     assert "/add-efidisk" not in page and "setting-warning" not in page
+
+
+async def test_a_watchdog_is_added_and_removed(node: Alone, root: Reader) -> None:
+    await save(root, f"{HARDWARE}/edit-watchdog?key=watchdog", model="i6300esb", action="pause")
+    assert config(node)["watchdog"] == "i6300esb,action=pause"
+    await save(root, f"{HARDWARE}/edit-watchdog?key=watchdog", model="")
+    assert "watchdog" not in config(node)
 
 
 async def test_a_nic_keeps_its_address_and_the_options_that_were_not_edited(node: Alone, root: Reader) -> None:

@@ -17,6 +17,7 @@ from cluster.guests.keys import Kind, is_drive
 from cluster.guests.lxc_file import Surroundings, lxc_file, nic_table
 from cluster.guests.machine import Node, describe
 from cluster.guests.migration import volumes_of
+from cluster.guests.passthrough import Assigned
 from cluster.guests.schema import Setting, Support, formats
 from cluster.guests.source import Source
 from cluster.replication.volumes import local_disks
@@ -24,7 +25,11 @@ from docgen import guest_settings
 
 ROOT = Path(__file__).resolve().parents[2]
 UUID = "0a212e2f-0d9a-4006-971e-17be9fcf3efe"
-NODE = Node(lambda volume: Source(f"/{volume}", "raw"), qemu="10.1.3")
+NODE = Node(
+    lambda volume: Source(f"/{volume}", "raw"),
+    qemu="10.1.3",
+    assigned=Assigned(pci={"hostpci0": ["0000:01:00.0"]}, folders={"virtiofs0": "/srv"}),
+)
 HOST = Surroundings("/ct", unified=True, counts_swap=True, apparmor=True, sets_addresses=True, devices={})
 BURSTS = ",".join(f"{unit}{way}=1,{unit}{way}_max=2" for unit in ("iops", "mbps") for way in ("", "_rd", "_wr"))
 
@@ -53,6 +58,10 @@ CONTEXT = {
     "net0.gw6": {"net0": "name=eth0,ip6=2001:db8::9/64"},
     "net0.host-managed": {"net0": "name=eth0,ip=192.0.2.9/24"},
     "numa0": {"numa": "1", "numa0": "cpus=0-3,memory=512,hostnodes=0,policy=bind"},
+    "hostpci0": {"hostpci0": "02:00.0"},
+    "hostpci0.mapping": {"hostpci0": "mapping=gpu"},
+    "usb0.usb3": {"usb0": "1-2"},
+    "virtiofs0": {"virtiofs0": "share"},
     "rng0": {"rng0": "/dev/urandom"},
     "smbios1.base64": {"smbios1": "serial=YWJj"},
 }
@@ -68,7 +77,7 @@ EXAMPLES = {
     "phys-bits": "40", "reported-model": "host", "serial0": "socket", "size": "8G", "startdate": "2020-01-01",
     "sub-device-id": "0x1234", "sub-vendor-id": "0x1234", "trunks": "10;20", "user": "local:snippets/a", "uuid": UUID,
     "vendor-id": "0x1234", "vmgenid": UUID, "volume": "local:100/other.raw", "wwn": "0x5000c50015ea71ac",
-    "cicustom.vendor": "local:snippets/a", "machine.type": "pc", "cdrom": "local:iso/a.iso",
+    "cicustom.vendor": "local:snippets/a", "machine.type": "pc", "usb0.host": "1-2", "cdrom": "local:iso/a.iso",
     "sshkeys": "ssh-ed25519%20AAAAC3NzaC1lZDI1NTE5AAAAIJ5mSnGp0Jt3sQxWc4hQH4Xk4n8m5c7V2l0yZr1bTq9d",
 }  # fmt: skip
 # Settings that act outside the generated files, with the module that reads them. Its own tests cover the effect.
@@ -80,6 +89,9 @@ CONSUMERS = {
     "firewall/nics.py": "net0.firewall",
     "hypervisor/containers/worker.py": "ostype rootfs.volume rootfs.acl rootfs.ro rootfs.mountoptions mp0.volume "
     "mp0.acl mp0.ro mp0.mountoptions dev0.uid dev0.gid dev0.mode dev0.deny-write timezone",
+    "guests/host_resources.py": "hostpci0.host hostpci0.mapping",
+    "node/devices/assignment.py": "hugepages keephugepages hostpci0.mdev",
+    "node/guests/hooks.py": "hookscript",
     "node/guests/consoles.py": "cmode",
     "node/guests/hibernation.py": "vmstatestorage",
     "node/guests/listing.py": "tags template",
@@ -88,7 +100,7 @@ CONSUMERS = {
     "node/migration/planning.py": "migrate_speed",
 }
 READ_BY = {name: module for module, names in CONSUMERS.items() for name in names.split()}
-INFORMATIONAL = {"description", "size", "ms-cert", "type", "keyctl"}
+INFORMATIONAL = {"description", "size", "ms-cert", "type", "keyctl", "usb3"}
 
 
 def leaves() -> Iterator:
@@ -195,7 +207,7 @@ def test_warnings_name_the_key_and_the_option() -> None:
         "Invalid bios: must be seabios or ovmf (did you mean ovmf?).",
         "hotplug: value memory is not supported.",
         "Invalid net0: has no option vlan (did you mean tag?).",
-        "usb0 is not supported and has no effect.",
+        "usb0: value spice of option host is not supported.",
         "vga: value qxl2 of option type is not supported.",
     ]
 

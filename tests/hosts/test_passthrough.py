@@ -11,9 +11,9 @@ from tests.hosts.node import wait_for
 
 DEVICES = (
     "intel-iommu,intremap=on,caching-mode=on",
-    "pcie-root-port,id=port,chassis=1",
-    "edu,bus=port,addr=0.0,multifunction=on",
-    "pvpanic-pci,bus=port,addr=0.1",  # has a host driver, and shares the group
+    "pcie-root-port,id=slot1,chassis=1",
+    "edu,bus=slot1,addr=0.0,multifunction=on",
+    "pvpanic-pci,bus=slot1,addr=0.1",  # has a host driver, and shares the group
     "qemu-xhci,id=xhci",
     "usb-tablet,id=tablet,bus=xhci.0",
 )

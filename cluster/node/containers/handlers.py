@@ -20,7 +20,7 @@ from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.password_hash import hashed
-from cluster.node.storage.catalog import TemplateCatalog
+from cluster.node.storage.catalog_handlers import TemplateCatalog
 
 
 def _may_create(rights: Rights, request: requests.CreateContainer) -> None:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.guests.passthrough import Assigned
 
 
@@ -30,7 +31,7 @@ class Claims(dict[int, Claim]):
 
     def save(self, guest_id: int) -> None:
         new = self._folder / f"{guest_id}.new"
-        new.write_bytes(msgspec.json.encode(self[guest_id]))
+        new.write_bytes(codec.to_json(self[guest_id]))
         new.replace(new.with_suffix(".devices"))
 
     def remove(self, guest_id: int) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 from dataclasses import dataclass
-from typing import Any
 
 from cluster.control import storage_requests as requests
 from cluster.control.storage_requests import VolumeDetails, VolumeRow
@@ -87,7 +86,7 @@ class VolumeHandlers:
         return volume
 
     @handles(requests.ImportMetadata, _may_read)
-    async def import_metadata(self, request: requests.ImportMetadata) -> dict[str, Any]:
+    async def import_metadata(self, request: requests.ImportMetadata) -> dict[str, object]:
         if parse(request.volume).content != "import":
             raise wrong_field("volume", Message("must be like {example}", example="import/appliance.ova"))
         return dict(await self.volumes.look(request.storage, "appliance", name=request.volume))

@@ -69,7 +69,7 @@ from cluster.node.replication.handlers import ReplicationHandlers
 from cluster.node.shell.handlers import ShellHandlers
 from cluster.node.status.handlers import StatusHandlers
 from cluster.node.status.replies import Replies
-from cluster.node.storage.catalog import TemplateCatalog
+from cluster.node.storage.catalog_handlers import TemplateCatalog
 from cluster.node.storage.download_handlers import DownloadHandlers
 from cluster.node.storage.handlers import StorageHandlers
 from cluster.node.storage.pool_handlers import PoolHandlers
