@@ -57,7 +57,7 @@ DATACENTER: dict[str, tuple[tuple[str, str, Permission], ...]] = {
         ("Ceph", "ceph", AUDIT),
         (_("Networks"), "networks", SIGNED_IN),
         (_("Images"), "images", SIGNED_IN),
-        (_("Resource Mappings"), "mappings", SIGNED_IN),
+        (_("Mappings"), "mappings", SIGNED_IN),
     ),
     _("Protect"): (
         (_("Backup"), "backup", AUDIT),

@@ -80,7 +80,7 @@ def _settings(appliance: Appliance, disks: Mapping[str, SourceDisk]) -> dict[str
         "memory": appliance.memory_mib,
         "bios": "ovmf" if appliance.uefi else "",
         "machine": "q35" if appliance.uefi and appliance.secure_boot else "",
-        "scsihw": _CONTROLLERS.get(scsi.model, "lsi") if scsi else "",
+        "scsihw": _CONTROLLERS.get(scsi.model, "pvscsi" if scsi.bus == "nvme" else "lsi") if scsi else "",
         "smbios1": appliance.uuid and f"uuid={appliance.uuid}",
         "vmgenid": appliance.vmgenid,
         "boot": f"order={';'.join(disks)}" if disks else "",

@@ -17,7 +17,7 @@ _WARNINGS = {
     "tpm-state-lost": Message("The VM gets a new TPM. Have the BitLocker recovery key ready."),
     "properties-ignored": Message("The OVF properties, such as addresses and passwords, are not passed to the guest."),
     "default-configuration": Message("The default configuration is used:"),
-    "nvme-unsupported": Message("An NVMe disk moves to another bus:"),
+    "nvme-unsupported": Message("NVMe disks move to another bus."),
     "serial-port-socket-only": Message("A serial port becomes a console:"),
     "cdrom-image-ignored": Message("A CD/DVD image is not imported:"),
     "device-ignored": Message("A device is not imported:"),
@@ -31,7 +31,7 @@ def differences(metadata: Metadata) -> list[str]:
         (_WARNINGS.get(each["type"], each["type"]), each.get("value") or each.get("key"))
         for each in metadata["warnings"]
     )
-    return [joined([text, subject]) if text.endswith(":") else text for text, subject in found]
+    return list(dict.fromkeys(joined([text, subject]) if text.endswith(":") else text for text, subject in found))
 
 
 def disk_sizes(metadata: Metadata) -> dict[str, int]:

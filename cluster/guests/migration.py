@@ -317,7 +317,7 @@ def _of_mappings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
     for each in (each for each in host_resources(migrant.config.main) if each.mapping):
         if each.mapping_path not in target.mappings:
             cause = Message("Mapping {name} has no entry for {node}.", name=each.mapping, node=target.name)
-            yield Hindrance(cause, Message("Add one under Datacenter → Resource Mappings."))
+            yield Hindrance(cause, Message("Add one under Datacenter → Mappings."))
         elif migrant.live:
             cause = Message("{key} is a local device.", key=each.key)
             yield Hindrance(cause, Message("Shut down the VM and migrate it offline."))

@@ -64,15 +64,19 @@ def unpacking(name: str, source: IO[bytes], compression: str, *, whole: bool = T
             fcntl.fcntl(process.stdout, fcntl.F_SETPIPE_SZ, _PIPE_BYTES)
         try:
             yield process.stdout
-        except BaseException:
+        except BaseException as error:
             process.kill()
+            if isinstance(error, InvalidInput) and (reason := _reason(errors)):  # why the stream ended early
+                raise InvalidInput(f"{error.message} ({reason})") from None
             raise
         if not whole:
             process.kill()
         elif process.wait() not in (0, _GZIP_WARNING if tool == "gzip" else 0):
-            errors.seek(0)
-            reason = " ".join(errors.read(500).decode(errors="replace").split())
-            raise InvalidInput(f"Cannot decompress {name}: {reason}")
+            raise InvalidInput(f"Cannot decompress {name}: {_reason(errors)}")
+
+
+def _reason(errors: IO[bytes]) -> str:
+    return " ".join(os.pread(errors.fileno(), 500, 0).decode(errors="replace").split())
 
 
 def write_sparse(name: str, chunks: Iterable[bytes], target: IO[bytes]) -> None:

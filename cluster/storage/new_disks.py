@@ -6,7 +6,7 @@ import contextlib
 import os
 from collections.abc import Callable, Iterator
 
-from cluster.storage import durable
+from cluster.storage import durable, os_errors
 from cluster.storage.replicas.nbd import Export
 
 WRITEBACK_BYTES = 16 << 20
@@ -28,14 +28,25 @@ def _raw(path: str) -> Iterator[Write]:
         nonlocal pending
         done = 0
         while done < len(data):
-            done += os.pwrite(file.fileno(), data[done:], offset + done)
+            with _naming(path):
+                done += os.pwrite(file.fileno(), data[done:], offset + done)
         if (pending := pending + done) >= WRITEBACK_BYTES:
             durable.start_writeback(file.fileno())
             pending = 0
 
     with open(path, "r+b", buffering=0) as file:
         yield write
-        os.fsync(file.fileno())
+        with _naming(path):
+            os.fsync(file.fileno())
+
+
+@contextlib.contextmanager
+def _naming(path: str) -> Iterator[None]:
+    """Otherwise the error would be attributed to the storage that is being read."""
+    try:
+        yield
+    except OSError as error:
+        raise os_errors.unavailable(error, path) from None
 
 
 @contextlib.contextmanager

@@ -87,12 +87,13 @@ async def _prepare(request: Any, act: Act, keys: Values) -> Act:
 def _disk_fields(metadata: plan.Metadata, storages: Choices) -> Iterator[Field]:
     """The first disk's storage is the default for the others, and holds the EFI disk and the TPM state."""
     for number, (key, size) in enumerate((plan.disk_sizes(metadata) or {"": 0}).items()):
+        file = metadata["disks"].get(key, {}).get("volid", "").rpartition("/")[2]
         label = gettext("Disk {key}").format(key=number + 1) + (f" ({in_units(size)})" if size else "")
         yield Field(
             f"storage-{key}" if number else "storage",
             label if key else _("Storage"),
             "choice",
-            metadata["disks"].get(key, {}).get("volid", "").rpartition("/")[2],
+            file and f"{gettext('File')}: {file}",
             choices=(("", _("Same as the first disk")), *storages) if number else storages,
             group=_("Target storage"),
             parameter=f"sata{number} scsi{number}",

@@ -101,5 +101,5 @@ FORMS = (PCI, USB, VIRTIOFS)
 ADDITIONS = (
     Addition(PCI, _check_chosen, lead=_("While the VM runs, the host loses every device in the same IOMMU group.")),
     Addition(USB, _check_chosen),
-    Addition(VIRTIOFS, lead=_("Shares a directory that is defined under Datacenter → Resource Mappings.")),
+    Addition(VIRTIOFS, lead=_("Shares a directory that is defined under Datacenter → Mappings.")),
 )

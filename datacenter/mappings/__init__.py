@@ -1,1 +1,1 @@
-"""The page Resource Mappings."""
+"""The page Mappings."""

@@ -162,4 +162,4 @@ _SHEETS = (
     _sheet("usb", _("USB devices"), "keyboard"),
     _sheet("dir", _("Directories"), "folder"),
 )
-ROOM = Room("mappings", _("Resource Mappings"), "mappings-sheet", {each.name: each for each in _SHEETS})
+ROOM = Room("mappings", _("Mappings"), "mappings-sheet", {each.name: each for each in _SHEETS})

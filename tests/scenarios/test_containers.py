@@ -186,7 +186,7 @@ def test_it_is_kept_broken_taken_back_cloned_grown_and_moved_to_another_storage(
 
 
 def test_pct_measures_trims_checks_and_mounts_its_volumes(web: Container) -> None:
-    node, root = web.create(mp0="local:0.0625,mp=/srv").node, f"/var/lib/lxc/{web.vmid}/rootfs"
+    node, root = web.make(mp0="local:0.0625,mp=/srv").node, f"/var/lib/lxc/{web.vmid}/rootfs"
 
     def pct(command, *words):
         return node.tool("pct", command, web.vmid, *words)

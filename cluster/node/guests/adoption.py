@@ -9,6 +9,7 @@ from cluster.errors import Conflict, NotFound, TaskFailed
 from cluster.guests import adoption, snapshots, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish
+from cluster.guests.layout import Layout
 from cluster.guests.migration import rename_volumes
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message, joined
@@ -95,6 +96,7 @@ class Adoption:
             def finish(config: GuestConfig) -> None:
                 rename_volumes(config, copies)
                 config.main.pop("vga", None)
+                config.main["meta"] = f"layout={Layout.STANDARD.value}"
                 del config.special[adoption.SECTION]
                 unfinished.end(config)
 

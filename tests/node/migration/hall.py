@@ -21,7 +21,6 @@ from cluster.guests.migration import Host, Space
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
-from cluster.membership.removal.tombstone import folder
 from cluster.node import peer_lines
 from cluster.node.containers.assembly import Containers
 from cluster.node.guests.capacity import ANY_ROOM
@@ -82,7 +81,7 @@ class Node:
         copies = LiveCopies(self.files, hypervisor, disks)
         guests = Provisioning(self.files, tasks, self.power, disks, Identifiers(), self.deleted, copies)
         self.containers = Containers(
-            self.files, tasks, Door(self, self.lxc), disks, guests, self.deleted, ANY_ROOM, AsyncMock(), folder
+            self.files, tasks, Door(self, self.lxc), disks, guests, self.deleted, ANY_ROOM, AsyncMock(), self.folder
         )
         self.migration = Migration(
             self.files, own, tasks, self.runner, hypervisor, disks, self.power, self.containers.power,
