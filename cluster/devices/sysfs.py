@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import re
 import socket
 from collections.abc import Mapping
 from functools import lru_cache
@@ -80,7 +81,8 @@ class Sysfs:
             file.write_text("1")
 
     def has_pages(self, size_kib: int) -> bool:
-        return self._pool(size_kib, "").is_dir()
+        """libvirt needs a hugetlbfs mount for the size."""
+        return bool(re.search(rf" hugetlbfs \S*pagesize={size_kib >> 10}M", _read(self._root.parent / "proc/mounts")))
 
     def free_pages(self, size_kib: int, node: str) -> int:
         """`node` is a NUMA node's number, or empty for the whole host."""

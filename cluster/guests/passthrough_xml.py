@@ -27,9 +27,10 @@ def add_passthrough(
         _add_folder(devices, folder)
     if passed.page_kib or passed.folders:
         backing = child(domain, "memoryBacking")
-        add(backing, "source", type="memfd")  # needs no hugetlbfs mount
-        if passed.page_kib:
+        if passed.page_kib:  # through hugetlbfs, because AppArmor denies a memfd with huge pages
             add(add(backing, "hugepages"), "page", size=str(passed.page_kib), unit="KiB")
+        else:
+            add(backing, "source", type="memfd")
         if passed.folders:
             add(backing, "access", mode="shared")
 

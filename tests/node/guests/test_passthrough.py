@@ -49,6 +49,7 @@ def sys(tmp_path):
     write(root / "class/net/eno1", upper_vmbr0="")
     (root / "class/net/eno1/device").symlink_to(pci / "0000:03:00.1")
     write(root / "kernel/mm/hugepages/hugepages-2048kB", nr_hugepages=6, free_hugepages=6)
+    write(tmp_path / "proc", mounts="hugetlbfs /dev/hugepages hugetlbfs rw,relatime,pagesize=2M 0 0")
     return root
 
 
