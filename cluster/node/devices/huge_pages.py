@@ -22,10 +22,7 @@ def reserve_pages(sysfs: Sysfs, machine: Machine, setting: str, claim: Claim) ->
     if not sizes:
         raise Conflict(f"hugepages: the memory of each NUMA node must be a multiple of the page size ({setting}).")
     if not any(sysfs.has_pages(mib << 10) for mib in sizes):
-        raise Conflict(
-            f"This node has no hugetlbfs with pagesize={sizes[-1]}M. Mount one at /run/hugepages/kvm "
-            "and restart libvirtd."
-        )
+        raise Conflict(f"This node has no hugetlbfs with pagesize={sizes[-1]}M. Mount one and restart libvirtd.")
     for mib in sizes:
         claim.assigned.page_kib = mib << 10
         if sysfs.has_pages(mib << 10) and _grow(sysfs, cells, claim):
