@@ -16,11 +16,10 @@ from pathlib import Path
 import psutil
 
 from cluster.control.blocking import BlockingClient
-from datacenter.guest_forms.volumes import BACKUP
 from demo.bench.ui import Line, Readings
 from demo.noise import noise
 from demo.visitor import Visited, eventually, visit
-from lab.appliances import VMDK, pack_ova, pack_vma
+from lab.appliances import BACKUP, VMDK, pack_ova, pack_vma
 
 ROUNDS_BY_MIB = {512: 5, 5120: 2}
 LONG_S, POLL_S, SAMPLE_S = 1800, 0.02, 0.25
