@@ -177,7 +177,7 @@ async def test_a_backup_gives_nobody_what_only_root_may_set(office: Office) -> N
 async def test_what_is_no_backup_of_ours_is_refused_by_a_sentence(office: Office) -> None:
     volume = await office.back_up()
     (office.local / "dump/vzdump-qemu-7000-2024_01_31-21_00_00.vma.zst").write_bytes(b"VMA\0")
-    with pytest.raises(Conflict, match=r"does not read \.vma"):
+    with pytest.raises(InvalidInput, match="truncated or damaged"):
         await office.ask(ask.RestoreBackup("local:backup/vzdump-qemu-7000-2024_01_31-21_00_00.vma.zst", "qemu", 200))
     with pytest.raises(Conflict, match="Use qmrestore"):
         await office.ask(ask.RestoreBackup(volume, "lxc", 200))
