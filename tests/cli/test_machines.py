@@ -99,7 +99,8 @@ async def test_skiplock_stops_a_locked_guest_and_purge_removes_it_from_jobs(
     node = simulated
     run, files = partial(qm, node, program=program), node.daemon.guests.files
     assert (await run("create", "900", *template, "--start")).code == 0
-    assert "WARN: ivshmem is not supported" in (await run("set", "900", "--ivsh", "size=4")).err
+    unsupported = ("--feat", "mknod=1") if template else ("--ivsh", "size=4")
+    assert "is not supported" in (await run("set", "900", *unsupported)).err
     await node.ask(
         AddBackupJob({"vmid": "900,901", "schedule": "sun 01:00", "storage": "local", "enabled": "0"}, "weekly")
     )
