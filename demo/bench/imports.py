@@ -21,7 +21,7 @@ from demo.noise import noise
 from demo.visitor import Visited, eventually, visit
 from lab.appliances import BACKUP, VMDK, pack_ova, pack_vma
 
-ROUNDS_BY_MIB = {512: 5, 5120: 2}
+ROUNDS_BY_MIB = {512: 3, 5120: 1}
 LONG_S, POLL_S, SAMPLE_S = 1800, 0.02, 0.25
 
 
