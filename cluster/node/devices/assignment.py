@@ -21,8 +21,9 @@ from cluster.guests.passthrough import Assigned, UsbAddress
 from cluster.guests.passthrough_xml import usb_xml
 from cluster.guests.properties import is_true
 from cluster.guests.source import Source
+from cluster.hypervisor.absent import NoHypervisor
 from cluster.hypervisor.base import Hypervisor
-from cluster.hypervisor.simulated import SimulatedHypervisor
+from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.message import Message
 from cluster.node.devices.claims import Claim, Claims
 from cluster.node.devices.huge_pages import free_pages, reserve_pages
@@ -41,7 +42,7 @@ class HostDevices:
 
     def __init__(self, files: GuestFiles, hypervisor: Hypervisor, folder: Path) -> None:
         self._files, self._hypervisor = files, hypervisor
-        self.sysfs = SimulatedSysfs() if isinstance(hypervisor, SimulatedHypervisor) else Sysfs()
+        self.sysfs = Sysfs() if isinstance(hypervisor, LibvirtHypervisor | NoHypervisor) else SimulatedSysfs()
         self.resolver = Resolver(files.node, files.read, self.sysfs)
         self._claims, self._lock, self._claimed = Claims(folder), asyncio.Lock(), asyncio.Event()
         self._failures: dict[int, str] = {}
