@@ -181,20 +181,20 @@ class PowerControl:
                 await self._launch(task, guest_id, config, node, memory=memory, paused=paused)
 
     async def _wake(self, task: Task, guest_id: int) -> None:
-        await self.guard(guest_id)
-        config = self._files.here(guest_id).config
-        await self.vlans.prepare(config, task.warn)
-        if guest_id in await self._hypervisor.running():
-            await self.hibernation.leave(task, guest_id)
-            return
-        async with (
-            self.hooks.starting(task, guest_id),
-            self.devices.assigning(task, guest_id, config, memory_only=True),
-        ):
-            await self.firmware.load(task, guest_id, Firmware())
-            for volume in filter(on_pool, opened_volumes(config)):
-                await self._disks.for_vm(volume)
-            await self.hibernation.leave(task, guest_id)
+        """An interrupted resume may have restored the VM already."""
+        is_restored = guest_id in await self._hypervisor.running()
+        async with contextlib.nullcontext() if is_restored else self.hooks.starting(task, guest_id):
+            await self.guard(guest_id)  # after the hook script, which may take minutes
+            config = self._files.here(guest_id).config
+            await self.vlans.prepare(config, task.warn)
+            if is_restored:
+                await self.hibernation.leave(task, guest_id)
+                return
+            async with self.devices.assigning(task, guest_id, config, memory_only=True):
+                await self.firmware.load(task, guest_id, Firmware())
+                for volume in filter(on_pool, opened_volumes(config)):
+                    await self._disks.for_vm(volume)
+                await self.hibernation.leave(task, guest_id)
 
     async def _launch(
         self, task: Task, guest_id: int, config: GuestConfig, node: Node, *, memory: str, paused: bool
