@@ -1,7 +1,7 @@
 """Runs volume operations in a separate process, so that only this process waits for the storage.
 
-`worker_calls.py` sends JSON lines of `{storage, act, given}` and receives `{answer}` or `{error}`. The worker starts
-often, so it imports little.
+`worker_calls.py` sends JSON lines of `{storage, act, given}` and receives `{answer}` or `{error}`. During a copy,
+progress lines such as `%0.25` come first. The worker starts often, so it imports little.
 """
 
 from __future__ import annotations

@@ -31,7 +31,7 @@ class Driver:
     def __call__(self, operation, /, **given):
         request = {"storage": asdict(self.storage), "act": operation, "given": given}
         print(json.dumps(request), file=self._worker.stdin, flush=True)
-        response = json.loads(self._worker.stdout.readline())
+        response = json.loads(next(line for line in self._worker.stdout if not line.startswith("%")))  # not progress
         if "error" in response:
             raise from_wire(response["error"])
         return response["answer"]
