@@ -1,6 +1,7 @@
 """Restoring a `.vma.zst` and importing an OVA, beside zstd and qemu-img: `script/bench import`.
 
 Quire's time runs from the API call to the end of its task, which has synced the disk. So the peers sync too.
+Each round also starts with a sync, or it would pay for deleting the previous round's file.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from demo.noise import noise
 from demo.visitor import Visited, eventually, visit
 from lab.appliances import BACKUP, VMDK, pack_ova, pack_vma
 
-ROUNDS_BY_MIB = {512: 3, 5120: 1}
+ROUNDS_BY_MIB = {512: 5, 5120: 1}
 LONG_S, POLL_S, SAMPLE_S = 1800, 0.02, 0.25
 
 
@@ -49,7 +50,6 @@ def _measure(node: Visited, folder: Path, mib: int) -> Readings:
     backup = pack_vma(config, {"drive-scsi0": disk}, folder / f"dump/{BACKUP}.zst")
     pack_ova(disk, folder / "import/web.ova")
     disk.unlink()
-    os.sync()
     idle_mib = _memory_mib(node.pid)
     restore = {"archive": f"bench:backup/{backup.name}", "storage": "bench"}
     ova = {"scsi0": "bench:0,format=raw,import-from=bench:import/web.ova/web_disk.vmdk"}
@@ -71,11 +71,11 @@ def _measure(node: Visited, folder: Path, mib: int) -> Readings:
 
 def _create(node: Visited, parameters: dict[str, str]) -> tuple[float, float]:
     """The seconds, and the highest memory use in MiB."""
+    os.sync()
     began_s = sampled_s = time.monotonic()
     upid, daemon, peak_mib = node.post("/nodes/alpha/qemu", vmid=100, **parameters), BlockingClient(node.socket), 0.0
-    while (task := daemon.call({"method": "task.status", "upid": upid}))[
-        "end_time_s"
-    ] is None and sampled_s < began_s + LONG_S:
+    request = {"method": "task.status", "upid": upid}
+    while (task := daemon.call(request))["end_time_s"] is None and sampled_s < began_s + LONG_S:
         if time.monotonic() > sampled_s + SAMPLE_S:
             peak_mib, sampled_s = max(peak_mib, _memory_mib(node.pid)), time.monotonic()
         time.sleep(POLL_S)
@@ -87,6 +87,7 @@ def _create(node: Visited, parameters: dict[str, str]) -> tuple[float, float]:
 
 
 def _peer_s(command: list[str], output: Path) -> float:
+    os.sync()
     began_s = time.monotonic()
     subprocess.run([*command, output], check=True, timeout=LONG_S)
     subprocess.run(["sync", output], check=True, timeout=LONG_S)
