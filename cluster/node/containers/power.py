@@ -88,14 +88,14 @@ class ContainerPower:
             await self.check_host()
             if before is not None:
                 await before()
-            await self._guard(guest_id)
-            config = self._files.here(guest_id).config
-            await self._vlans.prepare(config, task.warn)
-            for note in config.notes:
-                task.log(note)
-            for warning in schema.warnings(config.kind, config.main):
-                task.warn(warning)
             async with self.hooks.starting(task, guest_id):
+                await self._guard(guest_id)  # after the hook script, which may take minutes
+                config = self._files.here(guest_id).config
+                await self._vlans.prepare(config, task.warn)
+                for note in config.notes:
+                    task.log(note)
+                for warning in schema.warnings(config.kind, config.main):
+                    task.warn(warning)
                 paths = {} if adoption.is_adopted(config) else await self._disks.paths(container.mounted(config.main))
                 for warning in await self.host.start(guest_id, config, paths):
                     task.warn(warning)

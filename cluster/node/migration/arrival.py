@@ -86,11 +86,11 @@ class Arrival:
                 await self._disks.empty(guest_id, volume, size)
             if not unfinished.get(config, unfinished.RUN):
                 return {}
+            account = Account(request.task, request.user)
+            await self._power.hooks.before_start(account, guest_id)
             await self._power.guard(guest_id)
             await self._power.vlans.prepare(config, log.warning)
             self._power.make_folder(guest_id)
-            account = Account(request.task, request.user)
-            await self._power.hooks.before_start(account, guest_id)
             async with self._power.devices.assigning(account, guest_id, config, memory_only=True):
                 await self._hypervisor.migrator.expect(guest_id)
             rename_volumes(config, unfinished.copies(config))

@@ -111,7 +111,8 @@ class Office:
         self.files = GuestFiles("alpha", self.store)
         self.volumes = Volumes()
         self.disks = Disks(self.volumes, STORAGES.__getitem__, Ownership(self.files, self.store, STORAGES.values))
-        self.power = PowerControl(self.files, self.tasks, self.hypervisor, self.disks, folder)
+        self.guard = AsyncMock()
+        self.power = PowerControl(self.files, self.tasks, self.hypervisor, self.disks, folder, guard=self.guard)
         self.settings = Settings(self.files, self.hypervisor, self.disks, bytes, self.power.devices)
         self.snapshots = GuestSnapshots(self.files, self.tasks, self.power, self.hypervisor, self.disks, lambda: 1000.0)
         self.deleted = DeletedGuests(self.files, self.store, self.tasks, self.disks, lambda: 1000.0)
@@ -133,7 +134,7 @@ class Office:
         )
         self.containers = Containers(
             self.files, self.tasks, SimulatedContainers(lambda: 0.0), self.disks, self.provisioning, self.deleted,
-            ANY_ROOM, AsyncMock(), folder,
+            ANY_ROOM, AsyncMock(), folder, self.guard,
         )  # fmt: skip
         power = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
         self.together = BulkActions(self.files, self.tasks, power, lambda user, guest_id: user == "root@pam")

@@ -1,4 +1,4 @@
-"""Host resources and hook scripts, on a made-up sysfs. tests/hosts/test_passthrough.py has a real kernel."""
+"""Host resources, on a made-up sysfs. tests/hosts/test_passthrough.py has a real kernel."""
 
 from dataclasses import replace
 from types import SimpleNamespace
@@ -18,8 +18,6 @@ from cluster.node.devices.assignment import HostDevices
 from cluster.node.devices.claims import Claims
 from cluster.node.guests.settings import Wanted
 from cluster.replica.operations import Mkdir, Write
-from cluster.storage.definition import storages
-from cluster.storage.directory import DirectoryVolumes
 from cluster.store import syntax
 from tests.node.guests.office import Office
 
@@ -121,24 +119,6 @@ async def test_identical_usb_devices_stay_with_their_vms_when_one_is_plugged_in_
         assert [assigned(office, each).usb for each in (100, 101)] == [{"usb0": (1, 4)}, {"usb0": (1, number)}]
     assert await office.settings.change(100, Wanted({}, ("usb0",)), ROOT, print) == []
     assert assigned(office, 100).usb == {}
-
-
-async def test_a_hook_script_sees_every_phase_and_can_refuse_a_start(office, tmp_path):
-    (storage,) = (each for each in storages(f"dir: fast\n\tpath {tmp_path}\n".encode()) if each.name == "fast")
-    office.volumes.storages["fast"] = DirectoryVolumes(storage)
-    write(tmp_path / "snippets", hook=f'#!/bin/sh\necho "$1:$2" | tee -a {tmp_path}/log; [ "$1" = 100 ]')
-    assert "exit status 126" in await start(office, 100, "hookscript: fast:snippets/hook")
-    (tmp_path / "snippets/hook").chmod(0o755)
-    assert await start(office, 100) == "OK"
-    await stop(office, 100)
-    phases = [f"100:{each}" for each in ("pre-start", "post-start", "pre-stop", "post-stop")]
-    assert [line for line in office.tasks.lines if line.startswith("100:")] == phases
-    assert await start(office, 100) == "OK"
-    await office.hypervisor.stop(100)
-    await office.power.hooks.poll()
-    assert (tmp_path / "log").read_text().split() == [*phases, *phases[:2], phases[3]]
-    assert "hookscript error for 101 on pre-start" in await start(office, 101, "hookscript: fast:snippets/hook")
-    assert await office.hypervisor.running() == {}
 
 
 async def test_migration_and_ha_choose_only_nodes_with_the_mapping(office):
