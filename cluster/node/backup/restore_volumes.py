@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -14,6 +14,7 @@ from cluster.errors import InvalidInput
 from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.drives import Wish
 from cluster.guests.keys import Kind
+from cluster.guests.source import Source
 from cluster.guests.volume_ids import on_pool
 from cluster.message import Message
 from cluster.node.backup.archives import Archive
@@ -99,40 +100,44 @@ class RestoreVolumes:
             for each in wishes
             if not on_pool(volumes[each.key])
         }
+        copy = _Copy(task, archive, backup.name, filled, limit)
         if is_container:
-            task.step(Message("Extracting"), 0.2)
-            real = paths if self._guests.hypervisor.opens_disks else {}
-            config = render(plan.config).decode()
-            await archive.do(
-                "unpack",
-                None,
-                filled,
-                name=backup.name,
-                config=config,
-                paths=real,
-                ignore_errors=ignore_errors,
-                limit_kib_s=limit,
-            )
+            await copy.container(plan.config, paths if self._guests.hypervisor.opens_disks else {}, ignore_errors)
         elif is_vma(backup.name):
-            targets = {key: (source.path, source.format) for key, source in sources.items()}
-            step = partial(task.step, Message("Copying disks"))
-            await archive.do("restore_vma", step, filled, name=backup.name, targets=targets, limit_kib_s=limit)
-            for key in targets:
-                task.log(f"{key}: {volumes[key]}")
-        for number, wish in enumerate(() if is_container or is_vma(backup.name) else wishes):
-
-            def progress(share: float, number: int = number, key: str = wish.key) -> None:
-                task.step(Message("Disk {key}", key=key), (number + share) / len(wishes))
-
-            await archive.do(
-                "restore_disk",
-                progress,
-                filled,
-                name=backup.name,
-                key=wish.key,
-                target=paths[wish.key],
-                format=sources[wish.key].format,
-                limit_kib_s=limit,
-            )
-            task.log(f"{wish.key}: {volumes[wish.key]}")
+            await copy.vma(sources, volumes)
+        else:
+            await copy.disks(sources, volumes)
         await archive.do("put_away", name=backup.name)
+
+
+@dataclass(frozen=True, slots=True)
+class _Copy:
+    """Writes the backup `name` to new volumes, with a method for each type of archive."""
+
+    task: Task
+    archive: Archive
+    name: str
+    filled: Mapping[str, str]
+    limit_kib_s: int
+
+    async def container(self, config: GuestConfig, paths: Mapping[str, str], ignore_errors: bool) -> None:
+        self.task.step(Message("Extracting"), 0.2)
+        await self._run("unpack", None, config=render(config).decode(), paths=paths, ignore_errors=ignore_errors)
+
+    async def vma(self, targets: Mapping[str, Source], volumes: Mapping[str, str]) -> None:
+        files = {key: (target.path, target.format) for key, target in targets.items()}
+        await self._run("restore_vma", partial(self.task.step, Message("Copying disks")), targets=files)
+        for key in targets:
+            self.task.log(f"{key}: {volumes[key]}")
+
+    async def disks(self, targets: Mapping[str, Source], volumes: Mapping[str, str]) -> None:
+        def report(number: int, key: str, share: float) -> None:
+            self.task.step(Message("Disk {key}", key=key), (number + share) / len(targets))
+
+        for number, (key, target) in enumerate(targets.items()):
+            progress = partial(report, number, key)
+            await self._run("restore_disk", progress, key=key, target=target.path, format=target.format)
+            self.task.log(f"{key}: {volumes[key]}")
+
+    async def _run(self, operation: str, progress: Callable[[float], None] | None, **given: Any) -> None:
+        await self.archive.do(operation, progress, self.filled, name=self.name, limit_kib_s=self.limit_kib_s, **given)
