@@ -76,7 +76,6 @@ class PowerHandlers:
 
     @handles(requests.AskAgent, require.on_guest("VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted"))
     async def query_agent(self, request: requests.AskAgent) -> object:
-        self.files.check_vm(request.vmid)
         return await self.agent.ask(request.vmid, request.command)
 
     @handles(requests.SendKey, require.on_guest("VM.Console"))
