@@ -115,3 +115,21 @@ def test_a_vma_backup_is_restored_and_a_truncated_one_changes_nothing(sh, cluste
             sh(f"qmrestore {backup} {target}")
     assert (sh("pvesm list local"), sh("qm list"), sh("qm config 400")) == before
     subprocess.run(["qemu-img", "compare", disk, sh("pvesm path local:400/vm-400-disk-0.qcow2").strip()], check=True)
+
+
+def test_pvesm_prunes_only_the_chosen_guests_old_backups(sh, tmp_path):
+    (tmp_path / "dump").mkdir()
+    files = [
+        tmp_path / f"dump/vzdump-qemu-{vmid}-2026_01_0{day}-03_04_05.vma.zst" for vmid in (500, 501) for day in (1, 2)
+    ]
+    for file in files:
+        file.touch()
+    sh(f"pvesm add dir old --path {tmp_path} --content backup --nodes alpha")
+    eventually("it is active", lambda: "active" in sh("pvesm status --storage old").split(), 60)
+    prune = "pvesm prune-backups old --keep-last 1 --vmid 500"
+    assert re.search(rf"{files[0].name} +500 +remove", sh(f"{prune} --dry-run"))
+    sh("pvesm prune-backups old")  # the storage has no retention
+    assert files[0].exists()
+    sh(prune)
+    assert [file.exists() for file in files] == [False, True, True, True]
+    sh("pvesm remove old")
