@@ -34,6 +34,7 @@ class Hooks:
         self._files, self._disks, self._folder, self._running = files, disks, folder, running
         self._due = {int(each.name): each.read_text() for each in folder.glob("[0-9]*")}
         self._in_task: list[int] = []
+        self._migrated: set[int] = set()
         self._locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self._marked = asyncio.Event()
 
@@ -43,14 +44,14 @@ class Hooks:
         with self._held(guest_id):
             await self.before_start(task, guest_id)
             yield
-            await self.notify(task, guest_id, "post-start")
+            await self._notify(task, guest_id, "post-start")
 
     @contextlib.asynccontextmanager
     async def stopping(self, task: Task, guest_id: int) -> AsyncIterator[None]:
         with self._held(guest_id):
             if self._script(guest_id) and guest_id in await self._running():
                 self._mark(guest_id)
-                await self.notify(task, guest_id, "pre-stop")
+                await self._notify(task, guest_id, "pre-stop")
             yield
             await self._after_stop(task, guest_id)
 
@@ -62,12 +63,13 @@ class Hooks:
                 raise TaskFailed(failure)
             self._mark(guest_id)
 
-    async def notify(self, task: Task, guest_id: int, phase: str, script: str = "") -> None:
-        if (script := script or self._script(guest_id)) and (failure := await self._run(task, script, guest_id, phase)):
-            task.warn(failure)
+    def after_migration(self, guest_id: int) -> None:
+        """The watch runs `post-start`. The source would count the script's time as downtime, and not wait for long."""
+        if guest_id in self._due:
+            self._migrated.add(guest_id)
 
     async def watch(self) -> None:
-        """For guests that stop by themselves. Never returns."""
+        """For guests that stop by themselves or have migrated. Never returns."""
         while True:
             self._marked.clear()
             if not self._due:
@@ -78,16 +80,24 @@ class Hooks:
 
     async def poll(self) -> None:
         running = await self._running()
-        for guest_id in [each for each in self._due if each not in running]:
+        for guest_id in [each for each in self._due if each not in running or each in self._migrated]:
             if self._files.ids() and guest_id not in self._in_task and not self._files.is_migrating(guest_id):
-                await self._after_stop(account := Account(""), guest_id)
+                account = Account("")
+                await (self._after_arrival if guest_id in running else self._after_stop)(account, guest_id)
                 for line in account.lines:
                     log.info("Hook script of guest %d: %s", guest_id, line)
+
+    async def _after_arrival(self, task: Task, guest_id: int) -> None:
+        async with self._locks.setdefault(guest_id, asyncio.Lock()):
+            if guest_id in self._migrated:
+                self._migrated.remove(guest_id)
+                await self._notify(task, guest_id, "post-start")
 
     async def _after_stop(self, task: Task, guest_id: int) -> None:
         async with self._locks.setdefault(guest_id, asyncio.Lock()):
             if guest_id in self._due and guest_id not in await self._running():
-                await self.notify(task, guest_id, "post-stop", self._due.pop(guest_id))
+                self._migrated.discard(guest_id)
+                await self._notify(task, guest_id, "post-stop", self._due.pop(guest_id))
                 (self._folder / str(guest_id)).unlink(missing_ok=True)
 
     def _script(self, guest_id: int) -> str:
@@ -106,6 +116,10 @@ class Hooks:
             yield
         finally:
             self._in_task.remove(guest_id)
+
+    async def _notify(self, task: Task, guest_id: int, phase: str, script: str = "") -> None:
+        if (script := script or self._script(guest_id)) and (failure := await self._run(task, script, guest_id, phase)):
+            task.warn(failure)
 
     async def _run(self, task: Task, script: str, guest_id: int, phase: str) -> str:
         """Returns the error, or an empty string."""

@@ -146,7 +146,7 @@ class Arrival:
             is_there = await restore_run_state(self._hypervisor, guest_id, run)
             await self._files.change(guest_id, unfinished.end, task.user)
         if is_there:
-            await self._power.hooks.notify(task, guest_id, "post-start")
+            self._power.hooks.after_migration(guest_id)
         elif run == Run.RUNNING.value:
             await cold_start(self._power, task, guest_id)
 

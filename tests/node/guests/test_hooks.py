@@ -1,5 +1,7 @@
 """Real hook scripts, around simulated VMs and containers."""
 
+import shutil
+
 import pytest
 
 from cluster.errors import Conflict, TaskFailed
@@ -9,6 +11,7 @@ from cluster.node.guests.tasks import Account
 from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
 from tests.node.guests.office import Office
+from tests.node.migration.hall import Hall
 
 ROOT, PHASES = "root@pam", ["pre-start", "post-start", "pre-stop", "post-stop"]
 both_kinds = pytest.mark.parametrize("kind", Kind)
@@ -83,3 +86,15 @@ async def test_a_guest_stays_off_if_its_node_loses_the_right_to_run_it_during_pr
         await power.power_on(Account(""), 100)
     await power.hooks.poll()
     assert not await power.is_up(100) and phases(script)[-2:] == ["pre-start", "post-stop"]
+
+
+async def test_a_live_migration_does_not_wait_for_post_start(script, tmp_path):
+    hall = Hall(tmp_path / "nodes")
+    nodes = hall.alpha, hall.beta
+    source, target = (shutil.copytree(script.parent, node.folder / "local/snippets") / "hook" for node in nodes)
+    await hall.alpha.make(more="hookscript: local:snippets/hook")
+    assert await hall.alpha.migrate("beta", online=True) == "OK"
+    assert phases(target) == ["pre-start"]
+    for node in nodes * 2:
+        await node.power.hooks.poll()
+    assert (phases(source)[2:], phases(target)) == (["post-stop"], ["pre-start", "post-start"])
