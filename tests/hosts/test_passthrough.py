@@ -6,8 +6,8 @@ import pytest
 
 from demo.visitor import Refused
 from lab.debian_hosts.qemu import KERNEL_OPTIONS
-from tests.hosts.lab import both_releases
-from tests.hosts.node import wait_for
+from tests.hosts.lab import both_releases, in_parallel
+from tests.hosts.node import Node, wait_for
 
 DEVICES = (
     "intel-iommu,intremap=on,caching-mode=on",
@@ -43,6 +43,19 @@ def driver(node, device):
     return node.run("readlink", f"/sys/bus/{device}/driver", check=False).strip().rpartition("/")[2]
 
 
+def add_hook(node):
+    node.write(HOOK, '#!/bin/sh\necho "$2" >>/root/phases\n')
+    node.run("chmod", "755", HOOK)
+
+
+def phases(node):
+    return node.run("cat", "/root/phases").split()
+
+
+def huge_pages(node):
+    return int(node.run("cat", "/proc/sys/vm/nr_hugepages"))
+
+
 def tablet(node):
     return next((row for row in node.api.get("/nodes/alpha/hardware/usb") if row["vendid"] == "0627"), None)
 
@@ -60,8 +73,7 @@ def test_devices_are_passed_through_reattached_and_returned(node):
     assert edu["iommugroup"] == sibling["iommugroup"] >= 0
     api.post("/cluster/mapping/pci", id="edu", map=f"node=alpha,path={edu['id']},id=1234:11e8")
     api.post("/cluster/mapping/dir", id="share", map="node=alpha,path=/srv")
-    node.write(HOOK, '#!/bin/sh\necho "$2" >>/root/phases\n')
-    node.run("chmod", "755", HOOK)
+    add_hook(node)
     node.create_vm(
         100,
         machine="q35",
@@ -81,7 +93,7 @@ def test_devices_are_passed_through_reattached_and_returned(node):
 
     def host_state():
         drivers = [driver(node, f"pci/devices/{each['id']}") for each in (edu, sibling)]
-        return *drivers, int(node.run("cat", "/proc/sys/vm/nr_hugepages"))
+        return *drivers, huge_pages(node)
 
     before = host_state()
     assert before == ("", "pvpanic-pci", 0)
@@ -102,6 +114,27 @@ def test_devices_are_passed_through_reattached_and_returned(node):
     node.run("virsh", "destroy", "quire-100")  # as if the guest had powered off
     wait_for("the host has its devices back", lambda: host_state() == before, 300)
     assert driver(node, "usb/devices/{busnum}-{usbpath}:1.0".format(**tablet(node))) == "usbhid"
-    wait_for(
-        "post-stop", lambda: node.run("cat", "/root/phases").split() == ["pre-start", "post-start", "post-stop"], 300
-    )
+    wait_for("post-stop", lambda: phases(node) == ["pre-start", "post-start", "post-stop"], 300)
+
+
+def test_huge_pages_and_the_hook_script_follow_a_live_migration(lab):
+    alpha, beta = lab.cluster(2)
+    add_hook(alpha)
+    alpha.create_vm(100, hugepages="2", numa=1, hookscript="local:snippets/hook.sh")
+    alpha.task("/qemu/100/status/start")
+    before = alpha.counter(100)
+
+    def migrate():
+        in_parallel(Node.set_clock, [alpha, beta])  # a busy host's clock falls behind
+        alpha.task("/qemu/100/migrate", target="beta", online=1, **{"with-local-disks": 1})
+
+    with pytest.raises(AssertionError, match="hookscript error for 100 on pre-start"):
+        migrate()
+    assert alpha.counter(100) > before and (huge_pages(alpha), huge_pages(beta)) == (16, 0)
+
+    add_hook(beta)
+    migrate()
+    assert beta.counter(100) > before
+    assert huge_pages(beta) == 16
+    wait_for("post-start", lambda: phases(beta) == ["pre-start", "post-start"], 300)
+    wait_for("the source has cleaned up", lambda: (phases(alpha)[2:], huge_pages(alpha)) == (["post-stop"], 0), 300)
