@@ -17,6 +17,8 @@ from cluster.guests import tpm_volume
 from demo.backups import back_up, path_of, restore
 from demo.machines import LOCAL, Machine, lab_of
 from demo.visitor import eventually
+from lab import guest
+from lab.appliances import pack_ova
 from lab.cloud_image import ROOT_MOUNTED, cloud_image
 from tests.cheap import EXHAUSTIVE
 from tests.places import on_the_machines_network
@@ -160,6 +162,17 @@ def test_the_firmware_runs_and_writes_its_boot_entries_to_a_blank_efi_disk(hosts
     start_until(machine, b"BdsDxe")
     machine.do("status/stop")
     eventually("the disk has the entries", lambda: "BootOrder".encode("utf-16-le") in disk.read_bytes(), 60)
+
+
+@pytest.mark.parametrize(("vmid", "hardware", "key"), [(120, "compatible", "sata0"), (121, "original", "scsi0")])
+def test_an_imported_vm_boots_and_writes_without_virtio(hosts, tmp_path, vmid, hardware, key):
+    """The cloud image's kernel lacks these drivers, so this is the guest that uses the BIOS."""
+    path, machine = f"{LOCAL}/import/{vmid}.ova", Machine(hosts.first, vmid)
+    shutil.copy(pack_ova(guest.build(tmp_path / "disk.raw"), tmp_path / "web.ova"), lab_of(hosts).path("alpha", path))
+    machine.node.tool("qm", "importovf", vmid, path, "local", "--hardware", hardware, "--bridge", BRIDGE)
+    machine.do("status/start")
+    assert machine.config()["boot"] == f"order={key}" and machine.ask("one") == ("one", 1)
+    machine.do("status/stop")
 
 
 def test_a_vm_with_a_tpm_resumes_from_saved_memory_and_its_clone_has_the_same_tpm(hosts):
