@@ -24,7 +24,7 @@ mkdir -p initrd/{dev,root,modules} root/lib/modules
 mv "boot/lib/modules/$kernel" root/lib/modules/
 chroot root depmod "$kernel"
 chroot root modprobe --set-version "$kernel" --show-depends --all virtio_pci virtio_scsi virtio_net virtio_console \
-  virtio_balloon sd_mod sr_mod isofs efivarfs button evdev |
+  virtio_balloon sd_mod sr_mod isofs virtiofs efivarfs button evdev |
   awk '$1 == "insmod" && !seen[$2]++ { print $2 }' >modules
 number=10
 while read -r module; do cp "root$module" "initrd/modules/$((number++)).ko"; done <modules

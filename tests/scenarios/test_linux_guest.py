@@ -247,3 +247,18 @@ def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backu
         shell.wait()
         assert shell.notes() == everywhere("note-003")
         restored.do("status/stop")
+
+
+@pytest.mark.exhaustive
+def test_the_guest_reads_and_writes_a_shared_directory(hosts):
+    node, path = hosts.first, f"{LOCAL}/my media"
+    (folder := lab_of(hosts).path("alpha", path)).mkdir()
+    (folder / "original").write_text("from the host")
+    node.post("/cluster/mapping/dir", id="media", map=f"node=alpha,path={path}")
+    machine = Machine(node, 130).create(image=IMAGE, memory=512, agent=1, virtiofs0="media")
+    eventually("the agent responds", lambda: node.post(f"{machine.path}/agent/ping"), BOOT_S, pause_s=1)
+    script = "mount -t virtiofs media /mnt && cp /mnt/original /mnt/copy && sync"
+    result = json.loads(node.tool("qm", "guest", "exec", machine.vmid, "--timeout", 120, "--", "sh", "-c", script))
+    assert result["exitcode"] == 0, result
+    assert (folder / "copy").read_text() == "from the host"
+    machine.do("status/stop")
