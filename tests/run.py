@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import subprocess
 import sys
+import time
 from collections import Counter
 
 import pytest
 
 RERUNS_MAX = 3
 SLOWEST_FILES = 20
+CAUSE_CHARACTERS = 600
 
 
 class Results:
@@ -45,6 +47,20 @@ class Results:
         return tests[: max(place for place, test in enumerate(tests) if test in self.may_rerun) + 1]
 
 
+class EarlyFailures:
+    """A pytest plugin that prints each failure at once, because a run that CI stops prints no summary."""
+
+    def pytest_sessionstart(self, session: pytest.Session) -> None:
+        self._terminal = session.config.get_terminal_writer()
+        self._started = time.monotonic()
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        if report.failed:
+            cause = str(getattr(report.longrepr, "reprcrash", report.longrepr))[:CAUSE_CHARACTERS]
+            seconds = time.monotonic() - self._started
+            self._terminal.write(f"\nAfter {seconds:.0f} s, {report.nodeid} failed:\n{cause}\n", flush=True)
+
+
 def file_of(test: str) -> str:
     return test.partition("::")[0]
 
@@ -55,7 +71,7 @@ def announce(heading: str, tests: list[str]) -> None:
 
 def main(arguments: list[str]) -> int:
     results = Results()
-    status = pytest.main(["-p", "tests.deadlines", *arguments], plugins=[results])
+    status = pytest.main(["-p", "tests.deadlines", *arguments], plugins=[results, EarlyFailures()])
     failed = list(results.may_rerun)
     if status != pytest.ExitCode.TESTS_FAILED or not failed:
         return status

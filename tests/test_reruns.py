@@ -181,3 +181,14 @@ def test_the_listed_waits_exist():
     for name in deadlines.PROGRESS_WAITS | deadlines.PROGRESS_MODULES:
         module, _, function = name.partition(":")
         assert functools.reduce(getattr, filter(None, function.split(".")), importlib.import_module(module))
+
+
+@pytest.mark.slow
+def test_a_run_that_is_killed_has_reported_its_failures(tmp_path):
+    tests = """
+        def test_check(): assert False, "a write was lost"
+
+        def test_killed(): os._exit(1)
+    """
+    _, output, _ = run(tmp_path, tests, "-q")
+    assert "test_sample.py::test_check" in output and "a write was lost" in output, output
