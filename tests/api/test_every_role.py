@@ -34,7 +34,6 @@ from datacenter.access import tickets
 from datacenter.api.openapi import document
 from datacenter.api.table import ENDPOINTS
 from tests.api.test_matrix import may
-from tests.cheap import EXHAUSTIVE
 from tests.node.alone import Alone, alone
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -182,23 +181,15 @@ def fault(case: Any, sent: requests.PreparedRequest, answer: Any) -> str:
     return ""
 
 
-def some_of(callers: list[Caller], turn: int) -> list[Caller]:
-    """For an operation's further calls: the administrator, who reaches the handler, and two others in rotation."""
-    if EXHAUSTIVE:
-        return callers
-    return [each for place, each in enumerate(callers) if each.name == "Administrator" or (place + turn) % 6 == 0]
-
-
+@pytest.mark.exhaustive
 async def test_t28_nobody_reaches_more_than_their_role_and_no_answer_is_undescribed(
     node: Alone, callers: list[Caller]
 ) -> None:
     found: list[str] = []
     sent_count = 0
-    operations: set[str] = set()
-    for turn, (case, permission) in enumerate(cases()):
-        sent, is_first = prepared(case), case.operation.label not in operations
-        operations.add(case.operation.label)
-        for caller in callers if is_first else some_of(callers, turn):
+    for case, permission in cases():
+        sent = prepared(case)
+        for caller in callers:
             answer = await caller.send(sent)
             sent_count += 1
             why = wrong(caller, case, permission, answer.status_code, answer.content) or fault(case, sent, answer)

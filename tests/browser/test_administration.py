@@ -100,6 +100,7 @@ def test_notes_and_time_zone_are_edited_and_a_reboot_shows_its_effect(hosts, cou
     send(dialog)
 
 
+@pytest.mark.exhaustive
 def test_the_cluster_is_updated_while_a_vm_keeps_running(hosts, counter, visitor):
     count, _ = counter.check()
     page = at(visitor, hosts, "alpha", "/datacenter/updates")
@@ -121,6 +122,7 @@ def test_updates_shows_the_version_of_quire_and_not_the_compatibility_string(hos
     expect(versions).not_to_contain_text("pve-manager")
 
 
+@pytest.mark.exhaustive
 def test_a_certificate_is_issued_and_renewed(hosts, visitor, tmp_path_factory):
     lab, alpha = lab_of(hosts), hosts.first
     enter = ["nsenter", "--net", "--target", str(lab.init_pid("alpha"))]
@@ -160,6 +162,7 @@ def test_a_certificate_is_issued_and_renewed(hosts, visitor, tmp_path_factory):
     assert sorted(issued["san"]) == [f"alpha.{pebble.ZONE}", f"inner.{pebble.ZONE}"]
 
 
+@pytest.mark.exhaustive
 def test_a_node_with_a_running_guest_is_removed_and_returns_as_a_witness(hosts, counter, visitor):
     alpha, gamma, lab = hosts.first, hosts["gamma"], lab_of(hosts)
     gamma.post("/nodes/gamma/storage/local/content", vmid=999, filename="vm-999-disk-0.raw", size="1M")

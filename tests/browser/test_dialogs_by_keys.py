@@ -65,6 +65,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
         yield here
 
 
+@pytest.mark.exhaustive
 def test_the_dialogs_of_every_list(node: Services, browser: Browser) -> None:
     context = visitor_context(browser, locale="en-GB")
     page = context.new_page()

@@ -1,4 +1,7 @@
-"""Moving in with a real Chromium: the Linux guest as an OVA and as a backup, and a template from the catalog."""
+"""Moving in with a real Chromium: a guest as an OVA and as a backup, and a template from the catalog.
+
+The guest is the boot-sector one, or Debian in an exhaustive run.
+"""
 
 import lzma
 import subprocess
@@ -9,12 +12,14 @@ from playwright.sync_api import expect
 from demo import pages
 from demo.machines import LOCAL, Machine, lab_of
 from demo.visitor import eventually
+from lab import guest
 from lab.appliances import BACKUP, MAC, pack_ova, pack_vma
 from lab.cloud_image import ROOT_MOUNTED, cloud_image
 from lab.containers import build_template
 from tests.browser.menus import create_item
 from tests.browser.site import go
 from tests.browser.test_real_machine import at, opened, opened_by, send
+from tests.cheap import EXHAUSTIVE
 from tests.places import on_the_machines_network
 from tests.scenarios.conftest import hosts_with_libvirt
 from tests.scenarios.image_server import STREAMED, image_server
@@ -33,6 +38,8 @@ def hosts():
 
 @pytest.fixture(scope="module")
 def disk(tmp_path_factory):
+    if not EXHAUSTIVE:
+        return guest.build(tmp_path_factory.mktemp("small") / "small.raw")
     packed = tmp_path_factory.mktemp("linux") / "linux.qcow2"
     packed.write_bytes(lzma.decompress(cloud_image(on_the_machines_network()).read_bytes()))
     subprocess.run(["qemu-img", "convert", packed, packed.with_suffix(".raw")], check=True)
@@ -42,7 +49,11 @@ def disk(tmp_path_factory):
 
 def check_boots(machine):
     eventually("the VM is complete", lambda: "lock" not in machine.config(), 240)
-    start_until(machine, ROOT_MOUNTED)
+    if EXHAUSTIVE:
+        start_until(machine, ROOT_MOUNTED)
+    else:
+        machine.do("status/start")
+        assert machine.ask("one") == ("one", 1)
     machine.do("status/stop")
 
 

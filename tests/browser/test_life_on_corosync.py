@@ -47,6 +47,7 @@ from tests.scenarios.office import NAMES, Office, quicker
 pytestmark = [
     pytest.mark.browser,
     pytest.mark.corosync,
+    pytest.mark.exhaustive,
     pytest.mark.slow,
     pytest.mark.timeout(400),
 ]

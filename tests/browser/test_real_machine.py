@@ -139,6 +139,7 @@ def test_an_upload_that_broke_off_goes_on_where_it_stopped(hosts: Visit, visitor
     expect(begin()).to_contain_text("already exists")
 
 
+@pytest.mark.exhaustive
 def test_a_bridge_is_made_under_the_page_s_own_connection_kept_and_removed(hosts: Visit, visitor: Visitor) -> None:
     page, alpha = at(visitor, hosts, "alpha", "/datacenter/networks/interfaces"), hosts["alpha"]
 
@@ -164,6 +165,7 @@ def test_a_bridge_is_made_under_the_page_s_own_connection_kept_and_removed(hosts
     eventually("the cluster is whole", lambda: alpha.online() == {"alpha", "beta"}, SOON_S)
 
 
+@pytest.mark.exhaustive
 def test_a_machine_is_dragged_to_another_node_while_its_console_counts_and_that_node_is_emptied(
     hosts: Visit, visitor: Visitor
 ) -> None:
@@ -203,6 +205,7 @@ def test_a_machine_is_dragged_to_another_node_while_its_console_counts_and_that_
     counts_on("beta")
 
 
+@pytest.mark.exhaustive
 def test_a_machine_of_libvirt_is_adopted_looked_at_and_given_back(hosts: Visit, visitor: Visitor) -> None:
     virt_install(hosts, "old_web")
     page = at(visitor, hosts, "beta", "/datacenter/machines/foreign")

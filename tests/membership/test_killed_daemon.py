@@ -204,6 +204,7 @@ def secrets_stay_where_they_belong(*nodes: Node) -> None:
             assert PASSWORD.encode() not in data and key not in data
 
 
+@pytest.mark.exhaustive
 def test_killed_while_joining_both_sides_are_as_before_and_the_next_try_succeeds(node):
     alpha, beta = node("alpha", 11), node("beta", 12)
     alpha.environment = beta.environment = {"PYTHONHASHSEED": "random"}  # processes of their own, for a look at /proc

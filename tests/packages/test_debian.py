@@ -141,6 +141,7 @@ def test_a_cluster_is_there_again_after_a_power_cut_though_the_network_comes_lat
     assert host.run("cat", "/etc/pve/note") == "kept\n"
 
 
+@pytest.mark.exhaustive
 def test_an_upgrade_under_load_loses_no_acknowledged_write(
     host: DebianHost, made: tuple[Path, DebianHost], folder: Path
 ) -> None:

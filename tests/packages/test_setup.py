@@ -17,6 +17,7 @@ from tests.places import on_the_machines_network, own_network
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 
 
+@pytest.mark.exhaustive
 def test_a_fresh_checkout_runs_the_demo_without_what_only_tests_need(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

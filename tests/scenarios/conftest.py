@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 NETWORK = own_network()
 FIRST_ADDRESS = f"{NETWORK}.31"
-ENGINES = ["loopback", pytest.param("corosync", marks=pytest.mark.corosync)]
+ENGINES = [pytest.param("loopback", marks=pytest.mark.exhaustive), pytest.param("corosync", marks=pytest.mark.corosync)]
 # How often corosync passes its token round after a message before it rests. Its own 30 are meant for a network: on one
 # machine they take every processor, at real-time priority, as soon as anybody writes.
 IDLE_TURNS = {"seqno_unchanged_const": "2"}

@@ -113,6 +113,7 @@ def test_a_restarted_daemon_and_a_live_migration_stop_no_guest(site) -> None:
     assert moved.check()[0] > count and power.is_armed("beta") and not power.resets
 
 
+@pytest.mark.exhaustive
 def test_in_the_browser_it_is_protected_cut_off_counted_down_restarted_and_explained(site, visitor: Visitor) -> None:
     hosts, power = site
     victim = where(hosts)

@@ -358,6 +358,7 @@ def test_it_moves_by_a_restart_as_proxlb_asks_with_what_it_wrote_last(
 
 
 @pytest.mark.parametrize("victim", ["alpha", "beta"])
+@pytest.mark.exhaustive
 def test_a_daemon_killed_while_it_shuts_down_for_a_move_leaves_it_running_where_it_was(
     hosts: Visit, web: Container, victim: str
 ) -> None:

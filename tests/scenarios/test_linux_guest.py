@@ -20,7 +20,6 @@ from demo.visitor import eventually
 from lab import guest
 from lab.appliances import pack_ova
 from lab.cloud_image import ROOT_MOUNTED, cloud_image
-from tests.cheap import EXHAUSTIVE
 from tests.places import on_the_machines_network
 from tests.scenarios.conftest import hosts_with_libvirt
 
@@ -191,7 +190,9 @@ def test_a_vm_with_a_tpm_resumes_from_saved_memory_and_its_clone_has_the_same_tp
     assert original and cloned == original
 
 
-def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backup(hosts, unpacked):
+@pytest.fixture(scope="module")
+def shell(hosts, unpacked):
+    """The imported VM, booted with Secure Boot and a TPM."""
     key = hosts.state / "guest-key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True, timeout=30)
     machine, shell = unpacked, Shell(unpacked, key)
@@ -211,6 +212,11 @@ def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backu
     )
     machine.do("status/start")
     shell.wait()
+    return shell
+
+
+def test_a_secure_boot_guest_is_set_up_by_cloud_init_and_runs_agent_commands(shell):
+    machine = shell.machine
     secure_boot, memory_kib = shell.run(
         f"od -An -j4 -tu1 {SECURE_BOOT}; grep MemTotal /proc/meminfo | tr -dc 0-9\n"
         "touch /etc/cloud/cloud-init.disabled"  # it would take most of every later boot
@@ -220,6 +226,11 @@ def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backu
     interfaces = machine.node.get(f"{machine.path}/agent/network-get-interfaces")["result"]
     assert ADDRESS in [each["ip-address"] for card in interfaces for each in card.get("ip-addresses", ())]
     check_agent(machine)
+
+
+@pytest.mark.exhaustive
+def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backup(hosts, shell):
+    machine = shell.machine
     index = struct.pack(">HHIHIHH", 0, 14, NV_INDEX, SHA256, OWNER_READ_WRITE, 0, NOTE_BYTES)
     tpm_result(*shell.run(tpm_command(NV_DEFINE, [OWNER], index)))
     shell.write_note("note-001")
@@ -242,11 +253,10 @@ def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backu
     restore(restored, back_up(machine)["volid"], unique=1)
     for disk in ("scsi0", "efidisk0", "tpmstate0"):
         assert newest_note(restored, disk) == "note-003", disk
-    if EXHAUSTIVE:  # a second emulated boot takes minutes
-        restored.do("status/start")
-        shell.wait()
-        assert shell.notes() == everywhere("note-003")
-        restored.do("status/stop")
+    restored.do("status/start")
+    shell.wait()
+    assert shell.notes() == everywhere("note-003")
+    restored.do("status/stop")
 
 
 @pytest.mark.exhaustive

@@ -37,7 +37,7 @@ IDS, SOON_S = itertools.count(100), 120.0
 EMPTY_QCOW2_BYTES = 256 << 10
 VICTIMS = ("alpha daemon", "beta daemon", "beta qemu", "alpha network", "alpha task")
 TRANSFERS = ("memory", "disks")
-FAULTS = [(victim, moment, "local") for victim, moment in zip(VICTIMS, itertools.cycle(TRANSFERS[::-1]))]
+FAULTS = [("alpha daemon", "disks", "local"), ("beta daemon", "memory", "local")]
 FINAL_FAULTS = ["qemu"]
 if EXHAUSTIVE:  # some minutes
     FAULTS = [*itertools.product((*VICTIMS, "beta libvirtd"), ("memory", "paused", "gone"), ("local", "shared"))]

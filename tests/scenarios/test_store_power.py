@@ -19,7 +19,11 @@ BACK_S = 30.0
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 
 
-@pytest.mark.parametrize("victims", [["alpha"], ["beta"], ["alpha", "gamma"], NAMES], ids=" and ".join)
+@pytest.mark.parametrize(
+    "victims",
+    [["alpha"], pytest.param(["beta"], marks=pytest.mark.exhaustive), ["alpha", "gamma"], NAMES],
+    ids=" and ".join,
+)
 def test_a_power_cut_loses_nothing_that_was_acknowledged(
     office: Office, victims: list[str], tell: Callable[[str], None]
 ) -> None:

@@ -294,6 +294,7 @@ async def test_a_vm_that_requests_an_io_thread_survives_a_backup(host):
 
 
 @pytest.mark.timeout(1500)  # it may have to build the image first
+@pytest.mark.exhaustive
 async def test_linux_gives_up_memory_under_host_pressure_and_gets_it_back(host):
     packed, disk = host.folder / "debian.qcow2", host.folder / "debian.raw"
     packed.write_bytes(lzma.decompress(cloud_image(on_the_machines_network()).read_bytes()))

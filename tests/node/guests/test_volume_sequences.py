@@ -29,6 +29,7 @@ async def test_referenced_volumes_survive_random_operations(tmp_path):
     assert succeeded.keys() >= WEIGHTS.keys(), "these seeds no longer exercise every operation"
 
 
+@pytest.mark.exhaustive
 async def test_referenced_volumes_survive_random_operations_on_rbd(tmp_path):
     with running_ceph() as ceph:
         succeeded = await Sequence(tmp_path, 1, RbdReader(ceph)).run(STEPS)

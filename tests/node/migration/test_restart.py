@@ -14,7 +14,9 @@ from tests.node.migration.test_departure import is_settled
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("fault", ["source's daemon", "target's daemon", "task stopped"])
+@pytest.mark.parametrize(
+    "fault", ["source's daemon", "target's daemon", pytest.param("task stopped", marks=pytest.mark.exhaustive)]
+)
 async def test_a_fault_at_any_step_leaves_it_running_on_one_node(tmp_path: Path, fault: str) -> None:
     owners = set()
     for last in itertools.count(1):
