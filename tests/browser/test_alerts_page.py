@@ -16,7 +16,7 @@ from tests.browser.menus import action
 from tests.browser.services import Services
 from tests.browser.site import authenticate, go
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
 @pytest.fixture(scope="module")

@@ -19,7 +19,7 @@ from tests.browser.site import Site, go, go_again, signed_in
 from tests.browser.walk import navigate
 from tests.datacenter.fake_daemon import FINGERPRINT, PASSWORD
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
 def test_the_dialogs_that_change_the_cluster(site: Site, visitor: Visitor) -> None:

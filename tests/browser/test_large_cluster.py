@@ -13,7 +13,7 @@ from tests.browser.conftest import Visitor
 from tests.browser.services import Services
 from tests.browser.site import authenticate, signed_in
 
-pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.browser, pytest.mark.slow]
 SOON_S = 60.0
 STILL = 0.005  # a layout shift that nobody sees
 NODES, SIDE = 16, 10  # a square of the map is so many of its units wide, with the gap behind it

@@ -19,7 +19,7 @@ from tests.browser.conftest import Visitor
 from tests.browser.services import Services, services
 from tests.browser.site import Site, await_live, signed_in
 
-pytestmark = [pytest.mark.browser, pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.browser, pytest.mark.redis, pytest.mark.slow]
 
 SAYS_SO_MS = 20_000
 

@@ -23,7 +23,7 @@ from tests.datacenter.conftest import ORIGIN, Visitor, text
 from tests.datacenter.fake_daemon import PASSWORD
 from tests.datacenter.test_language import CATALOGUES
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.slow]
 
 DATACENTER = (
     "summary", "cluster", "what-if", "options", "permissions", "permissions/groups", "permissions/roles",

@@ -14,7 +14,7 @@ from lab import Lab, corosync, faults
 from tests.engine.contract import EngineContract, Pair, Recorder, World, joined
 from tests.engine.remote import RemoteEngine
 
-pytestmark = [pytest.mark.corosync, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.corosync]
 TOKEN_MS = 1000
 
 

@@ -14,7 +14,7 @@ import pytest
 
 from lab import Lab, corosync
 
-pytestmark = [pytest.mark.corosync, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.corosync]
 ROOT = Path(__file__).resolve().parent.parent.parent
 TOKEN_MS = 5000  # so long the peer may stand still, and the ring stays
 

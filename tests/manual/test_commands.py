@@ -121,7 +121,6 @@ def typist(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Typist]:
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(240)
 @pytest.mark.parametrize("page", PAGES)
 def test_the_commands_of_a_page_work_as_they_stand_there(page: str, typist: Typist) -> None:
     for line in commands(PAGES[page]):

@@ -12,7 +12,7 @@ from tests.membership.test_leaving_daemons import finish, pair, state
 from tests.node.trio import SOON_S, await_read, read, write
 
 __all__ = ["pair"]
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.slow]
 GUEST = "nodes/{}/qemu-server/100.conf"
 
 

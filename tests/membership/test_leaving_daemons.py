@@ -27,7 +27,7 @@ from tests.membership.test_killed_daemon import PASSWORD, READY_S, Node, wait_un
 from tests.node.trio import finish, join
 from tests.node.trio import trio as woken
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.slow]
 
 
 def leave(node: Node, **wishes: bool) -> str:

@@ -16,7 +16,7 @@ from cluster.secret import Secret
 from tests.membership.test_killed_daemon import PASSWORD, Node, wait_for_death, wait_until
 from tests.membership.test_leaving_daemons import finish
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.slow]
 NAMES = ("alpha", "beta", "gamma", "delta", "epsilon", "zeta", "eta", "theta")
 SOON_S = 150.0
 

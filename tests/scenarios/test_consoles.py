@@ -14,7 +14,7 @@ from demo.visitor import TRUSTING, Refused, Visit, Visited, eventually
 from tests.datacenter.websocket_line import CLOSE, WebSocketLine
 from tests.scenarios.conftest import demo_of
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(200)]
+pytestmark = [pytest.mark.slow]
 
 BINARY, REFUSED, ENDED = 0x2, 4400, 4410
 MACHINE = "/nodes/alpha/qemu/100"

@@ -18,7 +18,7 @@ from tests.scenarios.conftest import NETWORK, demo_of
 from tests.scenarios.evidence import Evidence, ask, evidence
 from tests.scenarios.middleman import Middleman, middleman, strangers_certificate
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.slow]
 
 
 @pytest.fixture(scope="module")

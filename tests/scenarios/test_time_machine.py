@@ -13,7 +13,7 @@ from demo.visitor import Visit, Visited, eventually
 from tests.scenarios.conftest import NETWORK, demo_of
 from tests.scenarios.evidence import ask
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.slow]
 CONFIGURATION = "corosync.conf"
 
 

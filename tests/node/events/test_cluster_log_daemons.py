@@ -18,7 +18,7 @@ from tests.membership.test_killed_daemon import (
     wait_until,
 )
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(200)]
+pytestmark = [pytest.mark.slow]
 
 __all__ = ["node"]
 

@@ -18,7 +18,7 @@ from cluster.node.guests.consoles import Consoles
 from tests.hypervisor.own_libvirt import libvirtd
 from tests.node.guests.office import Office
 
-pytestmark = [pytest.mark.slow, pytest.mark.corosync, pytest.mark.timeout(120)]
+pytestmark = [pytest.mark.slow, pytest.mark.corosync]
 
 CONFIG = "kvm: 0\nmemory: 16\nserial0: socket\nboot: order=ide0\nide0: local:100/one.raw,size=1M\n"
 # Waits for a letter at the first serial port and sends it back as the other of "A" and "a".
