@@ -103,7 +103,8 @@ async def visible_pools(call: Call) -> list[Pool]:
 _ONE, _ALLOCATE = "/pools/{poolid}", perm("/pool/{poolid}", "Pool.Allocate")
 _NAMED = Within(
     "Pool.Allocate on /pool/<poolid>. Adding or removing a member also requires Permissions.Modify on the"
-    " member, or VM.Allocate on a guest or Datastore.Allocate on a storage."
+    " member, or VM.Allocate on a guest or Datastore.Allocate on a storage. Moving a guest also requires"
+    " Pool.Allocate on its current pool."
 )
 
 ENDPOINTS: tuple[Endpoint, ...] = (

@@ -100,7 +100,8 @@ ENDPOINTS: tuple[Endpoint, ...] = (
         "PUT", "/access/acl", "Grant or revoke roles on a path.", asks(requests.AclChange),
         Within(
             "Permissions.Modify on the path. Alternatively, Datastore.Allocate below /storage, VM.Allocate below"
-        " /vms or Pool.Allocate below /pool, limited to roles whose privileges the caller holds."
+            " /vms or Pool.Allocate below /pool, except for NoAccess, and only if no user gains or loses a privilege"
+            " that the caller lacks."
         ), ChangedAcl,
     ),
     Endpoint(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from cluster.access import edits
+from cluster.access import delegation, edits
 from cluster.access.names import clean_path, split_token
 from cluster.access.privileges import BUILT_IN
 from cluster.control import access_requests as requests
@@ -17,8 +17,6 @@ from cluster.node.access.user_checks import GROUPS
 from cluster.node.dispatch import handles
 
 SEES_GROUPS = frozenset({"User.Modify", "Sys.Audit", "Group.Allocate"})
-# Below these paths, this privilege allows granting roles that the caller holds.
-DELEGATED = {"storage": "Datastore.Allocate", "vms": "VM.Allocate", "pool": "Pool.Allocate"}
 
 _may_change_groups = require.privilege("Group.Allocate", GROUPS)
 _may_change_roles = require.privilege("Sys.Modify", "/access")
@@ -31,18 +29,13 @@ def _may_read_group(rights: Rights, request: requests.GroupShow) -> None:
 
 def _may_change_acl(rights: Rights, request: requests.AclChange) -> None:
     path = clean_path(request.path)
-    may_all = rights.may(request.user, path, "Permissions.Modify")
-    delegated = DELEGATED.get(path.split("/")[1])
-    if not may_all and not (delegated and path.count("/") > 1 and rights.may(request.user, path, delegated)):
-        raise Forbidden(Message("Permission check failed ({path}, {names})", path=path, names="Permissions.Modify"))
-    if may_all and not rights.is_separated(request.user):
-        return
     held = rights.held(request.user, path)
-    for role in request.roles:
-        if not rights.privileges_of(role) <= held.keys():
-            raise Forbidden(
-                Message("Role {role} has privileges that you do not have on {path}.", role=role[:64], path=path)
-            )
+    if not delegation.may_edit(held, path):
+        raise Forbidden(Message("Permission check failed ({path}, {names})", path=path, names=delegation.MODIFY))
+    if delegation.MODIFY not in held or rights.is_separated(request.user):
+        propagate = request.propagate and not request.delete
+        for role in request.roles:
+            delegation.check_role(held, path, role[:64], rights.privileges_of(role), propagate=propagate)
 
 
 def may_read_permissions(rights: Rights, request: requests.Permissions | requests.PermissionReasons) -> None:
@@ -124,7 +117,7 @@ class AclHandlers:
         return [
             acl_row(path, subject, role, propagate)
             for path, entries in sorted(self.directory.users().lists.items())
-            if sees_all or self.rights.may(request.user, path, "Permissions.Modify")
+            if sees_all or delegation.may_edit(self.rights.held(request.user, path), path)
             for subject, roles in sorted(entries.items())
             for role, propagate in sorted(roles.items())
         ]
@@ -142,6 +135,8 @@ class AclHandlers:
                 edits.revoke(draft.users, path, subjects, request.roles)
             else:
                 edits.grant(draft.users, path, subjects, request.roles, request.propagate)
+            if not self.rights.may(request.user, path, delegation.MODIFY):
+                delegation.check_effect(self.directory.users(), draft.users, request.user, path, subjects)
 
         await self.directory.change(edit, user=request.user)
 

@@ -66,6 +66,10 @@ class PoolHandlers:
             if request.delete:
                 pools.take_out(draft.users, request.poolid, request.vms, request.storage)
             else:
+                moved = set(request.vms if request.allow_move else ())
+                for name, source in draft.users.pools.items():
+                    if not moved.isdisjoint(source.guests):
+                        self.rights.demand(request.user, f"/pool/{name}", "Pool.Allocate")
                 pools.put_in(draft.users, request.poolid, request.vms, request.storage, move=request.allow_move)
 
         await self.directory.change(edit, user=request.user)
