@@ -115,12 +115,15 @@ def render_running(running: Running) -> bytes:
 
 
 def with_renamed_node(path: str, data: bytes, former: str, name: str) -> bytes:
-    """`zones.cfg` or `.running-config` after a node was renamed."""
+    """`zones.cfg` or `.running-config` after a node was renamed.
+
+    An empty `name` removes the node, unless it is a zone's only one: a zone without nodes is on all of them."""
     running = parse_running(data)
     zones = running.config.zones if path == RUNNING else parse_objects(data)
     naming = [settings for settings in zones.values() if former in settings.get("nodes", "").split(",")]
     for settings in naming:
-        settings["nodes"] = ",".join(sorted(name if each == former else each for each in settings["nodes"].split(",")))
+        nodes = (name if each == former else each for each in settings["nodes"].split(","))
+        settings["nodes"] = ",".join(sorted(filter(None, nodes))) or former
     if not naming:
         return data
     return render_running(running) if path == RUNNING else with_objects(data, zones)

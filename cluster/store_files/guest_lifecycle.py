@@ -1,0 +1,194 @@
+"""The store operations that create, delete, restore and purge a guest, together with everything that refers to it.
+
+Each result is one atomic change. The store refuses it with ESTALE if a file has changed since; compute it again then.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+
+from cluster.access import pools, user_cfg
+from cluster.access.names import split_token
+from cluster.access.permissions import Held, Permissions
+from cluster.access.user_cfg import UserConfig
+from cluster.message import Message
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write
+from cluster.replica.tree import Tree
+from cluster.replication.records import unchanged
+from cluster.store_files import advance_grants, guest_rights
+from cluster.store_files.catalog import FILES, TRASH_RIGHTS
+from cluster.store_files.declaration import Deletion
+from cluster.store_files.guest_rights import TRASH_SUFFIX, GuestRights, describe
+
+_TRASHED = {f".{each.pattern.rpartition('.')[2]}": each.pattern for each in FILES if each.deletion is Deletion.TRASH}
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """`notes` and `warnings` are for the task log."""
+
+    operations: list[AnyOperation]
+    notes: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+
+def created(tree: Tree, guest_id: int, path: str, data: bytes, *, user: str, pool: str = "") -> Change:
+    """The ACL entries on the ID stay, and are reported. Raises NotFound for an unknown pool."""
+    stored = tree.read(user_cfg.PATH) or b""
+    users = user_cfg.parse(stored) if pool else guest_rights.users_naming(stored, guest_id)
+    if pool:
+        pools.pool(users, pool)
+    found = guest_rights.of(users, guest_id)
+    rights = _set_rights(tree, users, guest_id, GuestRights(found.acl, pool))
+    change = Change([_parent_of(path), Write(path, data, create=True), *rights])
+    if found.pool not in ("", pool):  # only an existing guest can be added to a pool
+        change.notes.append(
+            Message(
+                "Removed ID {id} from pool {pool}: the entry was for a deleted guest.", id=guest_id, pool=found.pool
+            )
+        )
+    owner = split_token(user)[0]
+    own, granted = (
+        {user, owner, *(f"@{each}" for each in users.groups_of(owner))},
+        advance_grants.recorded(tree, guest_id),
+    )
+    if expected := [each for each in found.acl if each in granted or each.subject in own]:
+        change.notes.append(
+            Message(
+                "Existing permissions on /vms/{id} apply to this guest: {acl}.", id=guest_id, acl=describe(expected)
+            )
+        )
+    if stale := [each for each in found.acl if each not in granted and each.subject not in own]:
+        change.warnings.append(_unexpected(guest_id, describe(stale)))
+    return change
+
+
+def rolled_back(tree: Tree, guest_id: int) -> list[AnyOperation]:
+    """Undoes a creation. What was set up for the ID beforehand stays."""
+    users = guest_rights.users_naming(tree.read(user_cfg.PATH), guest_id)
+    return [
+        Remove(_config_path(tree, guest_id)),
+        *(Remove(pattern.format(guest=guest_id), missing_ok=True) for pattern in _TRASHED.values()),
+        *_set_rights(tree, users, guest_id, GuestRights(guest_rights.of(users, guest_id).acl)),
+    ]
+
+
+def deleted(tree: Tree, guest_id: int, *, trash: str = "", purge: bool = False) -> list[AnyOperation]:
+    """`trash` is the config's path in the trash. Without it, nothing of the guest is kept."""
+    config = _config_path(tree, guest_id)
+    operations = [unchanged(tree, config)]
+    if trash:
+        rights = guest_rights.of(guest_rights.users_naming(tree.read(user_cfg.PATH), guest_id), guest_id)
+        operations += [_parent_of(trash), Expect(trash, ""), Write(trash + TRASH_SUFFIX, guest_rights.render(rights))]
+    operations.append(Rename(config, trash) if trash else Remove(config))
+    for suffix, pattern in _TRASHED.items():
+        operations.append(unchanged(tree, path := pattern.format(guest=guest_id)))
+        if tree.read(path) is not None:
+            operations.append(Rename(path, trash + suffix) if trash else Remove(path))
+    for file in FILES:
+        if file.deletion is Deletion.DELETE:
+            paths = _existing(tree, file.pattern.format(node="*", guest=guest_id))
+            operations += [Remove(path, missing_ok=True) for path in paths]
+        if file.without_guest:
+            # Also guards a file that does not name the guest, because a concurrent change may add a reference.
+            operations.append(unchanged(tree, file.pattern))
+            data = file.without_guest(before := tree.read(file.pattern) or b"", guest_id)
+            if purge and file.without_purged_guest:
+                data = file.without_purged_guest(data, guest_id)
+            if data != before:
+                operations.append(Write(file.pattern, data))
+    return operations
+
+
+def restored(tree: Tree, guest_id: int, trash: str, path: str) -> Change:
+    """Moves the config from `trash` to `path`. ACL entries that the ID has now stay, and win over the recorded ones."""
+    change = Change([_parent_of(path), Expect(path, ""), Rename(trash, path)])
+    for suffix, pattern in _TRASHED.items():
+        if tree.find(trash + suffix):
+            target = pattern.format(guest=guest_id)
+            change.operations.extend([_parent_of(target), Rename(trash + suffix, target)])
+    users = user_cfg.parse(tree.read(user_cfg.PATH) or b"")
+    current, recorded = guest_rights.of(users, guest_id), _rights_in_trash(tree, users, guest_id, trash)
+    valid, subjects = guest_rights.still_valid(users, recorded), {each.subject for each in current.acl}
+    acl = (*current.acl, *(each for each in valid.acl if each.subject not in subjects))
+    change.operations.extend(
+        [
+            unchanged(tree, trash + TRASH_SUFFIX),
+            Remove(trash + TRASH_SUFFIX, missing_ok=True),
+            *_set_rights(tree, users, guest_id, GuestRights(acl, valid.pool)),
+        ]
+    )
+    if skipped := [each for each in recorded.acl if each not in acl]:
+        change.notes.append(Message("These permissions were not restored: {acl}.", acl=describe(skipped)))
+    if recorded.pool != valid.pool:
+        change.notes.append(Message("Pool {pool} no longer exists.", pool=recorded.pool))
+    if newer := [each for each in current.acl if each not in recorded.acl]:
+        change.warnings.append(_unexpected(guest_id, describe(newer)))
+    return change
+
+
+def purged(trash: str) -> list[AnyOperation]:
+    return [Remove(trash + suffix, missing_ok=True) for suffix in ("", TRASH_SUFFIX, *_TRASHED)]
+
+
+def held_in_trash(tree: Tree, users: UserConfig, guest_id: int, trash: str, auth_id: str) -> Held:
+    """The privileges on a deleted guest: its own ACL entries and pool count instead of those that the ID has now."""
+    rights = guest_rights.still_valid(users, _rights_in_trash(tree, users, guest_id, trash))
+    return Permissions(guest_rights.applied(users, guest_id, rights)).held(auth_id, f"/vms/{guest_id}")
+
+
+def pruned_trash(tree: Tree, users: UserConfig) -> Iterator[tuple[str, bytes]]:
+    """The records that name a deleted user, group, token, role or pool, without it: the name may be used again."""
+    for path in _existing(tree, TRASH_RIGHTS.pattern.format(node="*")):
+        recorded = guest_rights.parse(tree.read(path))
+        if (valid := guest_rights.still_valid(users, recorded)) != recorded:
+            yield path, guest_rights.render(valid)
+
+
+def _rights_in_trash(tree: Tree, users: UserConfig, guest_id: int, trash: str) -> GuestRights:
+    if (record := tree.read(trash + TRASH_SUFFIX)) is not None:
+        return guest_rights.parse(record)
+    # Quire 0.3.0 wrote no record, and left the rights on the ID.
+    if guest_id in tree.guests:
+        return GuestRights()
+    left, newer = guest_rights.of(users, guest_id), advance_grants.recorded(tree, guest_id)
+    return GuestRights(tuple(each for each in left.acl if each not in newer), left.pool)
+
+
+def _set_rights(tree: Tree, users: UserConfig, guest_id: int, rights: GuestRights) -> list[AnyOperation]:
+    if rights == guest_rights.of(users, guest_id):
+        return []
+    data = user_cfg.render(guest_rights.applied(users, guest_id, rights))
+    return [unchanged(tree, user_cfg.PATH), Write(user_cfg.PATH, data)]
+
+
+def _unexpected(guest_id: int, acl: str) -> str:
+    return Message(
+        "Permissions on /vms/{id} now apply to this guest, but may be meant for another one: {acl}. "
+        "Review them under Permissions.",
+        id=guest_id,
+        acl=acl,
+    )
+
+
+def _existing(tree: Tree, pattern: str) -> list[str]:
+    """The files that match a path with `*` in it."""
+    paths = [""]
+    for part in pattern.split("/"):
+        if "*" in part:
+            paths = [
+                f"{at}/{one.name}" for at in paths for one in tree.listing(at) or () if fnmatchcase(one.name, part)
+            ]
+        else:
+            paths = [f"{at}/{part}" for at in paths]
+    return [path[1:] for path in paths if tree.read(path) is not None]
+
+
+def _config_path(tree: Tree, guest_id: int) -> str:
+    return tree.path_of(tree.guests[guest_id].inode)
+
+
+def _parent_of(path: str) -> Mkdir:
+    return Mkdir(path.rpartition("/")[0], parents=True)

@@ -1,0 +1,127 @@
+"""Everything that refers to a guest follows it through creation, deletion and the trash."""
+
+import errno
+
+import pytest
+
+from cluster.access import user_cfg
+from cluster.errors import NotFound, StoreRefusal
+from cluster.node.store.operations import writes
+from cluster.replica.operations import Command, Rename
+from cluster.replica.tree import Tree
+from cluster.store_files import advance_grants, guest_lifecycle, guest_rights
+from cluster.store_files.guest_rights import Entry, GuestRights
+
+CONFIG, TRASH = "nodes/alpha/qemu-server/400.conf", "nodes/alpha/deleted-guests/400-1.conf"
+PEOPLE = b"user:bob@pve:1:0::::::\nuser:eve@pve:1:0::::::\nuser:pat@pve:1:0::::::\n"
+USERS = PEOPLE + (
+    b"pool:lab::400,4000::\npool:new::::\nacl:1:/vms/400:bob@pve:PVEVMAdmin:\nacl:1:/vms/4000:eve@pve:PVEVMAdmin:\n"
+    b"acl:1:/pool/lab:pat@pve:PVEVMAdmin:\n"
+)
+BOB = Entry("bob@pve", "PVEVMAdmin", True)
+FILES = {
+    CONFIG: b"name: web\n",
+    "user.cfg": USERS,
+    "firewall/400.fw": b"[RULES]\n",
+    "backups/400.json": b"{}",
+    "jobs.cfg": b"excuse: 400\n\tcomment scratch\n\nvzdump: daily\n\tschedule 02:00\n\tvmid 400,4000\n",
+    "replication.cfg": b"local: 400-0\n\ttarget beta\n",
+    "replication-runs/400-0": b"{}",
+    "replication-runs/4000-0": b"{}",
+    "nodes/beta/copies/400": b"{}",
+    "ha/resources.cfg": b"vm: 400\n\nvm: 4000\n\tafter 400\n",
+    "ha/rules.cfg": b"node-affinity: near\n\tnodes alpha\n\tresources vm:400,vm:4000\n",
+}
+
+
+def commit(tree, operations):
+    tree.apply(Command("request", 1, 0, "root@pam", "api", tuple(operations)))
+    return tree
+
+
+def files_of(tree):
+    return {tree.path_of(each.inode): each.data for each in tree.walk() if not each.is_dir}
+
+
+def users_of(tree):
+    return user_cfg.parse(tree.read("user.cfg"))
+
+
+def grant(tree, user):
+    data = tree.read("user.cfg") + f"acl:1:/vms/400:{user}:PVEVMAdmin:\n".encode()
+    noted = advance_grants.noted(tree, user_cfg.parse(data), "/vms/400", [user], ["PVEVMAdmin"])
+    commit(tree, writes({"user.cfg": data, **noted}))
+
+
+def administrators_in_trash(tree):
+    users = users_of(tree)
+    return {each for each in users.users if guest_lifecycle.held_in_trash(tree, users, 400, TRASH, each)} - {"root@pam"}
+
+
+@pytest.fixture
+def tree():
+    return commit(Tree(), writes(FILES))
+
+
+@pytest.mark.parametrize("trash", ["", TRASH])
+def test_nothing_names_a_purged_guest_and_other_guests_keep_everything(tree, trash):
+    commit(tree, guest_lifecycle.deleted(tree, 400, trash=trash, purge=True))
+    left = str(files_of(commit(tree, guest_lifecycle.purged(TRASH))))
+    assert left.count("400") == left.count("4000") == str(FILES).count("4000")
+
+
+def test_a_restored_guest_has_its_rights_firewall_and_backup_job(tree):
+    commit(tree, guest_lifecycle.deleted(tree, 400, trash=TRASH))
+    change = guest_lifecycle.restored(tree, 400, TRASH, CONFIG)
+    files = files_of(commit(tree, change.operations))
+    assert users_of(tree) == user_cfg.parse(USERS) and change.notes == change.warnings == []
+    assert files["firewall/400.fw"] == b"[RULES]\n" and b"vmid 400,4000" in files["jobs.cfg"]
+    assert not any("deleted-guests" in path for path in files)
+
+
+def test_a_restore_skips_what_no_longer_exists_and_reports_newer_entries(tree):
+    commit(tree, guest_lifecycle.deleted(tree, 400, trash=TRASH))
+    grant(commit(tree, writes({"user.cfg": b"user:eve@pve:1:0::::::\n"})), "eve@pve")
+    change = guest_lifecycle.restored(tree, 400, TRASH, CONFIG)
+    assert b"bob" not in commit(tree, change.operations).read("user.cfg")
+    assert "bob@pve" in change.notes[0] and "lab" in change.notes[1] and "eve@pve" in change.warnings[0]
+
+
+@pytest.mark.parametrize("has_record", [True, False])
+def test_a_guest_in_the_trash_belongs_to_its_former_administrators(tree, has_record):
+    as_in_0_3_0 = [*writes({TRASH: b""}), Rename(CONFIG, TRASH)]
+    commit(tree, guest_lifecycle.deleted(tree, 400, trash=TRASH) if has_record else as_in_0_3_0)
+    grant(tree, "eve@pve")
+    assert administrators_in_trash(tree) == {"bob@pve", "pat@pve"}
+    commit(tree, guest_lifecycle.created(tree, 400, CONFIG, b"", user="eve@pve").operations)
+    assert "eve@pve" not in administrators_in_trash(tree)
+
+
+def test_a_grant_during_a_deletion_makes_it_stale():
+    tree = commit(Tree(), writes({CONFIG: b"", "user.cfg": PEOPLE}))
+    operations = guest_lifecycle.deleted(tree, 400, trash=TRASH)
+    grant(tree, "eve@pve")
+    with pytest.raises(StoreRefusal) as refusal:
+        commit(tree, operations)
+    assert refusal.value.errno == errno.ESTALE
+
+
+def test_a_new_guest_leaves_a_stale_pool_and_warns_only_of_stale_entries():
+    tree = commit(Tree(), writes({"user.cfg": USERS}))
+    grant(tree, "eve@pve")
+    assert not guest_lifecycle.created(tree, 400, CONFIG, b"", user="bob@pve").warnings
+    change = guest_lifecycle.created(tree, 400, CONFIG, b"", user="root@pam")
+    assert "bob@pve (PVEVMAdmin)." in change.warnings[0] and "eve@pve" not in change.warnings[0]
+    assert "pool lab" in change.notes[0] and "eve@pve" in change.notes[1]
+    rights = guest_rights.of(users_of(commit(tree, change.operations)), 400)
+    assert (len(rights.acl), rights.pool) == (2, "")
+
+
+def test_a_rollback_leaves_the_pool_and_keeps_the_acl():
+    tree = commit(Tree(), writes({"user.cfg": USERS}))
+    with pytest.raises(NotFound):
+        guest_lifecycle.created(tree, 400, CONFIG, b"", user="bob@pve", pool="other")
+    commit(tree, guest_lifecycle.created(tree, 400, CONFIG, b"", user="bob@pve", pool="new").operations)
+    assert guest_rights.of(users_of(tree), 400) == GuestRights((BOB,), "new")
+    assert list(files_of(commit(tree, guest_lifecycle.rolled_back(tree, 400)))) == ["user.cfg"]
+    assert guest_rights.of(users_of(tree), 400) == GuestRights((BOB,))
