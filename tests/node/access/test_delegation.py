@@ -24,7 +24,8 @@ pool:lab/sub::::
 pool:prod::202::
 role:Empty::
 acl:1:/:admin@pve,admin@pve!ci:Administrator:
-acl:1:/vms/200,/vms/202:bob@pve:PVEVMAdmin:
+acl:1:/vms/200:bob@pve:PVEVMAdmin:
+acl:1:/vms/202:bob@pve:PVEVMAdmin:
 acl:1:/storage/nas:bob@pve:PVEDatastoreAdmin:
 """
 POOL, POOL_ONLY = "acl:1:/pool/lab:bob@pve:PVEPoolAdmin:", "acl:0:/pool/lab:bob@pve:PVEPoolAdmin:"
