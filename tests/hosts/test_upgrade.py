@@ -6,20 +6,30 @@ from tests.hosts.lab import in_parallel
 from tests.hosts.node import wait_for
 from tests.releases import before
 
-COMMIT = "f2a1d4b"
 VM, CONTAINER = 100, 101
+
+
+def add_networks(node):
+    api, path = node.api, f"/nodes/{node.name}/network"
+    api.post(path, iface="vmbr7", type="bridge", cidr="10.7.0.1/24", autostart=1)
+    node.finish(api.put(path))
+    api.post("/cluster/sdn/zones", zone="private", type="simple")
+    api.post("/cluster/sdn/vnets", vnet="lan", zone="private")
+    api.post("/cluster/sdn/vnets/lan/subnets", type="subnet", subnet="10.1.0.0/24", gateway="10.1.0.1")
+    node.finish(api.put("/cluster/sdn"))
 
 
 def previous_release_with_guests(lab):
     alpha, beta = hosts = [lab.hosts["alpha"], lab.hosts["beta"]]
 
     def prepare():
-        packages = package.released(COMMIT)
+        packages = package.released(before.COMMITS[before.VERSION])
         in_parallel(lambda host: package.install(lab.plain(host.name), packages), hosts)
         for host in hosts:
             host.wait_for_api()
         alpha.create_cluster()
         beta.join(alpha)
+        add_networks(alpha)
         alpha.create_vm(VM)
         alpha.task(f"/qemu/{VM}/status/start")
         beta.create_container(CONTAINER, features="nesting=1")
@@ -48,6 +58,8 @@ def test_guests_keep_running_and_stay_manageable(lab):
         wait_for("both nodes list both guests", lambda: alpha.guests() == beta.guests() == expected)
         assert processes(alpha, beta) == running
     assert alpha.counter(VM) > counted
+    assert {"10.7.0.1/24", "10.1.0.1/24"} <= set(alpha.run("ip", "-brief", "address").split())
+    assert alpha.api.get("/nodes/alpha/network/vmbr7")["cidr"] == "10.7.0.1/24"
 
     alpha.task(f"/qemu/{VM}/status/suspend")
     alpha.task(f"/qemu/{VM}/status/resume")

@@ -1,4 +1,4 @@
-"""The recorded releases (`pack.py`): 0.1.0 is commit a90391a, and 0.2.0 is commit f2a1d4b."""
+"""The recorded releases (`pack.py`)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from pathlib import Path
 from demo.visitor import ROOT
 
 HERE = Path(__file__).parent
-VERSION = "0.2.0"
+COMMITS = {"0.1.0": "a90391a", "0.2.0": "f2a1d4b", "0.3.0": "4f571e9"}
+VERSION = "0.3.0"
 RELEASES = sorted(path.name.removesuffix(".interface.xz") for path in HERE.glob("*.interface.xz"))
 
 
@@ -22,9 +23,9 @@ def unpack(name: str, folder: Path) -> None:
 
 
 @contextlib.contextmanager
-def release_before() -> Iterator[Path]:
-    """A checkout of the previous release, which runs with today's packages."""
+def release_before(version: str = VERSION) -> Iterator[Path]:
+    """A checkout of an earlier release, which runs with today's packages."""
     with tempfile.TemporaryDirectory(prefix="quire-before") as folder:
-        unpack(f"{VERSION}.tar.xz", Path(folder))
+        unpack(f"{version}.tar.xz", Path(folder))
         Path(folder, ".venv").symlink_to(ROOT / ".venv")
         yield Path(folder)

@@ -1,7 +1,7 @@
 """Record a release for the tests in this folder: `python -m tests.releases.pack COMMIT`.
 
-A clone may have no history, so the records are files. Every release keeps its interface and a sample store; only the
-latest keeps its program. Afterwards, set `VERSION` in `before.py` and delete the older `.tar.xz`.
+A clone may have no history, so the records are files. Every release keeps its interface, a sample store and a
+sample node. docs/internals/compatibility.md has the steps that follow.
 """
 
 from __future__ import annotations
@@ -39,6 +39,8 @@ def pack(commit: str) -> None:
         output(sys.executable, HERE / "sample_store.py", checkout / "sample/store.db", cwd=checkout)
         with tarfile.open(HERE / f"{version}.store.txz", "w:xz") as archive:
             archive.add(checkout / "sample", ".")
+        (checkout / ".venv").symlink_to(ROOT / ".venv")
+        output(checkout / ".venv/bin/python", HERE / "sample_node.py", HERE / f"{version}.node.txz", cwd=checkout)
     program = output("git", "archive", commit, *PROGRAM)
     (HERE / f"{version}.tar.xz").write_bytes(lzma.compress(program, preset=9 | lzma.PRESET_EXTREME))
 

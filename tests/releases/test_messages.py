@@ -14,16 +14,16 @@ import pytest
 from demo.visitor import ROOT
 from tests.releases.before import release_before
 
-# What it is: where it is today, and where it was. What lies in the log is read by every node for as long as it is kept.
+# The type of each channel. Every node reads a log entry for as long as it is kept.
 SENT = {
-    "replicas": ("cluster.replica.messages:AnyMessage", "cluster.core.messages:AnyMessage"),
-    "log": ("cluster.replica.operations:AnyBody", "cluster.core.operations:AnyBody"),
-    "status": ("cluster.node.status.messages:AnyMessage", "cluster.node.status.messages:AnyMessage"),
-    "asked": ("cluster.node.store.catch_up:Wanted", "cluster.node.store.catch_up:Wanted"),
-    "history": ("cluster.node.store.catch_up:History", "cluster.node.store.catch_up:History"),
+    "replicas": "cluster.replica.messages:AnyMessage",
+    "log": "cluster.replica.operations:AnyBody",
+    "status": "cluster.node.status.messages:AnyMessage",
+    "asked": "cluster.node.store.catch_up:Wanted",
+    "history": "cluster.node.store.catch_up:History",
 }
 # Messages that the previous release does not know, by channel. docs/internals/compatibility.md has the rules.
-NEW: dict[str, set[str]] = {"status": {"IdReserved", "HostChecksRequest", "HostReport", "VnetsReported"}}
+NEW: dict[str, set[str]] = {}
 
 
 def shapes(checkout: Path, names: Sequence[str]) -> list[Any]:
@@ -37,8 +37,8 @@ def shapes(checkout: Path, names: Sequence[str]) -> list[Any]:
 @pytest.fixture(scope="module")
 def both() -> dict[str, tuple[Any, Any]]:
     with release_before() as before:
-        now = shapes(ROOT, [name for name, _ in SENT.values()])
-        then = shapes(before, [name for _, name in SENT.values()])
+        now = shapes(ROOT, list(SENT.values()))
+        then = shapes(before, list(SENT.values()))
     return dict(zip(SENT, zip(now, then, strict=True), strict=True))
 
 

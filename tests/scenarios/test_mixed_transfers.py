@@ -7,7 +7,7 @@ import os
 import pytest
 
 from demo.machines import Machine
-from demo.visitor import ROOT, Refused, eventually
+from demo.visitor import ROOT, eventually
 from tests.releases import before
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.test_replication import copy_now, ended, log
@@ -48,13 +48,11 @@ def test_guests_migrate_and_replicate_in_both_directions(mixed):
     alpha.post("/cluster/replication", id="100-0", target="beta", type="local", schedule="2099-01-01")
     assert "error" not in ended(vm)
     data = replicate(vm, "beta")
-    assert "instead of the network 127.0.0.0/8" in log(vm)
+    assert "instead of the network" not in log(vm)
 
     (target,) = alpha.get(f"{vm.path}/migrate")["plan"]["nodes"]
-    assert "cannot use the network" in str(target["warnings"]) and not target["hindrances"]
-    with pytest.raises(Refused, match="Update that node first"):
-        vm.migrate(beta, migration_network="127.0.0.0/8")
-    vm = vm.migrate(beta)
+    assert "cannot use the network" not in str(target["warnings"]) and not target["hindrances"]
+    vm = vm.migrate(beta, migration_network="127.0.0.0/8")
     assert image("beta").read_bytes() == data
 
     assert "error" not in ended(vm)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from demo.visitor import ROOT, Refused, Visited, eventually
+from demo.visitor import ROOT, Visited, eventually
 from lab import processes
 from tests.releases import before
 from tests.scenarios.load import Load
@@ -71,9 +71,9 @@ def test_nodes_are_upgraded_one_by_one_as_the_pages_say_and_no_acknowledged_writ
                 await_writes(load)
                 exchange(office[name], checkout, ROOT)
             if name == "alpha":
-                assert [alpha.get("/cluster/nextid") for _ in range(2)] == ["100", "101"]  # older nodes ignore this
-                with pytest.raises(Refused, match=f"not available for gamma: the node runs Quire {before.VERSION}"):
-                    alpha.get("/nodes/gamma/checks")
-                assert alpha.get("/nodes/gamma/storage/local/content") == []
-                assert office["gamma"].get("/nodes/alpha/storage/local/content") == []
+                assert [alpha.get("/cluster/nextid") for _ in range(2)] == ["100", "101"]
+                assert alpha.get("/nodes/gamma/checks") and office["gamma"].get("/nodes/alpha/checks")
+                for owner in ("alpha", "gamma"):
+                    path = f"/nodes/{owner}/storage/local/content"
+                    assert alpha.get(path) == office["gamma"].get(path) != []
     print(office.judged(load, logs))

@@ -34,7 +34,7 @@ NAMES = "udevadm settle; udevadm test-builtin net_id /sys/class/net/eth0 | grep 
 
 
 async def start_as_before(host, config):
-    with release_before() as folder:
+    with release_before("0.2.0") as folder:
         command = [sys.executable, "-c", OLD_XML, config, str(host.folder)]
         await host.hypervisor.start(
             100, await asyncio.to_thread(subprocess.check_output, command, cwd=folder, text=True)
@@ -64,7 +64,7 @@ async def names_in_guest(host):
 
 
 @pytest.mark.parametrize("machine", ["pc", "q35"])
-async def test_a_vm_of_the_last_release_keeps_its_hardware(host, machine):
+async def test_a_vm_of_release_0_2_0_keeps_its_hardware(host, machine):
     config = f"{OLD}{CONFIG}machine: {machine}\nrng0: /dev/urandom\nscsi0: {host.disk('a')}\nsata0: {host.disk('b')}\n"
     await start_as_before(host, config)
     before = await hardware(host)
