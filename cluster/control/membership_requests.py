@@ -146,7 +146,7 @@ class Reference:
     """A reference to the node, and how the removal affects it."""
 
     path: str
-    kind: str  # storage, permission, ha, job, alert, ssh, guest, certificate or file
+    kind: str  # storage, permission, ha, job, alert, mapping, zone, ssh, guest, certificate or file
     what: str
     becomes: str
 
@@ -300,11 +300,17 @@ class UndoJoin(Request[TaskStarted], tag="cluster.undo-join"):
 
 
 class ContentInUse(TypedDict):
-    """The SHA-1 digests of files (by path) and storages (by section header), and the guest IDs in use."""
+    """The SHA-1 digests of files and mount points (by path), storages (by section header), mappings and VNets.
+
+    `guests` are the IDs in use, and `granted` the free IDs that have permissions."""
 
     files: dict[str, str]
     storages: dict[str, str]
     guests: list[int]
+    mounts: dict[str, str]
+    mappings: dict[str, str]
+    vnets: dict[str, str]
+    granted: list[int]
 
 
 class ContentTaken(Request[ContentInUse], tag="cluster.content-taken"):

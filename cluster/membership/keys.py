@@ -9,7 +9,6 @@ KEY, KEY_FORMER = "priv/corosync.key", "priv/corosync.key.former"
 KEY_ACTIVE = "priv/corosync.key.active"  # the digest of the key in use
 KEY_DUE = "priv/corosync.key.due"  # exists while a rotation is due
 KEY_OLDER = "priv/corosync.key.older"  # the keys before the former one, newest first, one line of hex each
-KEYS = (KEY, KEY_FORMER, KEY_ACTIVE, KEY_DUE, KEY_OLDER)
 OLDER_MAX = 8
 KEY_BYTES, KEY_BYTES_MIN, KEY_BYTES_MAX = 256, 128, 4096  # corosync accepts 1024 to 32768 bits
 

@@ -9,7 +9,8 @@ import pytest
 from cluster.errors import Conflict, PeerRefused, Unavailable
 from cluster.guests import adoption
 from cluster.guests.config import GuestConfig, render
-from cluster.membership.join.import_plan import Taken, plan_import, taken
+from cluster.membership.join.import_plan import plan_import
+from cluster.membership.join.in_use import Taken, taken
 from cluster.membership.join.plan import plan_join
 from cluster.membership.join.workflow import preview_join
 from cluster.secret import Secret
@@ -65,7 +66,7 @@ def test_a_guest_gets_the_lowest_number_that_neither_side_has_and_follows_its_st
     assert plan.files["nodes/beta/qemu-server/102.conf"] == b"scsi0: fast-beta:vm-100-disk-0,size=8G\nname: web\n"
     assert plan.files["nodes/beta/lxc/104.conf"] == OWN["nodes/beta/lxc/104.conf"]
     assert plan.files["firewall/102.fw"] == b"[RULES]\n" and plan.files["notes-beta.txt"] == b"beta's"
-    assert plan.storages == (
+    assert tuple(plan.sections["storage.cfg"]) == (
         b"dir: fast-beta\n\tpath /beta\n\tnodes beta\n", b"nfs: far\n\tserver 10.9.0.1\n\tnodes beta\n",
     )  # fmt: skip
 

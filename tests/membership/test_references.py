@@ -3,6 +3,7 @@
 import pytest
 
 from cluster.membership.references import cleaned, references
+from cluster.membership.rename.changes import renamed
 
 STORAGE = b"""# local ones
 dir: local
@@ -52,3 +53,18 @@ def test_the_node_s_folder_is_told_file_by_file():
     assert {(one.kind, one.what) for one in references({}, paths, "gamma")} == {
         ("guest", "guest 100"), ("certificate", "pve-ssl.pem"), ("file", "lrm_status"),
     }  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("path", "before", "without"),
+    [
+        ("priv/fence.cfg", b"fence: gamma\n\tagent fence_ipmilan\n", b""),
+        ("sdn/zones.cfg", b"simple: lab\n\tnodes beta,gamma\n", b"simple: lab\n\tnodes beta\n"),
+        ("sdn/zones.cfg", b"simple: lab\n\tnodes gamma\n", None),
+        ("storage.cfg", b"dir: a\n\tnodes beta, gamma # two\n", b"dir: a\n\tnodes beta # two\n"),
+        ("replication.cfg", b"local: 100-0\n\tsource gamma\n\ttarget beta\n", None),
+    ],
+)
+def test_a_reference_follows_a_rename_and_a_removal(path: str, before: bytes, without: bytes | None) -> None:
+    assert renamed(path, before, "gamma", "delta") == before.replace(b"gamma", b"delta")
+    assert cleaned({path: before}, "gamma").get(path) == without

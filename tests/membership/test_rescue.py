@@ -36,3 +36,16 @@ def test_work_that_was_under_way_at_the_backup_is_not_taken_up_again() -> None:
     path, busy = "nodes/alpha/qemu-server/100.conf", parse(b"name: web\n")
     unfinished.begin(busy, "disk", ["nas:100/vm-100-disk-1.qcow2"], "UPID")
     assert rescued({path: render(busy)}, "alpha").files == {path: b"name: web\n"}
+
+
+def test_nothing_remains_that_would_reboot_a_host_or_delete_a_disk() -> None:
+    paths = ("rolling-update.json", "priv/fence.cfg", "priv/link-trial.json", "nodes/alpha/migration-leftovers/100")
+    assert set(rescued(dict.fromkeys(paths, b"{}"), "alpha").files) == {f"priv/rescued/{path}" for path in paths}
+
+
+def test_zones_and_mappings_of_other_nodes_are_listed() -> None:
+    files = {"sdn/zones.cfg": b"simple: lab\n\tnodes beta\n", "mapping/usb.cfg": b"tv\n\tmap id=1:2,node=beta\n"}
+    assert rescued(files, "alpha").notes == [
+        "The mapping tv is for beta only, not for alpha.",
+        "The zone lab is for beta only, not for alpha.",
+    ]

@@ -10,8 +10,13 @@ from cluster.guests import adoption
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.membership import references
-from cluster.membership.join.import_plan import STORAGE, Taken
+from cluster.membership.join.import_plan import CLUSTER_RULES, STORAGE
+from cluster.membership.join.in_use import Taken, storage_sections
 from cluster.message import Message
+from cluster.network.sdn import files as sdn
+from cluster.storage import secrets
+from cluster.store_files.catalog import declaration_of, guest_of
+from cluster.store_files.declaration import Join
 
 
 def check_ids(running: frozenset[int], theirs: Taken) -> None:
@@ -23,7 +28,7 @@ def check_ids(running: frozenset[int], theirs: Taken) -> None:
 
 
 def essential_files(own: Mapping[str, bytes], node: str, running: frozenset[int], theirs: Taken) -> dict[str, bytes]:
-    """What a join without import must still keep: running and adopted guests, their firewall files and storages.
+    """What a join without import must still keep: running and adopted guests, with their files, storages and mappings.
 
     libvirt no longer defines an adopted VM. A node that rejoins needs no config that the cluster still has for it.
     """
@@ -33,12 +38,21 @@ def essential_files(own: Mapping[str, bytes], node: str, running: frozenset[int]
         if guest is None or guest[1] != node or path in theirs.files:
             continue
         if int(guest[2]) in running or adoption.is_adopted(parse(data, _kind(path))):
-            files |= {each: own[each] for each in (path, f"firewall/{guest[2]}.fw") if each in own}
-    named = {name for data in files.values() for name in re.findall(rb"([A-Za-z][\w.-]*):(?=\S)", data)}
-    used = [
-        lines for lines in references.sections(own.get(STORAGE, b"")) if lines[0].partition(b":")[2].strip() in named
-    ]
-    return files | {STORAGE: b"".join(line for lines in used for line in lines)} if used else files
+            files[path] = data
+    if not files:
+        return {}
+    ids = references.guests_in(files)
+    named = {name.decode() for data in files.values() for name in re.findall(rb"([A-Za-z][\w.-]*):(?=\S)", data)}
+    used = {head: lines for head, lines in storage_sections(own.get(STORAGE, b"")) if head.partition(": ")[2] in named}
+    needed = {each.format(name) for each in secrets.ALL_FILES for name in named}
+    needed |= {sdn.RUNNING, CLUSTER_RULES}  # not imported, but the plan names the guests that depend on them
+    if any(head.startswith(("rbd:", "cephfs:")) for head in used):
+        needed.add(secrets.CEPH_CONF)
+    for path, data in own.items():
+        rule = declaration_of(path).join
+        if path in needed or rule is Join.MAPPINGS or (rule is Join.WITH_GUEST and guest_of(path) in ids):
+            files[path] = data
+    return files | {STORAGE: b"".join(line for lines in used.values() for line in lines)} if used else files
 
 
 def _kind(path: str) -> Kind:

@@ -10,7 +10,8 @@ import msgspec
 
 from cluster.errors import Conflict, PeerError
 from cluster.membership.host import Host
-from cluster.membership.join.import_plan import STORAGE, ImportPlan, Taken, plan_import, taken
+from cluster.membership.join.import_plan import ImportPlan, plan_import
+from cluster.membership.join.in_use import Taken, taken
 from cluster.membership.tree_change import TreeChange
 
 BATCH_BYTES = 512 << 10  # a corosync message carries slightly less than 1 MiB
@@ -41,34 +42,35 @@ def read_taken(data: object) -> Taken:
 async def bring(host: Host, own: Mapping[str, bytes]) -> ImportPlan:
     """Raises NoQuorum, Conflict (after repeated concurrent changes), StoreRefusal, OutcomeUnknown."""
     for tries_left in reversed(range(TRIES)):
-        plan = plan_import(own, host.name, await content_in_use(host))
+        theirs = await content_in_use(host)
+        plan = plan_import(own, host.name, theirs)
+        first, *others = _batches(await _merged(host, plan, theirs), plan.files)
         try:
-            for batch in _batches(plan):
-                await host.store_clean(batch)
-            await _add_storages(host, plan)
-            return plan
+            await host.store_clean(first)
         except Conflict:
             if not tries_left:
                 raise
+            continue
+        for batch in others:  # not retried: a new plan would import the first batch again under other names
+            await host.store_clean(batch)
+        return plan
     raise AssertionError("unreachable")
 
 
-def _batches(plan: ImportPlan) -> Iterator[TreeChange]:
-    """Each write requires that the file does not exist."""
-    batch: dict[str, bytes] = {}
-    for path, data in plan.files.items():
-        if sum(map(len, batch.values())) + len(data) > BATCH_BYTES:
-            yield TreeChange(expected=dict.fromkeys(batch, ""), written=batch)
-            batch = {}
-        batch[path] = data
-    if batch:
-        yield TreeChange(expected=dict.fromkeys(batch, ""), written=batch)
+def _batches(batch: TreeChange, files: Mapping[str, bytes]) -> Iterator[TreeChange]:
+    """Adds the files to `batch` and to further ones. Each write requires that the file does not exist."""
+    for path, data in files.items():
+        if sum(map(len, batch.written.values())) + len(data) > BATCH_BYTES:
+            yield batch
+            batch = TreeChange()
+        batch = batch.beside(path, "", data)
+    yield batch
 
 
-async def _add_storages(host: Host, plan: ImportPlan) -> None:
-    if not plan.storages:
-        return
-    stored = await host.store_read(STORAGE)
-    before = stored.data.rstrip() + b"\n\n" if stored is not None and stored.data.strip() else b""
-    expected = {STORAGE: stored.digest if stored is not None else ""}
-    await host.store_clean(TreeChange(expected=expected, written={STORAGE: before + b"\n".join(plan.storages)}))
+async def _merged(host: Host, plan: ImportPlan, theirs: Taken) -> TreeChange:
+    change = TreeChange(written=plan.secrets)
+    for path, sections in plan.sections.items():
+        stored = await host.store_read(path)
+        before = stored.data.rstrip() + b"\n\n" if stored is not None and stored.data.strip() else b""
+        change = change.beside(path, theirs.files.get(path, ""), before + b"\n".join(sections))
+    return change

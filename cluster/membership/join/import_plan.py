@@ -1,56 +1,40 @@
 """Decides which of a joining node's files are kept, renamed, renumbered or dropped. Pure.
 
-Files of the node, and files that can coexist with the cluster's, are imported. For cluster-wide files (permissions,
-options, jobs), the cluster's version wins."""
+Each file's declaration selects the rule. An imported guest uses the same resources afterwards, or the plan names it.
+"""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from cluster.control.membership_requests import ImportItem, ImportOutcome
+from cluster.devices import mappings
+from cluster.formats.sections import read_property
+from cluster.guests.config import parse
+from cluster.guests.host_resources import host_resources
 from cluster.membership import references
+from cluster.membership.join import import_references
+from cluster.membership.join.in_use import Taken, source_of, storage_sections, taken
 from cluster.message import Message
-from cluster.replica.operations import digest_of
+from cluster.storage import definition, secrets
+from cluster.store_files.catalog import declaration_of, guest_of, node_of
+from cluster.store_files.declaration import Join
 
-STORAGE = "storage.cfg"
+STORAGE, CLUSTER_RULES = "storage.cfg", "firewall/cluster.fw"
 GUEST_MIN, GUEST_MAX = 100, 999_999_999
 SMALL_BYTES = 128 << 10  # larger files are not configuration
 FILES_MAX = 1000
-_FIREWALL = re.compile(r"firewall/([0-9]+)\.fw")
-_VOLUME = re.compile(rb"([a-z]+[0-9]*:[ \t]*)([A-Za-z][A-Za-z0-9._-]*)(:.*)", re.S)
-_CLUSTER_WIDE = frozenset({
-    "corosync.conf", "corosync.conf.new", "user.cfg", "domains.cfg", "datacenter.cfg", "alerts.cfg", "jobs.cfg",
-    "replication.cfg", "vzdump.cron", "notifications.cfg",
-})  # fmt: skip
-_GENERATED = re.compile(
-    r"nodes/[^/]+/(?:pve-ssl\.(?:pem|key)|lrm_status|ssh_known_hosts)"
-    r"|(?:priv/)?(?:authkey\.(?:pub|pub\.old|key)|pve-www\.key|pve-root-ca\.(?:pem|key)|sessions\.cfg)"
-)
-
-
-@dataclass(frozen=True, slots=True)
-class Taken:
-    """The cluster's file digests (by path), storage digests (by section header) and guest IDs."""
-
-    files: Mapping[str, str] = field(default_factory=dict)
-    storages: Mapping[str, str] = field(default_factory=dict)
-    guests: frozenset[int] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
 class ImportPlan:
-    """`files` are created, and `storages` are sections to append to storage.cfg."""
+    """`files` are created, and `sections` are appended to the cluster's files. `secrets` are for the new storages."""
 
-    rows: tuple[ImportItem, ...] = ()
-    files: Mapping[str, bytes] = field(default_factory=dict)
-    storages: tuple[bytes, ...] = ()
-
-
-def taken(files: Mapping[str, bytes]) -> Taken:
-    sections = {head: digest_of(b"".join(lines)) for head, lines in _storages(files.get(STORAGE, b""))}
-    return Taken({path: digest_of(data) for path, data in files.items()}, sections, references.guests_in(files))
+    rows: tuple[ImportItem, ...]
+    files: Mapping[str, bytes]
+    sections: Mapping[str, list[bytes]]
+    secrets: Mapping[str, bytes] = field(repr=False)
 
 
 def plan_import(own: Mapping[str, bytes], node: str, theirs: Taken) -> ImportPlan:
@@ -63,20 +47,24 @@ class _Planning:
         self._node, self._theirs, self._own = node, theirs, own
         self._rows: list[ImportItem] = []
         self._files: dict[str, bytes] = {}
-        self._storage_names: dict[bytes, bytes] = {}  # former name → new name
-        self._numbers = self._numbered()
+        self._sections: dict[str, list[bytes]] = {}
+        self._secrets: dict[str, bytes] = {}
+        self._secret_paths: dict[str, str] = {}  # these three map the former name to the new one
+        self._storage_names: dict[str, str] = {}
+        self._mapping_names: dict[str, str] = {}
+        self._mine, self._numbers = taken(own), self._numbered()
+        self._lost_vnets = {name for name, digest in self._mine.vnets.items() if theirs.vnets.get(name) != digest}
 
     def plan(self) -> ImportPlan:
-        storages = tuple(self._storages())
-        for path, data in sorted(self._own.items()):
-            if path != STORAGE and not _GENERATED.fullmatch(path):
-                self._file(path, data)
-        return ImportPlan(tuple(self._rows), self._files, storages)
+        merged = (Join.STORAGES, Join.MAPPINGS)  # first, because the other files follow their new names
+        for path in sorted(self._own, key=lambda path: (declaration_of(path).join not in merged, path)):
+            self._file(path, self._own[path])
+        return ImportPlan(tuple(self._rows), self._files, self._sections, self._secrets)
 
     def _numbered(self) -> dict[int, int]:
         """Maps each local guest ID to its ID in the cluster."""
         mine = references.guests_in(path for path in self._own if path.startswith(f"nodes/{self._node}/"))
-        used, numbers = set(self._theirs.guests | mine), {}
+        used, numbers = self._theirs.unavailable_ids() | mine, {}
         for number in sorted(mine):
             numbers[number] = number
             if number in self._theirs.guests:
@@ -84,66 +72,149 @@ class _Planning:
                 used.add(numbers[number])
         return numbers
 
-    def _storages(self) -> Iterable[bytes]:
-        names = {head.split(":", 1)[1].strip() for head in self._theirs.storages}
-        for head, lines in _storages(self._own.get(STORAGE, b"")):
-            kind, name = (part.strip() for part in head.split(":", 1))
-            if self._theirs.storages.get(head) == digest_of(b"".join(lines)):
-                self._report(STORAGE, head, "kept", Message("Identical in the cluster."))
-                continue
-            fresh = _free(name, self._node, names)
-            names.add(fresh)
-            if fresh != name:
-                self._storage_names[name.encode()] = fresh.encode()
-                self._report(
-                    STORAGE,
-                    head,
-                    "renamed",
-                    Message("{new}, on this node only: the cluster has another {name}.", new=fresh, name=name),
-                )
-            else:
-                self._report(STORAGE, head, "kept", Message("On this node only."))
-            yield _section(kind, fresh, lines, self._node)
-
     def _file(self, path: str, data: bytes) -> None:
-        if why := self._reason_to_drop(path, data):
+        rule = declaration_of(path).join
+        if rule is Join.IGNORE:
+            return
+        if rule is Join.STORAGES:
+            self._storages(data)
+        elif rule is Join.MAPPINGS:
+            self._mappings(path, data)
+        elif rule is Join.WITH_STORAGE and path in self._secret_paths:
+            self._secrets[self._secret_paths[path]] = data
+            self._report_file(path, self._secret_paths[path], "renamed")
+        elif why := self._reason_to_drop(path, data, rule):
             self._report(path, "", "dropped", why)
-        elif guest := references.GUEST.fullmatch(path):
-            self._guest(path, int(guest[2]), data)
-        elif (rules := _FIREWALL.fullmatch(path)) and int(rules[1]) in self._numbers:
-            self._put(path, f"firewall/{self._numbers[int(rules[1])]}.fw", data, "re-numbered")
-        elif self._theirs.files.get(path) == digest_of(data):
+        elif rule is Join.GUEST:
+            self._guest(path, guest_of(path) or 0, data)
+        elif rule is Join.WITH_GUEST:
+            self._guest_file(path, guest_of(path) or 0, data)
+        elif self._is_identical(path):
             self._report(path, "", "kept", Message("Identical in the cluster."))
         else:
+            data = self._rewritten(data) if rule is Join.TRASH else data
             self._put(path, _free_path(path, self._node, self._theirs.files), data, "renamed")
 
-    def _reason_to_drop(self, path: str, data: bytes) -> str:
-        if path in _CLUSTER_WIDE or path.startswith(("priv/", "ha/", "sdn/")) or path == "firewall/cluster.fw":
-            return Message("Not imported: the cluster's version is used.")
-        if path.startswith("nodes/") and not path.startswith(f"nodes/{self._node}/"):
+    def _reason_to_drop(self, path: str, data: bytes, rule: Join) -> str:
+        if rule in (Join.DROP, Join.WITH_STORAGE):
+            return Message("Not imported: only the cluster's settings apply.")
+        if node_of(path) not in ("", self._node):
             return Message("Not imported: belongs to another node.")
-        if len(data) > SMALL_BYTES or len(self._files) >= FILES_MAX:
+        if rule is Join.WITH_GUEST and guest_of(path) not in self._numbers:
+            return Message("Not imported: its guest is not on this node.")
+        if len(data) > SMALL_BYTES or (rule is Join.COPY and len(self._files) >= FILES_MAX):
             return Message("Not imported: too large.")
         return ""
 
+    def _is_identical(self, path: str) -> bool:
+        return self._theirs.files.get(path) == self._mine.files.get(path)
+
+    def _storages(self, data: bytes) -> None:
+        names = {head.split(":", 1)[1].strip() for head in self._theirs.storages}
+        parsed = {each.name: each for each in definition.storages(data)}
+        for head, lines in storage_sections(data):
+            kind, name = (part.strip() for part in head.split(":", 1))
+            storage = parsed.get(name)
+            settings = self._monitors(storage) if storage else {}
+            if not settings and self._theirs.storages.get(head) == self._mine.storages[head]:
+                self._report(STORAGE, head, "kept", Message("Identical in the cluster."))
+                continue
+            fresh = self._storage_names[name] = self._name(STORAGE, head, name, names)
+            if storage and storage.can.is_mounted:
+                source = self._theirs.mounts.get(storage.path.rstrip("/"))
+                if (source or fresh != name) and (settings or source != source_of(storage)):
+                    settings["path"] = _free(f"{definition.MOUNTS}/{fresh}", self._node, self._theirs.mounts)
+                    self._report(STORAGE, head, "renamed", Message("Mounted at {path}.", path=settings["path"]))
+            self._secret_paths |= {each.format(name): each.format(fresh) for each in secrets.ALL_FILES}
+            section = _section(kind, fresh, lines, settings | {"nodes": self._node})
+            self._sections.setdefault(STORAGE, []).append(section)
+
+    def _monitors(self, storage: definition.Storage) -> dict[str, str]:
+        """A Ceph storage that relies on this node's ceph.conf must not follow the cluster's."""
+        if storage.properties.get("monhost") or self._is_identical(secrets.CEPH_CONF):
+            return {}
+        monitors = secrets.with_secrets(storage, self._own.get, "").properties.get("monhost")
+        return {"monhost": monitors} if monitors else {}
+
+    def _mappings(self, path: str, data: bytes) -> None:
+        prefix = next(f"{kind}/" for kind, each in mappings.PATHS.items() if each == path)
+        names = {each.removeprefix(prefix) for each in self._theirs.mappings if each.startswith(prefix)}
+        for name, mapping in mappings.parse(data).items():
+            if self._theirs.mappings.get(prefix + name) == self._mine.mappings[prefix + name]:
+                self._report(path, name, "kept", Message("Identical in the cluster."))
+                continue
+            fresh = self._mapping_names[prefix + name] = self._name(path, name, name, names)
+            mapping.entries = [each for each in mapping.entries if mappings.ResourceMapping([each]).on(self._node)]
+            self._sections.setdefault(path, []).append(mappings.render({fresh: mapping}))
+
+    def _name(self, path: str, what: str, name: str, used: set[str]) -> str:
+        """Reserves and reports the name of a storage or mapping in the cluster."""
+        used.add(fresh := _free(name, self._node, used))
+        if fresh == name:
+            self._report(path, what, "kept", Message("On this node only."))
+        else:
+            message = Message("{new}, on this node only: the cluster has another {name}.", new=fresh, name=name)
+            self._report(path, what, "renamed", message)
+        return fresh
+
     def _guest(self, path: str, number: int, data: bytes) -> None:
-        fresh = self._numbers[number]
-        target = f"{path.rsplit('/', 1)[0]}/{fresh}.conf"
-        self._files[target] = b"".join(self._volume(line) for line in data.splitlines(keepends=True))
+        fresh, what = self._numbers[number], f"guest {number}"
+        self._files[f"{path.rsplit('/', 1)[0]}/{fresh}.conf"] = self._rewritten(data)
         if fresh == number:
-            self._report(path, f"guest {number}", "kept", Message("Keeps ID {number}.", number=number))
+            self._report(path, what, "kept", Message("Keeps ID {number}.", number=number))
         else:
             message = Message(
                 "Gets ID {new}, because {number} is in use. Its volumes keep their names.", new=fresh, number=number
             )
-            self._report(path, f"guest {number}", "re-numbered", message)
+            self._report(path, what, "re-numbered", message)
+        if fresh in self._theirs.granted:
+            message = Message("The cluster's permissions or pool membership for ID {id} apply to this guest.", id=fresh)
+            self._report(path, what, "kept", message)
+        for key, bridge in import_references.bridges(data):
+            if bridge in self._lost_vnets:
+                self._report(path, f"{what}, {key}", "dropped", self._lost_vnet(bridge))
+            elif bridge in self._theirs.vnets and bridge not in self._mine.vnets:
+                message = Message("The cluster has a VNet with the name of bridge {name}.", name=bridge)
+                self._report(path, f"{what}, {key}", "kept", message)
+        for each in host_resources(parse(data).main, "dir"):
+            if (tag := self._mapping_names.get(each.mapping_path, each.mapping)) != each.mapping:
+                message = Message("The mount tag becomes {tag}. Change it in the guest.", tag=tag)
+                self._report(path, f"{what}, {each.key}", "renamed", message)
 
-    def _volume(self, line: bytes) -> bytes:
-        found = _VOLUME.fullmatch(line)
-        return line if found is None else found[1] + self._storage_names.get(found[2], found[2]) + found[3]
+    def _lost_vnet(self, name: str) -> str:
+        if name not in self._theirs.vnets:
+            return Message(
+                "VNet {name} is not imported. Create it in the cluster, or select another bridge.", name=name
+            )
+        return Message(
+            "The cluster has a different network named {name}. The NIC is disconnected from the guest's next start.",
+            name=name,
+        )
+
+    def _guest_file(self, path: str, number: int, data: bytes) -> None:
+        target = declaration_of(path).pattern.format(guest=self._numbers[number])
+        if target in self._theirs.files:
+            self._report(path, f"guest {number}", "dropped", Message("Not imported: the cluster's version is used."))
+            return
+        self._put(path, target, import_references.rewritten_record(data, self._storage_names), "re-numbered")
+        if not path.endswith(".fw") or self._is_identical(CLUSTER_RULES):
+            return
+        if names := import_references.datacenter_names(data, self._own.get(CLUSTER_RULES, b"")):
+            message = Message(
+                "The rules use {names} from this node's datacenter firewall. Define them in the cluster.",
+                names=", ".join(names),
+            )
+            self._report(CLUSTER_RULES, f"guest {number}", "dropped", message)
+
+    def _rewritten(self, config: bytes) -> bytes:
+        disconnected = self._lost_vnets & self._theirs.vnets.keys()
+        return import_references.rewritten(config, self._storage_names, self._mapping_names, disconnected)
 
     def _put(self, path: str, target: str, data: bytes, changed: ImportOutcome) -> None:
         self._files[target] = data
+        self._report_file(path, target, changed)
+
+    def _report_file(self, path: str, target: str, changed: ImportOutcome) -> None:
         if target == path:
             self._report(path, "", "kept", Message("Imported unchanged."))
         else:
@@ -153,20 +224,13 @@ class _Planning:
         self._rows.append(ImportItem(path, what, becomes, sentence))
 
 
-def _storages(data: bytes) -> list[tuple[str, list[bytes]]]:
-    """The header (`kind: name`) and the lines of each section."""
-    found = []
-    for section in references.sections(data):
-        kind, colon, name = section[0].decode("utf-8", "replace").partition(":")
-        if colon and not section[0][:1].isspace():
-            found.append((f"{kind.strip()}: {name.strip()}", [line for line in section if line.strip()]))
-    return found
-
-
-def _section(kind: str, name: str, lines: list[bytes], node: str) -> bytes:
-    """Restricts the storage to this node."""
-    kept = [line.rstrip() for line in lines[1:] if not re.match(rb"\s+nodes\s", line)]
-    return b"\n".join([f"{kind}: {name}".encode(), *kept, f"\tnodes {node}".encode()]) + b"\n"
+def _section(kind: str, name: str, lines: list[bytes], settings: Mapping[str, str]) -> bytes:
+    """The storage's section, with these settings replaced."""
+    kept = [
+        line.rstrip() for line in lines[1:] if read_property(kind, line.decode("ascii", "replace"))[0] not in settings
+    ]
+    added = (f"\t{key} {value}".encode() for key, value in settings.items())
+    return b"\n".join([f"{kind}: {name}".encode(), *kept, *added]) + b"\n"
 
 
 def _free(name: str, node: str, used: Iterable[str]) -> str:

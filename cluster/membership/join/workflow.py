@@ -19,7 +19,8 @@ from cluster.membership.create import engine_word
 from cluster.membership.host import Host
 from cluster.membership.join import guests as join_guests
 from cluster.membership.join import import_content, peer_response
-from cluster.membership.join.import_plan import Taken, plan_import
+from cluster.membership.join.import_plan import plan_import
+from cluster.membership.join.in_use import Taken
 from cluster.membership.join.link_choice import chosen_links
 from cluster.membership.join.peer import ANSWER_S, Peers, PeerSession, await_addition
 from cluster.membership.join.plan import JoinPlan

@@ -26,6 +26,7 @@ from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
 from cluster.message import Message, joined
 from cluster.model import Node
+from cluster.store_files.catalog import NODE_REFERENCES
 
 LEAVE_TIMEOUT_S = 2.0
 Log = Callable[[str], None]
@@ -105,16 +106,18 @@ async def check_still_there(host: Host, document: conf.Document, name: str) -> N
 
 
 async def referring_files(host: Host) -> dict[str, bytes]:
-    stored = {path: await host.store_read(path) for path in references.PATHS}
+    stored = {path: await host.store_read(path) for path in NODE_REFERENCES}
     return {path: one.data for path, one in stored.items() if one is not None}
 
 
 async def removal_cleanup(host: Host, clock: Clock, node: Node, user: str, *, left: bool = False) -> TreeChange:
     """The cleanup for this node's removal. A node that leaves on its own keeps its directory until it is gone."""
     fingerprint, files = await certificate_fingerprint(host, node.name), await referring_files(host)
-    stone, changed = tombstone.made(node, user, clock.unix_s(), fingerprint, files, left=left)
     paths = await host.store_paths()
     staying = _to_be_taken_over(files.get(resources.PATH, b""), paths, node.name)
+    is_kept = {"": False, "failover": bool(staying) and not left, "leaving": left}
+    files = {path: data for path, data in files.items() if not is_kept[NODE_REFERENCES[path].kept_for]}
+    stone, changed = tombstone.made(node, user, clock.unix_s(), fingerprint, files, left=left)
     return tombstone.tree_change(stone, changed, files, paths, archive=not left, staying=staying)
 
 

@@ -5,22 +5,16 @@ on other nodes, or start guests before their disks are restored, are set aside."
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from cluster.formats.sections import parse
 from cluster.guests import config, unfinished
 from cluster.guests.keys import Kind
-from cluster.membership.keys import KEYS
-from cluster.membership.removal import tombstone
-from cluster.membership.votes import witness_rule
+from cluster.store_files.catalog import NODE_REFERENCES, declaration_of, guest_of, node_of
+from cluster.store_files.declaration import Rescue
 
 ASIDE = "priv/rescued"
-_GUEST = re.compile(r"nodes/([^/]+)/((?:qemu-server|lxc)/([0-9]+)\.conf)")
 _HIBERNATED = "suspended"
-_OF_THE_CLUSTER = ("corosync.conf", witness_rule.PATH, "replication.cfg")
-_FOLDERS_OF_THE_CLUSTER = ("ha/", "replication-runs/", f"{tombstone.ROOT}/")
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,25 +27,29 @@ class Rescued:
 
 
 def rescued(files: Mapping[str, bytes], node: str) -> Rescued:
-    kept = {path: data for path, data in files.items() if path.startswith(f"{ASIDE}/")}  # by a rescue before this
+    kept: dict[str, bytes] = {}
+    aside: dict[str, bytes] = {}
     guests: dict[int, str] = {}
-    for path, data in files.items():
-        if guest := _GUEST.fullmatch(path):
-            guests[int(guest[3])] = guest[1]
-            kind = Kind.CONTAINER if guest[2].startswith("lxc/") else Kind.MACHINE
-            kept[f"nodes/{node}/{guest[2]}"] = _at_rest(data, kind)
-        elif _is_set_aside(path, node):
-            kept[f"{ASIDE}/{path}"] = data
-        elif path not in KEYS and not path.startswith((f"{ASIDE}/", "priv/lock/")):
+    notes = []
+    for path, data in sorted(files.items()):
+        action = declaration_of(path).rescue
+        if action is Rescue.GUEST and (guest_id := guest_of(path)):
+            guests[guest_id], name = node_of(path), path.split("/", 2)[2]
+            kept[f"nodes/{node}/{name}"] = _at_rest(data, Kind.CONTAINER if name.startswith("lxc/") else Kind.MACHINE)
+        elif action is Rescue.KEEP and node_of(path) in ("", node):
             kept[path] = data
-    notes = [f"{name} is set aside in {ASIDE}/." for name in ("ha/resources.cfg", "replication.cfg") if files.get(name)]
-    for file, key, what in (("storage.cfg", "nodes", "storage"), ("jobs.cfg", "node", "job")):
-        notes += [
-            f"The {what} {each.name} is for {', '.join(each.listed(key))} only, not for {node}."
-            for each in parse(files.get(file, b"")).sections
-            if each.listed(key) and node not in each.listed(key)
-        ]
-    return Rescued(kept, dict(sorted(guests.items())), notes)
+        elif action is not Rescue.DROP:
+            aside[f"{ASIDE}/{path}"] = data
+        if action is Rescue.SET_ASIDE_WITH_NOTE and data:
+            notes.append(f"{path} is set aside in {ASIDE}/.")
+    for path, references in NODE_REFERENCES.items():
+        if references.restrictions and path in kept:
+            notes += [
+                f"The {references.kind} {name} is for {', '.join(nodes)} only, not for {node}."
+                for name, nodes in references.restrictions(kept[path]).items()
+                if nodes and node not in nodes
+            ]
+    return Rescued(kept | aside, dict(sorted(guests.items())), notes)
 
 
 def _at_rest(data: bytes, kind: Kind) -> bytes:
@@ -64,9 +62,3 @@ def _at_rest(data: bytes, kind: Kind) -> bytes:
     unfinished.end(settings)
     settings.main |= {"lock": _HIBERNATED} if hibernates else {}
     return config.render(settings)
-
-
-def _is_set_aside(path: str, node: str) -> bool:
-    if path.startswith("nodes/"):
-        return not path.startswith(f"nodes/{node}/")
-    return path in _OF_THE_CLUSTER or path.startswith(_FOLDERS_OF_THE_CLUSTER)

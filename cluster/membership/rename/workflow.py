@@ -159,7 +159,6 @@ async def _change(host: Host, document: conf.Document, before: bytes, plan: Rena
         return TreeChange(expected={CONFIGURATION: conf.digest(before)}, written={CONFIGURATION: text})
     text = conf.render(conf.rename_node(document, plan.node, plan.name)).encode()
     files, paths = await referring_files(host), await host.store_paths()
-    files |= {path: one.data for path in rename_changes.SDN_PATHS if (one := await host.store_read(path))}
     return rename_changes.change(text, before, files, paths, plan.node, plan.name)
 
 

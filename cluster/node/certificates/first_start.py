@@ -10,12 +10,11 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
 
 from cluster.access import sessions
-from cluster.membership.keys import KEYS
-from cluster.membership.votes.witness_rule import PATH as WITNESS
 from cluster.node.access import tickets
 from cluster.node.access.keys import CSRF_KEY, TICKET_FORMER_KEY, TICKET_KEY, TICKET_PUBLIC_KEY
-from cluster.node.certificates import certificate_authority, migration_authority
+from cluster.node.certificates import certificate_authority
 from cluster.replica.tree import Tree
+from cluster.store_files.catalog import declaration_of, node_of
 
 AUTHORITY, AUTHORITY_KEY = "pve-root-ca.pem", "priv/pve-root-ca.key"
 _SHARED = (AUTHORITY, AUTHORITY_KEY, TICKET_KEY, TICKET_PUBLIC_KEY, TICKET_FORMER_KEY, CSRF_KEY)
@@ -76,17 +75,6 @@ def is_pristine(paths: Iterable[str], node: str) -> bool:
     return set(paths) <= {*_SHARED, sessions.PATH, *certificate_paths(node)}
 
 
-def is_the_clusters(path: str, own_folder: str, *, others: bool) -> bool:
-    """Does this path of the tree stay with the cluster when a node leaves? Its configuration and keys do, and with
-    `others` the folders of the other nodes; `own_folder` is the leaving node's."""
-    if path in (
-        "corosync.conf",
-        "corosync.conf.new",
-        *KEYS,
-        WITNESS,
-        migration_authority.PATH,
-        *_SHARED,
-        *certificate_paths(own_folder.removeprefix("nodes/")),
-    ):
-        return True
-    return others and path.startswith("nodes/") and path != own_folder and not path.startswith(own_folder + "/")
+def is_the_clusters(path: str, node: str, *, others: bool) -> bool:
+    """Whether `node` deletes this path when it leaves the cluster. `others` includes the other nodes' directories."""
+    return declaration_of(path).stays_with_cluster if node_of(path) in ("", node) else others

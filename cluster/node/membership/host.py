@@ -16,7 +16,6 @@ from cluster.engine.base import EngineStatus
 from cluster.errors import Conflict, InvalidInput, StoreRefusal
 from cluster.formats.addresses import resolved
 from cluster.health.releases import is_before
-from cluster.membership import roles
 from cluster.membership.configuration import CHANGED_MEANWHILE
 from cluster.membership.host import StoredFile
 from cluster.membership.keys import KEY_BYTES
@@ -197,14 +196,15 @@ class NodeHost:
             self._local_store.open()
         if not self._local_store.clustered:
             return
-        own = f"nodes/{self.name}"
-        await self._local_store.separate(lambda path: first_start.is_the_clusters(path, own, others=confirmed))
+        await self._local_store.separate(lambda path: first_start.is_the_clusters(path, self.name, others=confirmed))
         self._former.drop()
         tree = self._local_store.tree
         files = first_start.shared_files(tree)
         files.update(first_start.node_files(tree, self.name, self.address, time.time(), renew=True, pending=files))
-        await self.store_clean(tombstone.own_again(await self.store_paths(), self.name))
-        await self.store_clean(TreeChange(removed=(roles.witness_path(self.name), f"{own}/maintenance")))
+        await self.store_clean(restored := tombstone.own_again(await self.store_paths(), self.name))
+        paths = (path for _, path in restored.moved if path not in files)
+        if stale := tuple(path for path in paths if first_start.is_the_clusters(path, self.name, others=False)):
+            await self.store_clean(TreeChange(removed=stale))
         await self.store_write_all(files)
         self._renew_certificate()
 

@@ -13,7 +13,8 @@ from cluster.errors import NotFound, NotInCluster
 from cluster.membership.host import Host
 from cluster.membership.join import import_content, invitation
 from cluster.membership.join.add_node import API_VERSION
-from cluster.membership.join.import_plan import Taken, plan_import
+from cluster.membership.join.import_plan import plan_import
+from cluster.membership.join.in_use import Taken
 from cluster.membership.join.link_choice import likely_addresses
 from cluster.membership.join.tokens import JoinTokens
 from cluster.message import Message
@@ -72,7 +73,15 @@ class JoinHandlers:
     @handles(requests.ContentTaken, require.root)
     async def content_in_use(self, request: requests.ContentTaken) -> requests.ContentInUse:
         taken = await import_content.content_in_use(self.host)
-        return {"files": dict(taken.files), "storages": dict(taken.storages), "guests": sorted(taken.guests)}
+        return {
+            "files": dict(taken.files),
+            "storages": dict(taken.storages),
+            "guests": sorted(taken.guests),
+            "mounts": dict(taken.mounts),
+            "mappings": dict(taken.mappings),
+            "vnets": dict(taken.vnets),
+            "granted": sorted(taken.granted),
+        }
 
     @handles(requests.PlanImport, require.root)
     async def preview_import(self, request: requests.PlanImport) -> list[requests.ImportItem]:

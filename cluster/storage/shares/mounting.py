@@ -45,8 +45,17 @@ class Share:
             return await self._measured.usage()
         if not self._has_compared and _is_mounted(storage.path):
             self._has_compared = True
-            if _marked(storage) not in (None, _description(storage)):  # new settings apply once it is not in use
+            marked, wanted = _marked(storage), _description(storage)
+            if marked and marked != wanted:  # new settings apply once it is not in use
                 self._has_compared = await unmount(storage.path, self._processes)
+                if not self._has_compared and marked["server"] != wanted["server"]:
+                    raise Unavailable(
+                        Message(
+                            "A share of {server} is still mounted at {path}. Stop the guests that use it.",
+                            server=marked["server"],
+                            path=storage.path,
+                        )
+                    )
         if not _is_mounted(storage.path):
             if (self._mounting is None or self._mounting.done()) and time.monotonic() >= self._retry_s:
                 self._mounting = asyncio.create_task(self._mount())
@@ -137,11 +146,15 @@ def _marks(runtime: str) -> list[Path]:
     return list(Path(runtime).glob("*.mounted"))
 
 
-def _marked(storage: Storage) -> object:
-    try:
-        return json.loads(_mark(storage.runtime, storage.name).read_text())
-    except FileNotFoundError:
-        return None
+def _marked(storage: Storage) -> dict[str, str] | None:
+    """The settings of the storage's mount. After a join, another server's storage may have made that mount."""
+    own = _mark(storage.runtime, storage.name)
+    for mark in (own, *_marks(storage.runtime)):
+        with contextlib.suppress(FileNotFoundError):
+            found: dict[str, str] = json.loads(mark.read_text())
+            if mark == own or (found["path"] == storage.path and found["server"] != _description(storage)["server"]):
+                return found
+    return None
 
 
 def _description(storage: Storage) -> dict[str, str]:

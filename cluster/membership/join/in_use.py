@@ -1,0 +1,71 @@
+"""The names and IDs that a store uses, with digests that show whether two stores mean the same by a name. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from cluster.access import user_cfg
+from cluster.devices import mappings
+from cluster.membership import references
+from cluster.network.sdn import files as sdn
+from cluster.replica.operations import digest_of
+from cluster.storage import definition
+from cluster.store_files import guest_rights
+from cluster.store_files.catalog import guest_of
+from cluster.store_files.node_references import sections
+
+_SOURCE = ("server", "export", "share", "subdir", "monhost", "fs-name")
+
+
+@dataclass(frozen=True, slots=True)
+class Taken:
+    files: Mapping[str, str] = field(default_factory=dict)  # by path
+    storages: Mapping[str, str] = field(default_factory=dict)  # by section header
+    guests: frozenset[int] = frozenset()
+    mounts: Mapping[str, str] = field(default_factory=dict)  # by the storage's path
+    mappings: Mapping[str, str] = field(default_factory=dict)  # like pci/gpu
+    vnets: Mapping[str, str] = field(default_factory=dict)
+    granted: frozenset[int] = frozenset()  # free guest IDs that have ACL entries or are in a pool
+
+    def unavailable_ids(self) -> set[int]:
+        """A renumbered guest must not inherit rights or files."""
+        return {*self.guests, *self.granted, *filter(None, map(guest_of, self.files))}
+
+
+def taken(files: Mapping[str, bytes]) -> Taken:
+    storage_cfg, guests = files.get(definition.PATH, b""), references.guests_in(files)
+    networks = sdn.parse_running(files.get(sdn.RUNNING, b"")).config
+    return Taken(
+        files={path: digest_of(data) for path, data in files.items()},
+        storages={head: digest_of(b"".join(lines)) for head, lines in storage_sections(storage_cfg)},
+        guests=guests,
+        mounts={each.path.rstrip("/"): source_of(each) for each in definition.storages(storage_cfg) if each.path},
+        mappings={
+            f"{kind}/{name}": digest_of(mappings.render({name: each}))
+            for kind, path in mappings.PATHS.items()
+            for name, each in mappings.parse(files.get(path)).items()
+        },
+        vnets={name: _network_of(networks, name) for name in networks.vnets},
+        granted=frozenset(guest_rights.ids_in(user_cfg.parse(files.get(user_cfg.PATH, b""))) - guests),
+    )
+
+
+def source_of(storage: definition.Storage) -> str:
+    return digest_of(repr([storage.kind, *map(storage.properties.get, _SOURCE)]).encode())
+
+
+def storage_sections(data: bytes) -> list[tuple[str, list[bytes]]]:
+    """The header (`kind: name`) and the lines of each section."""
+    found = []
+    for section in sections(data):
+        kind, colon, name = section[0].decode("utf-8-sig", "replace").partition(":")
+        if colon and kind[:1].isalpha():
+            found.append((f"{kind.strip()}: {name.strip()}", [line for line in section if line.strip()]))
+    return found
+
+
+def _network_of(config: sdn.Config, vnet: str) -> str:
+    zone = config.zones.get(config.zone_of(vnet), {})
+    subnets = sorted(name for name, each in config.subnets.items() if each.get("vnet") == vnet)
+    return digest_of(repr([sorted(config.vnets[vnet].items()), sorted(zone.items()), subnets]).encode())
