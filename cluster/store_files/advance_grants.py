@@ -1,22 +1,23 @@
-"""Records the ACL entries that were granted on a free guest ID.
+"""Records the ACL entries and the pool membership that were granted on a free guest ID.
 
 In `user.cfg` they look the same as entries that a deleted guest left behind, as Quire 0.3.0 and `rm` do.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
 from cluster.access.user_cfg import UserConfig
+from cluster.message import Message
 from cluster.replica.tree import Tree
 from cluster.store_files import guest_rights
-from cluster.store_files.guest_rights import Entry, GuestRights
+from cluster.store_files.guest_rights import GuestRights
 
 PATTERN = "priv/advance-grants/{guest}"
 
 
-def recorded(tree: Tree, guest_id: int) -> frozenset[Entry]:
-    return frozenset(guest_rights.parse(tree.read(PATTERN.format(guest=guest_id))).acl)
+def recorded(tree: Tree, guest_id: int) -> GuestRights:
+    return guest_rights.parse(tree.read(PATTERN.format(guest=guest_id)))
 
 
 def noted(
@@ -27,5 +28,28 @@ def noted(
     if guest_id is None or guest_id in tree.guests:
         return {}
     known, current = recorded(tree, guest_id), guest_rights.of(users, guest_id).acl
-    acl = tuple(each for each in current if each in known or (each.subject in subjects and each.role in roles))
-    return {PATTERN.format(guest=guest_id): guest_rights.render(GuestRights(acl)) if acl else None}
+    acl = tuple(each for each in current if each in known.acl or (each.subject in subjects and each.role in roles))
+    return dict([_file(guest_id, GuestRights(acl, known.pool))])
+
+
+def noted_pool(tree: Tree, members: Collection[str], pool: str) -> dict[str, bytes | None]:
+    """The same, after these IDs were added to a pool, or removed from theirs if `pool` is empty."""
+    ids = filter(None, (guest_rights.guest_of(f"/vms/{each}") for each in members))
+    return dict(_file(each, GuestRights(recorded(tree, each).acl, pool)) for each in ids if each not in tree.guests)
+
+
+def warnings(tree: Tree, users: UserConfig) -> Iterator[str]:
+    """One for each free ID with ACL entries that were not granted in advance."""
+    for guest_id in sorted(set(filter(None, map(guest_rights.guest_of, users.lists))) - tree.guests.keys()):
+        known = recorded(tree, guest_id).acl
+        if stale := [each for each in guest_rights.acl_of(users, guest_id) if each not in known]:
+            yield Message(
+                "/vms/{id} has no guest, but its permissions will apply to the next one: {acl}. "
+                "Remove them, or add them again to confirm them.",
+                id=guest_id,
+                acl=guest_rights.describe(stale),
+            )
+
+
+def _file(guest_id: int, rights: GuestRights) -> tuple[str, bytes | None]:
+    return PATTERN.format(guest=guest_id), None if rights == GuestRights() else guest_rights.render(rights)

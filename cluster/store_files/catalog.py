@@ -161,7 +161,7 @@ _OPTIONS = (
     _shared(
         "datacenter.cfg",
         readers=Readers.USERS,
-        secrets=Secrets((masks.url_password("http_proxy"),), "Sys.Modify"),
+        secrets=Secrets((masks.url_password("(?:http_proxy|template-server)"),), "Sys.Modify"),
         write_privilege="Sys.Modify",
     ),
     _shared(
@@ -188,7 +188,9 @@ FILES = (
 # For the files of administrators and other programs. Any of them may be a copy or an editor's temporary file.
 _ANY_SECRET = Secrets(tuple(dict.fromkeys(one for each in FILES if each.secrets for one in each.secrets.patterns)))
 _UNDECLARED = (
+    _private("priv"),
     _private("priv/**"),
+    _private("nodes/*/priv"),
     _copied("nodes/*/priv/**", readers=Readers.ROOT),
     _copied("**.key", readers=Readers.ROOT),
     *(

@@ -18,9 +18,9 @@ class Readers(Enum):
     """Who may read a file through the API. The value lists the ACL paths and privileges that are all required."""
 
     ROOT = None
-    USERS = ()
+    USERS = frozenset[tuple[str, str]]()  # Python 3.11.2 loses an empty tuple as the value of a member
     AUDITORS = (("/", "Sys.Audit"),)
-    NODE = (("/nodes/{node}", "Sys.Audit"),)
+    NODE = (("/nodes/{node}", "Sys.Audit"),)  # or on /, as in Proxmox VE
     GUEST = (("/", "Sys.Audit"), ("/vms/{guest}", "VM.Audit"))
     ALL_GUESTS = (("/", "Sys.Audit"), ("/vms", "VM.Audit"))
 

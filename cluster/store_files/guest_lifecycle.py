@@ -40,38 +40,47 @@ def created(tree: Tree, guest_id: int, path: str, data: bytes, *, user: str, poo
     users = user_cfg.parse(stored) if pool else guest_rights.users_naming(stored, guest_id)
     if pool:
         pools.pool(users, pool)
-    found = guest_rights.of(users, guest_id)
+    found, granted = guest_rights.of(users, guest_id), advance_grants.recorded(tree, guest_id)
+    if found.pool and not pool and (found.pool == granted.pool or _depends_on_pool(users, guest_id, user)):
+        pool = found.pool
     rights = _set_rights(tree, users, guest_id, GuestRights(found.acl, pool))
     change = Change([_parent_of(path), Write(path, data, create=True), *rights])
-    if found.pool not in ("", pool):  # only an existing guest can be added to a pool
+    if found.pool and found.pool == pool:
+        change.notes.append(Message("ID {id} is already in pool {pool}.", id=guest_id, pool=pool))
+    elif found.pool:
         change.notes.append(
-            Message(
-                "Removed ID {id} from pool {pool}: the entry was for a deleted guest.", id=guest_id, pool=found.pool
-            )
+            Message("Removed the old entry for ID {id} from pool {pool}.", id=guest_id, pool=found.pool)
         )
     owner = split_token(user)[0]
-    own, granted = (
-        {user, owner, *(f"@{each}" for each in users.groups_of(owner))},
-        advance_grants.recorded(tree, guest_id),
-    )
-    if expected := [each for each in found.acl if each in granted or each.subject in own]:
+    own = {user, owner, *(f"@{each}" for each in users.groups_of(owner))}
+    if expected := [each for each in found.acl if each in granted.acl or each.subject in own]:
         change.notes.append(
             Message(
                 "Existing permissions on /vms/{id} apply to this guest: {acl}.", id=guest_id, acl=describe(expected)
             )
         )
-    if stale := [each for each in found.acl if each not in granted and each.subject not in own]:
+    if stale := [each for each in found.acl if each not in granted.acl and each.subject not in own]:
         change.warnings.append(_unexpected(guest_id, describe(stale)))
     return change
+
+
+def joined_pool(tree: Tree, guest_id: int, pool: str) -> list[AnyOperation]:
+    """For an existing guest. Raises NotFound for an unknown pool, and Conflict if the guest is in another one."""
+    users = user_cfg.parse(tree.read(user_cfg.PATH) or b"")
+    if str(guest_id) in pools.pool(users, pool).guests:
+        return []
+    pools.put_in(users, pool, [str(guest_id)], ())
+    return [unchanged(tree, user_cfg.PATH), Write(user_cfg.PATH, user_cfg.render(users))]
 
 
 def rolled_back(tree: Tree, guest_id: int) -> list[AnyOperation]:
     """Undoes a creation. What was set up for the ID beforehand stays."""
     users = guest_rights.users_naming(tree.read(user_cfg.PATH), guest_id)
+    before = GuestRights(guest_rights.acl_of(users, guest_id), advance_grants.recorded(tree, guest_id).pool)
     return [
         Remove(_config_path(tree, guest_id)),
         *(Remove(pattern.format(guest=guest_id), missing_ok=True) for pattern in _TRASHED.values()),
-        *_set_rights(tree, users, guest_id, GuestRights(guest_rights.of(users, guest_id).acl)),
+        *_set_rights(tree, users, guest_id, before),
     ]
 
 
@@ -154,7 +163,14 @@ def _rights_in_trash(tree: Tree, users: UserConfig, guest_id: int, trash: str) -
     if guest_id in tree.guests:
         return GuestRights()
     left, newer = guest_rights.of(users, guest_id), advance_grants.recorded(tree, guest_id)
-    return GuestRights(tuple(each for each in left.acl if each not in newer), left.pool)
+    acl = tuple(each for each in left.acl if each not in newer.acl)
+    return GuestRights(acl, "" if left.pool == newer.pool else left.pool)
+
+
+def _depends_on_pool(users: UserConfig, guest_id: int, user: str) -> bool:
+    """Whether the creator would lose the new guest if its ID left its pool."""
+    outside = guest_rights.applied(users, guest_id, GuestRights(guest_rights.acl_of(users, guest_id)))
+    return "VM.Allocate" not in Permissions(outside).held(user, f"/vms/{guest_id}")
 
 
 def _set_rights(tree: Tree, users: UserConfig, guest_id: int, rights: GuestRights) -> list[AnyOperation]:

@@ -41,9 +41,13 @@ def describe(entries: Iterable[Entry]) -> str:
 
 
 def of(users: UserConfig, guest_id: int) -> GuestRights:
+    pool = next((name for name, pool in users.pools.items() if str(guest_id) in pool.guests), "")
+    return GuestRights(acl_of(users, guest_id), pool)
+
+
+def acl_of(users: UserConfig, guest_id: int) -> tuple[Entry, ...]:
     subjects = sorted(users.lists.get(f"/vms/{guest_id}", {}).items())
-    acl = tuple(Entry(subject, *role) for subject, roles in subjects for role in sorted(roles.items()))
-    return GuestRights(acl, next((name for name, pool in users.pools.items() if str(guest_id) in pool.guests), ""))
+    return tuple(Entry(subject, *role) for subject, roles in subjects for role in sorted(roles.items()))
 
 
 def guest_of(acl_path: str) -> int | None:

@@ -23,6 +23,8 @@ class Secrets:
     privilege: str = ""  # on `/`; without one, only root@pam sees the secrets
 
     def masked(self, data: bytes) -> bytes:
+        if not self.patterns:
+            return data
         text = original = read_text(data, "cp1252").text
         for pattern in self.patterns:
             text = pattern.sub(rf"\g<1>{MASK}", text)

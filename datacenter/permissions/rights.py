@@ -125,7 +125,7 @@ def role_given(given: dict[str, Any]) -> dict[str, Any]:
 
 
 async def _notes(request: Any, own: Own) -> list[str]:
-    """What of the file gives nothing, to whoever may read it."""
+    """Invalid entries, and those that a deleted guest may have left behind."""
     if not own.holds("Sys.Audit"):
         return []
     user = request.quire_user.username
@@ -196,7 +196,7 @@ LISTS = Sheet(
     ),
     role_choices,
     notes=_notes,
-    noted=_("user.cfg contains invalid entries:"),
+    noted=_("Review these entries in user.cfg:"),
 )
 
 

@@ -5,7 +5,7 @@ import errno
 import pytest
 
 from cluster.access import user_cfg
-from cluster.errors import NotFound, StoreRefusal
+from cluster.errors import Conflict, NotFound, StoreRefusal
 from cluster.node.store.operations import writes
 from cluster.replica.operations import Command, Rename
 from cluster.replica.tree import Tree
@@ -115,6 +115,19 @@ def test_a_new_guest_leaves_a_stale_pool_and_warns_only_of_stale_entries():
     assert "pool lab" in change.notes[0] and "eve@pve" in change.notes[1]
     rights = guest_rights.of(users_of(commit(tree, change.operations)), 400)
     assert (len(rights.acl), rights.pool) == (2, "")
+
+
+def test_a_creator_keeps_the_pool_that_allowed_the_creation():
+    tree = commit(Tree(), writes({"user.cfg": USERS}))
+    commit(tree, guest_lifecycle.created(tree, 400, CONFIG, b"", user="pat@pve").operations)
+    assert guest_rights.of(users_of(tree), 400).pool == "lab"
+
+
+def test_an_existing_guest_joins_a_pool_unless_it_is_in_another(tree):
+    commit(tree, guest_lifecycle.joined_pool(tree, 401, "new"))
+    assert guest_lifecycle.joined_pool(tree, 401, "new") == []
+    with pytest.raises(Conflict):
+        guest_lifecycle.joined_pool(tree, 401, "lab")
 
 
 def test_a_rollback_leaves_the_pool_and_keeps_the_acl():

@@ -15,6 +15,7 @@ from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.rights import Rights, acl_row, as_flags
 from cluster.node.access.user_checks import GROUPS
 from cluster.node.dispatch import handles
+from cluster.store_files import advance_grants
 
 SEES_GROUPS = frozenset({"User.Modify", "Sys.Audit", "Group.Allocate"})
 
@@ -24,7 +25,8 @@ _may_change_roles = require.privilege("Sys.Modify", "/access")
 
 def _may_read_group(rights: Rights, request: requests.GroupShow) -> None:
     rights.demand_active(request.user)
-    rights.demand(request.user, f"{GROUPS}/{request.groupid}", "Sys.Audit", "Group.Allocate", one_is_enough=True)
+    if not rights.held(request.user, GROUPS).keys() & {"Sys.Audit", "Group.Allocate"}:
+        rights.demand(request.user, f"{GROUPS}/{request.groupid}", "Sys.Audit", "Group.Allocate", one_is_enough=True)
 
 
 def _may_change_acl(rights: Rights, request: requests.AclChange) -> None:
@@ -137,6 +139,8 @@ class AclHandlers:
                 edits.grant(draft.users, path, subjects, request.roles, request.propagate)
             if not self.rights.may(request.user, path, delegation.MODIFY):
                 delegation.check_effect(self.directory.users(), draft.users, request.user, path, subjects)
+            for file, data in advance_grants.noted(draft.tree, draft.users, path, subjects, request.roles).items():
+                draft.put(file, data)
 
         await self.directory.change(edit, user=request.user)
 

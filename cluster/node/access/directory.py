@@ -22,6 +22,7 @@ from cluster.message import Message
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation, Tree
+from cluster.store_files import guest_lifecycle
 
 ATTEMPTS = 8
 T = TypeVar("T")
@@ -138,6 +139,8 @@ class Draft:
         changed: dict[str, bytes | None] = {
             file.path: text for file, (copy, before) in self._copies.items() if (text := file.render(copy)) != before
         }
+        if user_cfg.PATH in changed:
+            changed.update(guest_lifecycle.pruned_trash(self.tree, self.users))
         changed |= {path: data for path, data in self._raw.items() if data != self.tree.read(path)}
         operations: list[AnyOperation] = [
             Expect(path, "" if (old := self.tree.read(path)) is None else digest_of(old)) for path in changed

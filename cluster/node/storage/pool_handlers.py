@@ -12,6 +12,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.local_store import LocalStore
+from cluster.store_files import advance_grants
 
 
 def _may_allocate(rights: Rights, request: PoolAdd | PoolChange | PoolRemove) -> None:
@@ -71,6 +72,9 @@ class PoolHandlers:
                     if not moved.isdisjoint(source.guests):
                         self.rights.demand(request.user, f"/pool/{name}", "Pool.Allocate")
                 pools.put_in(draft.users, request.poolid, request.vms, request.storage, move=request.allow_move)
+            pool = "" if request.delete else request.poolid
+            for file, data in advance_grants.noted_pool(draft.tree, request.vms, pool).items():
+                draft.put(file, data)
 
         await self.directory.change(edit, user=request.user)
 

@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass
 
 from cluster.access import user_cfg
 from cluster.control.store_requests import StoreConflictRestore, StoreRestore, StoreWrite, SyntaxNote, SyntaxReport
 from cluster.errors import InvalidInput
+from cluster.message import Message
 from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.entry import clean
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Remove, Write
 from cluster.store import syntax
+from cluster.store_files import advance_grants
+from cluster.store_files.catalog import declaration_of
+from cluster.store_files.masks import MASK
 
 DOORS = ("api", "cli", "page")
 
@@ -26,8 +31,24 @@ class Editor:
 
     async def validate(self, path: str, data: bytes) -> SyntaxReport:
         path = clean(path)
+        report = await self._check_syntax(path, data)
+        if problem := await self.lost_secret(path, data):
+            report["errors"] = [*_whole_file([problem]), *report["errors"]]
+        return report
+
+    async def lost_secret(self, path: str, data: bytes) -> str:
+        """An error message if `data` is a masked copy, so that saving it would destroy a secret."""
+        stored = self.store.tree.read(path)
+        if not stored or MASK.encode() not in data or (secrets := declaration_of(path).secrets) is None:
+            return ""
+        if await asyncio.to_thread(lambda: secrets.count_masks(data) <= secrets.count_masks(stored)):
+            return ""
+        return Message("{path} contains a masked secret. Replace {mask} with the real value.", path=path, mask=MASK)
+
+    async def _check_syntax(self, path: str, data: bytes) -> SyntaxReport:
         if path == user_cfg.PATH:
-            warnings = _whole_file(map(str, user_cfg.parse(data).notes))
+            users = user_cfg.parse(data)
+            warnings = _whole_file([*map(str, users.notes), *advance_grants.warnings(self.store.tree, users)])
             return {"grammar": "users and rights", "errors": [], "warnings": warnings}
         if path == CONFIGURATION:
             verdict = await self.check.judge(data)

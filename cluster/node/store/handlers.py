@@ -10,12 +10,14 @@ from cluster.control import store_requests as requests
 from cluster.errors import InvalidInput, NotFound, QuireError
 from cluster.message import Message
 from cluster.node.access import require
+from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.store import permissions
 from cluster.node.store.editor import Editor
 from cluster.node.store.health import StoreHealth
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import writes
+from cluster.node.store.permissions import Viewer
 from cluster.replica.effects import Done, NotDone, Outcome, Refused, Unknown
 from cluster.replica.entry import clean
 from cluster.replica.machine import CONFIGURATION
@@ -24,6 +26,7 @@ from cluster.replica.tree import Tree
 from cluster.store import quarantine
 
 CATCH_UP_S = 1.0
+THREAD_BYTES = 32 << 10  # masking more would stall the event loop
 
 
 @dataclass(frozen=True)
@@ -31,6 +34,7 @@ class StoreHandlers:
     store: LocalStore
     editor: Editor
     health: StoreHealth
+    rights: Rights
 
     @handles(requests.StorePoint, require.no_user)
     async def point(self, request: requests.StorePoint) -> requests.ReadPoint:
@@ -69,22 +73,26 @@ class StoreHandlers:
 
     @handles(requests.StoreRead, permissions.read)
     async def read(self, request: requests.StoreRead) -> requests.FileContent:
-        entry = self.store.tree.find(permissions.visible_path(request.user, request.path))
+        viewer = Viewer(self.rights, request.user)
+        entry = self.store.tree.find(viewer.checked(request.path))
         if entry is None or entry.data is None:
             raise NotFound(Message("There is no file {path} in the store.", path=request.path))
+        data, revision, secrets = entry.data, self.store.revision, viewer.secrets(request.path)
+        data = secrets.masked(data) if len(data) < THREAD_BYTES else await asyncio.to_thread(secrets.masked, data)
         return {
             "path": request.path,
-            "data": entry.data,
-            "revision": self.store.revision,
+            "data": data,
+            "revision": revision,
             "version": entry.version,
-            "digest": digest_of(entry.data),
+            "digest": digest_of(data),
             "mtime_s": entry.mtime_s,
             "writer": entry.writer,
         }
 
     @handles(requests.StoreList, require.audit)
     async def list_directory(self, request: requests.StoreList) -> list[requests.DirectoryEntry]:
-        entries = self.store.tree.listing(permissions.visible_path(request.user, request.path))
+        viewer = Viewer(self.rights, request.user)
+        entries = self.store.tree.listing(viewer.checked(request.path))
         if entries is None:
             raise NotFound(Message("There is no directory {path} in the store.", path=request.path))
         return [
@@ -97,11 +105,13 @@ class StoreHandlers:
                 "inode": entry.inode,
             }
             for entry in entries
-            if permissions.is_visible(request.user, f"{request.path}/{entry.name}")
+            if viewer.sees(f"{request.path}/{entry.name}")
         ]
 
     @handles(requests.StoreWrite, permissions.write)
     async def write(self, request: requests.StoreWrite) -> requests.Written:
+        if problem := await self.editor.lost_secret(clean(request.path), request.data):
+            raise InvalidInput(problem, fields={"text": problem})
         validate = request.check and clean(request.path) != CONFIGURATION  # `commit` validates that one
         if validate and (errors := (await self.editor.validate(request.path, request.data))["errors"]):
             raise InvalidInput(errors[0]["sentence"], fields={"text": errors[0]["sentence"]})
@@ -114,7 +124,7 @@ class StoreHandlers:
 
     @handles(requests.StoreCheck, require.audit)
     async def check(self, request: requests.StoreCheck) -> requests.SyntaxReport:
-        return await self.editor.validate(permissions.visible_path(request.user, request.path), request.data)
+        return await self.editor.validate(Viewer(self.rights, request.user).checked(request.path), request.data)
 
     @handles(requests.StoreVerify, require.no_user)
     async def verify(self, request: requests.StoreVerify) -> requests.Verification:

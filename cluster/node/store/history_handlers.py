@@ -16,17 +16,20 @@ from cluster.deadline import time_limit
 from cluster.errors import Conflict, NotFound, Unavailable
 from cluster.message import Message
 from cluster.node.access import require
+from cluster.node.access.rights import Rights
 from cluster.node.certificates import first_start
 from cluster.node.dispatch import handles
 from cluster.node.store import permissions
 from cluster.node.store.editor import Editor
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.permissions import Viewer
 from cluster.replica.entry import clean
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 from cluster.store.base import Change
 from cluster.store.history import History, State, reading
 from cluster.store.restore import plan
+from cluster.store_files.masks import Secrets
 
 CATCH_UP_S = 8.0  # below the callers' timeout, so that they receive the reason
 LIMIT_MAX = 500
@@ -40,12 +43,14 @@ T = TypeVar("T")
 class HistoryHandlers:
     store: LocalStore
     editor: Editor
+    rights: Rights
 
     @handles(requests.StoreHistory, require.audit)
     async def list_changes(self, request: requests.StoreHistory) -> requests.HistoryPage:
-        path, limit = permissions.visible_path(request.user, request.path), min(max(request.limit, 1), LIMIT_MAX)
+        viewer = Viewer(self.rights, request.user)
+        path, limit = viewer.checked(request.path), min(max(request.limit, 1), LIMIT_MAX)
         changes, first = await self._read(lambda past: (past.changes(path, limit + 1, request.before), past.first))
-        entries = (self._entry(change, request.user, first.index) for change in changes[:limit])
+        entries = (self._entry(change, viewer, first.index) for change in changes[:limit])
         return {
             "changes": [entry for entry in entries if entry["paths"]],
             "more": len(changes) > limit,
@@ -54,21 +59,24 @@ class HistoryHandlers:
 
     @handles(requests.StoreShow, require.audit)
     async def show(self, request: requests.StoreShow) -> requests.PastContent:
-        path = permissions.visible_path(request.user, request.path)
+        viewer = Viewer(self.rights, request.user)
+        path, secrets = viewer.checked(request.path), viewer.secrets(request.path)
 
         def query(history: History) -> requests.PastContent:
             point = history.point(request.revision)
             state = history.at(path, point.index)
-            digest = digest_of(state.data) if state.data is not None else ""
+            data = state.data and secrets.masked(state.data)
+            digest = digest_of(data) if data is not None else ""
             revision = [point.epoch, point.index]
-            return {"path": path, "revision": revision, "kind": state.kind, "data": state.data, "digest": digest}
+            return {"path": path, "revision": revision, "kind": state.kind, "data": data, "digest": digest}
 
         return await self._read(query)
 
     @handles(requests.StoreDiff, require.audit)
     async def diff(self, request: requests.StoreDiff) -> requests.Diff:
-        path = permissions.visible_path(request.user, request.path)
-        return await self._read(lambda history: _diff(history, path, request.older, request.newer))
+        viewer = Viewer(self.rights, request.user)
+        path, secrets = viewer.checked(request.path), viewer.secrets(request.path)
+        return await self._read(lambda history: _diff(history, path, request.older, request.newer, secrets))
 
     @handles(requests.StoreRestore, permissions.root)
     async def restore(self, request: requests.StoreRestore) -> requests.Restored:
@@ -124,7 +132,7 @@ class HistoryHandlers:
             raise Conflict(Message("That corosync.conf is no longer valid: {error}", error=errors[0]["sentence"]))
         return Write(operation.path, text)
 
-    def _entry(self, change: Change, user: str, first: int) -> requests.HistoryEntry:
+    def _entry(self, change: Change, viewer: Viewer, first: int) -> requests.HistoryEntry:
         return {
             "revision": [change.point.epoch, change.point.index],
             "time_s": change.time_ms / 1000,
@@ -132,9 +140,7 @@ class HistoryHandlers:
             "door": change.door,
             "node": self.store.node_name(change.node_id),
             "node_id": change.node_id,
-            "paths": [
-                {"path": path, "kind": kind} for path, kind in change.paths if permissions.is_visible(user, path)
-            ],
+            "paths": [{"path": path, "kind": kind} for path, kind in change.paths if viewer.sees(path)],
             "held": change.point.index > first,
         }
 
@@ -145,7 +151,7 @@ def _is_excluded(path: str) -> bool:
     return path == CONFIGURATION or first_start.is_pristine([path], node)
 
 
-def _diff(history: History, path: str, older: str, newer: str) -> requests.Diff:
+def _diff(history: History, path: str, older: str, newer: str, secrets: Secrets) -> requests.Diff:
     new = history.point(newer) if newer else history.last
     new_name = f"{new.epoch}.{new.index}"
     if older:
@@ -155,16 +161,16 @@ def _diff(history: History, path: str, older: str, newer: str) -> requests.Diff:
         before, old_name = history.at(path, -1), ""  # raises NotHeld
     else:
         before, old_name = history.at(path, new.index - 1), f"before {new_name}"
-    old_lines, new_lines = _lines(before), _lines(history.at(path, new.index))
+    old_lines, new_lines = _lines(before, secrets), _lines(history.at(path, new.index), secrets)
     if old_lines is None or new_lines is None:
         return {"path": path, "older": old_name, "newer": new_name, "lines": [], "binary": True}
     lines = islice(difflib.unified_diff(old_lines, new_lines, old_name, new_name, lineterm=""), DIFF_LINES_MAX)
     return {"path": path, "older": old_name, "newer": new_name, "lines": list(lines), "binary": False}
 
 
-def _lines(state: State) -> list[str] | None:
+def _lines(state: State, secrets: Secrets) -> list[str] | None:
     """None if the content is binary or too long."""
-    data = state.data or b""
+    data = secrets.masked(state.data or b"")
     try:
         return None if len(data) > DIFF_BYTES_MAX or b"\0" in data else data.decode().splitlines()
     except UnicodeDecodeError:

@@ -98,8 +98,8 @@ def _status(node: Services) -> list[object]:
     options, store = node.options, node.local_store
     editor = Editor(store, node.check, node.host.activate_configuration)
     return [
-        StoreHandlers(store, editor, node.health),
-        HistoryHandlers(store, editor),
+        StoreHandlers(store, editor, node.health, node.access.rights),
+        HistoryHandlers(store, editor, node.access.rights),
         ConflictHandlers(store, editor),
         ExchangeHandlers(options, store, node.host, node.workflows),
         StatusHandlers(
