@@ -21,6 +21,17 @@ class Affinities:
     together: dict[str, frozenset[str]]
     apart: dict[str, frozenset[str]]
     dropped: dict[str, list[str]]
+    positive: list[Rule]
+    negative: list[Rule]
+
+    def joining(self, sid: str) -> str:
+        """The name of an affinity rule of a resource that has companions."""
+        return next(rule.name for rule in self.positive if sid in rule.resources)
+
+    def separating(self, sid: str, opponent: str) -> str:
+        """The name of the anti-affinity rule, which may name their companions instead."""
+        sides = [{each, *self.together.get(each, ())} for each in (sid, opponent)]
+        return next(rule.name for rule in self.negative if all(side.intersection(rule.resources) for side in sides))
 
     def priorities(self, sid: str, nodes: Iterable[str]) -> dict[str, int]:
         """Of those nodes where it may be."""
@@ -53,7 +64,8 @@ def affinities(rules: Sequence[Rule], nodes: Collection[str]) -> Affinities:
             homes |= {sid: home} if home else {}
         for other in opponents:
             apart[other] |= bundle
-    return Affinities(homes, together, {sid: frozenset(others) for sid, others in apart.items() if others}, dropped)
+    separated = {sid: frozenset(others) for sid, others in apart.items() if others}
+    return Affinities(homes, together, separated, dropped, positive, negative)
 
 
 def _by_kind(rules: Iterable[Rule]) -> tuple[list[Rule], list[Rule], list[Rule]]:

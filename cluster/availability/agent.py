@@ -157,7 +157,8 @@ class Agent:
         if service.state == "request_start_balance" and is_running:
             self._results[service.uid] = Result(sid, service.state, RUNS_ALREADY)
         elif service.state in MOVING and result is None and self._mode() != "restart":
-            return Work(sid, service.uid, "migrate" if service.state == "migrate" else "relocate", service.target)
+            action = "migrate" if service.state == "migrate" else "relocate"
+            return Work(sid, service.uid, action, service.target, reason=service.reason)
         elif self._mode() in ("restart", "disarm"):
             return None
         elif service.state == "request_stop" and result is None:

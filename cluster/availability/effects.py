@@ -77,7 +77,7 @@ class Propose:
 @dataclass(frozen=True, slots=True)
 class Work:
     """`action`: start, stop, migrate or relocate. `timeout_s` 0 pulls the plug; None is the guest's own time.
-    `recovered`: it has come from a dead node."""
+    `recovered`: it has come from a dead node. `reason` is why it moves."""
 
     sid: str
     uid: str
@@ -85,6 +85,7 @@ class Work:
     target: str = ""
     timeout_s: int | None = None
     recovered: bool = False
+    reason: str = ""
 
 
 @dataclass(frozen=True, slots=True)

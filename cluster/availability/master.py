@@ -19,6 +19,7 @@ from cluster.availability.timing import MOVE_AGAIN_S
 from cluster.message import Message
 
 PASSES_MAX = 16  # no resource goes through more states in one round
+UNDER_WAY = (*MOVING, "fence", "recovery")
 
 
 class Move(msgspec.Struct, frozen=True):
@@ -68,6 +69,8 @@ class _Round:
         self.status.fences = fencing.standing(now, self._confirmed)
         self.status.node_status = fencing.node_states(now, self.status)
         self.placing = Placing(now, self.status)
+        for sid in self.services:  # first, because each placement depends on the nodes of the other guests
+            self._follow_config(sid)
         self._next: dict[str, Callable[[str, Service], None]] = {
             "request_start": self._request_start, "started": self._started, "request_stop": self._request_stop,
             "stopped": self._stopped, "fence": self._fence, "recovery": self._recovery, "freeze": self._freeze,
@@ -148,13 +151,16 @@ class _Round:
 
     # --- states -------------------------------------------------------------------------------------------------------
 
+    def _follow_config(self, sid: str) -> None:
+        """For a guest that was migrated without HA."""
+        service = self.services[sid]
+        if service.state not in UNDER_WAY and service.node != self._owners[sid]:
+            self._note(sid, node=self._owners[sid], uid=self._uid())
+
     def _step(self, sid: str) -> None:
         service, disarm = self.services[sid], self.status.disarm
-        is_under_way = service.state in (*MOVING, "fence", "recovery")
-        if not is_under_way and service.node != self._owners[sid]:
-            service = self._note(sid, node=self._owners[sid], uid=self._uid())  # it was moved by hand
         is_resting = service.state in ("started", "stopped", "request_stop", "request_start")
-        if disarm and not is_under_way:
+        if disarm and service.state not in UNDER_WAY:
             if is_resting and disarm.mode == "freeze":
                 self._enter(sid, "freeze", cmd=(), reason=Message("High availability is disarmed."))
         elif is_resting and self._mode(service.node) == "restart":
@@ -192,13 +198,15 @@ class _Round:
             return None
         if self.services[sid].source:  # a copy of its disks is not yet in their place
             return None
+        if self.placing.awaits_companion(sid):
+            return None
         choice = self.placing.choose(sid, "stay")
         if choice.node not in ("", service.node):
             is_away = self.status.node_status[service.node] == "maintenance"
             cause = (
                 Message("{node} is in maintenance mode.", node=service.node)
                 if is_away
-                else Message("A more suitable node is available.")
+                else self.placing.violation(sid, choice.node) or Message("A more suitable node is available.")
             )
             self._move(sid, _way_of(sid), choice, cause)
         return None

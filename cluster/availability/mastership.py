@@ -9,9 +9,11 @@ from __future__ import annotations
 import math
 
 from cluster.availability import decisions, master, resources, rules, status
+from cluster.availability.affinities import affinities
 from cluster.availability.effects import Effect, Ended, Propose, Sight, SwitchOff
 from cluster.availability.files import COMMANDS, Files
 from cluster.availability.master import Move
+from cluster.availability.reservations import unchanged_guests
 from cluster.availability.situation import Situation
 from cluster.availability.status import UNHEARD
 from cluster.availability.timing import AGAIN_S, GREETING_S, ROUND_S, SWITCH_OFF_AGAIN_S, certain_after_s
@@ -138,6 +140,9 @@ class Mastership:
             operations.append(files.unchanged(status.agent_path(node)))
             if fence.proof and (lock := files.tree.find(status.lock_path(node))) is not None:
                 operations.append(Expire(status.lock_path(node), lock.version))
+        if outcome.moves:
+            apart = affinities(now.rules, now.hosts).apart
+            operations += unchanged_guests(files, {each for move in outcome.moves for each in apart.get(move.sid, ())})
         for move in outcome.moves:
             operations += self._taking(move) if move.how == "recover" else ()
         if outcome.moves:

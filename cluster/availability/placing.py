@@ -60,6 +60,8 @@ class Placing:
         if not allowed:
             return Choice("", Message("Rule {name} excludes all eligible nodes.", name=self.rules.homes[sid].name))
         opponents, companions = self.opponents(sid), self._companions(sid)
+        if preference == "stay" and not self._staying_opponents(sid):
+            opponents.discard(here)  # one migration is enough to separate two guests
         is_well = here in allowed and (here in companions or here not in opponents)
         if preference == "stay" and is_well and not self._now.resources[sid].failback:
             return Choice(here)
@@ -75,8 +77,24 @@ class Placing:
 
     def opponents(self, sid: str) -> set[str]:
         """The nodes that have one, or are getting one."""
-        others = (self.services[each] for each in self.rules.apart.get(sid, ()) if each in self.services)
-        return {node for other in others for node in nodes_of(other)}
+        others = (each for each in self.rules.apart.get(sid, ()) if each in self.services)
+        return {node for other in others for node in self._occupied(other)}
+
+    def violation(self, sid: str, target: str) -> str:
+        """A sentence that names the rule for which the resource leaves its node for `target`; empty if none does."""
+        here = self.services[sid].node
+        if others := self._staying_opponents(sid):
+            rule = self.rules.separating(sid, others[0])
+            return Message("Rule {name} separates the guest from {other}.", name=rule, other=others[0])
+        if here not in highest(self.rules.priorities(sid, (here, target))):
+            return Message("Rule {name} places the guest on another node.", name=self.rules.homes[sid].name)
+        if target in self._companions(sid):
+            return Message("Rule {name} keeps its guests together.", name=self.rules.joining(sid))
+        return ""
+
+    def awaits_companion(self, sid: str) -> bool:
+        """Whether a companion is in a migration that HA did not start. Its outcome decides where the others belong."""
+        return any(self._reserved(each) and not self.services[each].target for each in self.bundle(sid)[1:])
 
     def bundle(self, sid: str) -> list[str]:
         """It and those that move with it."""
@@ -87,16 +105,34 @@ class Placing:
         found = [
             Blocking(other, "resource-affinity")
             for other in sorted(self.rules.apart.get(sid, ()))
-            if other in self.services and target in (self.services[other].node, self.services[other].target)
+            if other in self.services and target in self._claimed(other)
         ]
         allowed = self.rules.priorities(sid, {*self.able(sid), target})
         if target not in (highest(allowed) if self._now.resources[sid].failback else allowed):
             found.append(Blocking(sid, "node-affinity"))
         return found
 
+    def _reserved(self, sid: str) -> str:
+        """A migration ends when its source is fenced."""
+        guest, service = self._now.guests[sid], self.services[sid]
+        return guest.migrating_to if service.node == guest.node and service.state != "recovery" else ""
+
+    def _occupied(self, sid: str) -> list[str]:
+        """The last node is where the resource will run. A stopped resource occupies none."""
+        nodes, reserved = nodes_of(self.services[sid]), self._reserved(sid)
+        return [*nodes, reserved] if nodes and reserved else nodes
+
+    def _claimed(self, sid: str) -> set[str]:
+        service = self.services[sid]
+        return {service.node, service.target, requested_node(service), self._reserved(sid)}
+
+    def _staying_opponents(self, sid: str) -> list[str]:
+        """Those that will run on the resource's node when the current migrations have ended."""
+        others = sorted(each for each in self.rules.apart.get(sid, ()) if each in self.services)
+        return [each for each in others if self.services[sid].node in self._occupied(each)[-1:]]
+
     def _companions(self, sid: str) -> Counter[str]:
-        others = (self.services[each] for each in self.bundle(sid)[1:])
-        return Counter(node for other in others for node in nodes_of(other)[-1:])
+        return Counter(node for other in self.bundle(sid)[1:] for node in self._occupied(other)[-1:])
 
     def _among(self, sid: str, nodes: list[str], companions: Counter[str], how: Preference, alone: bool) -> Choice:
         service, reason = self.services[sid], ""
@@ -129,6 +165,11 @@ class Placing:
 def highest(priorities: dict[str, int]) -> list[str]:
     best = max(priorities.values(), default=0)
     return sorted(node for node, priority in priorities.items() if priority == best)
+
+
+def requested_node(service: Service) -> str:
+    """The target of a queued command; empty if there is none."""
+    return service.cmd[1] if len(service.cmd) > 1 and service.cmd[0] != "stop" else ""
 
 
 def _takes_guests(now: Situation, node: str) -> bool:

@@ -39,6 +39,7 @@ class Guest(msgspec.Struct, frozen=True, omit_defaults=True):
     places: tuple[str, ...] | None = None
     tie: str = ""
     copies: dict[str, int] = {}
+    migrating_to: str = ""  # the target that its config reserves
 
 
 class Situation(msgspec.Struct, frozen=True, omit_defaults=True):

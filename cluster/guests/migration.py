@@ -13,7 +13,7 @@ from cluster.formats.transport import Transport
 from cluster.guests import adoption, cloud_init, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.disks import brings_unsafe_iothreads
-from cluster.guests.drives import base_of, is_memory, owner_of
+from cluster.guests.drives import base_of, is_memory, owner_of, volume_in
 from cluster.guests.firmware import TPM_DISK
 from cluster.guests.host_resources import host_resources
 from cluster.guests.keys import Kind, is_drive, is_mount, series_name
@@ -81,8 +81,18 @@ class Image:
 
 
 @dataclass(frozen=True, slots=True)
+class Constraints:
+    """What the HA rules require of a guest. `obstacles` has, by node, why the guest may not migrate there."""
+
+    obstacles: Mapping[str, str] = field(default_factory=dict)
+    companions: frozenset[int] = frozenset()
+    opponents: frozenset[int] = frozenset()
+
+
+@dataclass(frozen=True, slots=True)
 class Migrant:
-    """A guest on its source. `images` are its existing volumes on local storage."""
+    """A guest on its source. `images` are its existing volumes on local storage. `unshared` are volumes that are
+    declared as shared and exist on the source, but not on every surveyed node."""
 
     guest_id: int
     config: GuestConfig
@@ -91,6 +101,8 @@ class Migrant:
     memory: int = 0
     memory_used: int = 0
     transport: Transport = Transport()
+    constraints: Constraints = field(default_factory=Constraints)
+    unshared: tuple[str, ...] = ()
 
     @property
     def live(self) -> bool:
@@ -169,6 +181,7 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
         *_of_conversions(migrant, moved, target), *_of_mappings(migrant, target),
         *_of_storages(migrant, moved, target, missing), *_of_processor(migrant, source, target),
         *_of_memory(migrant, target), *_of_iothreads(migrant, source, target), *routed.hindrances,
+        *_of_rules(migrant, target), *_of_sharing(migrant, target, missing),
     )  # fmt: skip
     warnings = (*_warnings(migrant, source, target), *routed.warnings)
     return Plan(target.name, moved.transfers, discs, hindrances, warnings, missing, routed.route, migrant.transport)
@@ -208,6 +221,27 @@ def volumes_of(config: GuestConfig) -> list[str]:
     drives = (parse_properties(values[key], "file") for values, key in _drives(config))
     named = [each.get("file", "none") for each in drives if not is_true(each.get("shared"))]
     return [each for each in dict.fromkeys([*named, *cloud_init.own_documents(config.main).values()]) if each != "none"]
+
+
+def declared_shared(config: GuestConfig, source: Host) -> list[str]:
+    """The volumes that the guest needs and that are not copied, because their storage or drive has `shared` set."""
+    named = [(volume_in(key, values[key]), values) for values, key in _drives(config)]
+    named += [(volume, config.main) for volume in cloud_init.own_documents(config.main).values()]
+    needed = dict.fromkeys(volume for volume, values in named if is_image(volume) or values is config.main)
+    unmarked = volumes_of(config)
+    return [
+        volume
+        for volume in needed
+        if (space := source.storages.get(storage_of(volume))) and (space.shared or volume not in unmarked)
+        if space.pool != "rbd"  # shared by design
+    ]
+
+
+def not_shared(volume: str, node: str) -> Hindrance:
+    return Hindrance(
+        Message("{volume} is marked as shared, but {node} cannot access it.", volume=volume, node=node),
+        Message("Mount the same storage on both nodes, or turn off the Shared option."),
+    )
 
 
 def rename_volumes(config: GuestConfig, names: Mapping[str, str]) -> None:
@@ -313,6 +347,17 @@ def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
             )
 
 
+def _of_rules(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
+    if obstacle := migrant.constraints.obstacles.get(target.name):
+        yield Hindrance(obstacle, Message("Choose another node, or change the rule."))
+
+
+def _of_sharing(migrant: Migrant, target: Host, missing_storages: tuple[str, ...]) -> Iterator[Hindrance]:
+    for volume in migrant.unshared:
+        if volume not in target.volumes and storage_of(volume) not in missing_storages:
+            yield not_shared(volume, target.name)
+
+
 def _of_mappings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
     for each in (each for each in host_resources(migrant.config.main) if each.mapping):
         if each.mapping_path not in target.mappings:
@@ -367,11 +412,17 @@ def _of_transfers(migrant: Migrant, moved: Plan) -> Iterator[Hindrance]:
     with_memory = volumes_of(GuestConfig(snapshots={name: one for name, one in kept.items() if "vmstate" in one}))
     paths = Counter(each.image.path for each in moved.transfers)
     for each in moved.transfers:
-        volume, other = each.volume, each.image.other_guest or owner_of(each.volume) or migrant.guest_id
-        if other != migrant.guest_id:
+        volume, owner = each.volume, owner_of(each.volume)
+        if other := each.image.other_guest:
             yield Hindrance(
-                Message("VM {other} needs {volume} too.", other=other, volume=volume),
+                Message("Guest {other} needs {volume} too.", other=other, volume=volume),
                 Message("Move the disk so that each VM has its own copy."),
+            )
+        elif owner not in (None, migrant.guest_id):
+            # Migration deletes the original. Programs such as CSI drivers use a foreign ID to prevent exactly that.
+            yield Hindrance(
+                Message("{volume} is named after another guest ID ({owner}).", volume=volume, owner=owner),
+                _way_to_own(migrant.config, volume),
             )
         elif base_of(volume):
             yield Hindrance(
@@ -391,6 +442,14 @@ def _of_transfers(migrant: Migrant, moved: Plan) -> Iterator[Hindrance]:
         elif each.to != volume and volume in with_memory:
             cause = Message("{volume} would be renamed, but a snapshot with RAM refers to it.", volume=volume)
             yield Hindrance(cause, Message("Keep the storage, or delete that snapshot."))
+
+
+def _way_to_own(config: GuestConfig, volume: str) -> str:
+    if volume in volumes_of(GuestConfig(snapshots=config.snapshots)):
+        return Message("Delete the snapshots that use it, then move the disk to give this guest its own copy.")
+    if any(key.startswith("unused") and volume_in(key, value) == volume for key, value in config.main.items()):
+        return Message("Remove the unused disk from this guest, which keeps the volume.")
+    return Message("Move the disk to give this guest its own copy.")
 
 
 def _of_conversions(migrant: Migrant, moved: Plan, target: Host) -> Iterator[Hindrance]:

@@ -33,9 +33,14 @@ def emptying(
 ) -> dict[int, Plan]:
     """By guest. The largest choose first, each the node that is then least full. Of one that can go nowhere it is the
     plan that comes nearest. `required` has the only nodes that some guests may run on."""
-    hosts, found = {each.name: each for each in others}, {}
+    hosts, found = {each.name: each for each in others}, dict[int, Plan]()
     for migrant in sorted(migrants, key=lambda each: (not each.running, -each.memory, each.guest_id)):
         allowed = [each for name, each in hosts.items() if name in (required or {}).get(migrant.guest_id, hosts)]
+        joined, avoided = (
+            {found[each].target for each in related if each in found and not found[each].hindrances}
+            for related in (migrant.constraints.companions, migrant.constraints.opponents)
+        )
+        allowed = [each for each in allowed if each.name not in avoided and (each.name in joined or not joined)]
         best = Plan("", hindrances=(PINNED,)) if hosts and not allowed else _best(migrant, source, allowed)
         found[migrant.guest_id] = best
         if not best.hindrances:
@@ -50,7 +55,7 @@ def advice(migrants: Iterable[Migrant], source: Host, others: Sequence[Host]) ->
     moves = [
         Advice(each, _best(each, source, (host for host in others if share(host, each.memory) <= ROOMY)))
         for each in migrants
-        if each.live
+        if each.live and not each.constraints.companions
     ]
     moves = [each for each in moves if not each.plan.hindrances and not each.plan.warnings]
     if enough := [each for each in moves if share(source, -each.migrant.memory_used) <= FULL]:

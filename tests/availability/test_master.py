@@ -99,3 +99,38 @@ def test_a_guest_with_as_many_companions_here_as_elsewhere_stays() -> None:
     now = running(guests, rules=(Rule("near", "resource-affinity", tuple(guests), affinity="positive"),))
     outcome = decide(replace(now, guests=guests | {"vm:100": Guest("alpha", locked=True)}, status=now.status))
     assert outcome.moves == []
+
+
+APART = Rule("far", "resource-affinity", ("vm:100", "vm:101"), affinity="negative")
+
+
+def test_failover_avoids_the_target_of_an_opponents_migration() -> None:
+    guests = {"vm:100": Guest("alpha"), "vm:101": Guest("gamma", locked=True, migrating_to="beta")}
+    assert told(running(guests, hosts={"delta": Host()}, rules=(APART,)))[0][:2] == ("vm:100", "delta")
+
+
+def test_an_opponent_that_has_arrived_since_the_last_round_blocks_a_command() -> None:
+    guests = {"vm:100": Guest("alpha"), "vm:101": Guest("gamma")}
+    now = replace(running(guests, rules=(APART,)), guests=guests | {"vm:101": Guest("beta")})
+    assert decide(replace(now, commands=("migrate vm:100 beta",))).moves == []
+
+
+def test_only_the_first_of_two_queued_commands_gets_the_target() -> None:
+    now = running({"vm:100": Guest("alpha"), "vm:101": Guest("gamma")}, rules=(APART,))
+    outcome = decide(replace(now, commands=("migrate vm:100 beta", "migrate vm:101 beta")))
+    assert ([each.sid for each in outcome.moves], outcome.refused) == (["vm:100"], ["migrate vm:101 beta"])
+
+
+@pytest.mark.parametrize("node", ["alpha", "beta"])
+def test_a_guest_stays_while_a_user_migrates_its_companion(node: str) -> None:
+    now = running({"vm:100": Guest(node), "vm:101": Guest("alpha", locked=True, migrating_to="beta")})
+    assert decide(replace(now, rules=(replace(APART, affinity="positive"),))).moves == []
+
+
+@pytest.mark.parametrize(
+    "rule", [replace(APART, affinity="positive"), Rule("far", "node-affinity", ("vm:100",), {"beta": 0})]
+)
+def test_a_repair_names_its_rule(rule: Rule) -> None:
+    now = running({"vm:100": Guest("alpha"), "vm:101": Guest("beta")})
+    (move,) = decide(replace(now, rules=(rule,))).moves
+    assert move.cause.startswith("Rule far ")

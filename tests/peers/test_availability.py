@@ -24,8 +24,10 @@ RULES = {each["name"]: each for each in peer_cases("ha/rules.json", "cases")}
 BETWEEN_S, GIB = 35.0, 1 << 30
 
 STILL_THERE = "The simulator's move by hand leaves the guest running on both nodes; the harness really moves it."
+ONE_SIDE = "Only one of two groups that share a node leaves it, so the rules are met with fewer migrations."
 # By scenario: what differs, and why.
 MEANT = {
+    **{f"resource-affinity-strict-mixed{number}": ("final moves path", ONE_SIDE) for number in (2, 3, 4)},
     "stale-maintenance-node": (
         "watchdog moves path",
         "Quicker: all three shut down at once, and the guest has left the first before the majority goes.",

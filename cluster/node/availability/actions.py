@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 
 from cluster.access.names import ROOT
 from cluster.availability.effects import Work
+from cluster.availability.reservations import Purpose
 from cluster.availability.resources import guest_of
 from cluster.deadline import time_limit
 from cluster.errors import QuireError, TaskFailed
@@ -43,7 +44,8 @@ class Actions:
         elif work.action == "stop" or (work.action == "relocate" and is_machine and await self._is_up(work.sid)):
             await self._as_task("stop" if work.timeout_s == 0 else "shutdown", work, self._stop)
         if work.target:
-            await self._guests.migration.maintenance.move(Wish(guest_id, work.target), ROOT)
+            wish = Wish(guest_id, work.target, purpose=Purpose.REQUIRED, reason=_reason(work))
+            await self._guests.migration.maintenance.move(wish, ROOT)
 
     async def kill(self, sid: str) -> None:
         if await self._is_up(sid):
@@ -51,7 +53,7 @@ class Actions:
 
     async def _as_task(self, verb: str, work: Work, act: Callable[[Task, Work], Awaitable[None]]) -> None:
         async def logged(task: Task) -> None:
-            task.log("Requested by HA.")
+            task.log(_reason(work))
             if work.recovered:
                 await self._settle_in(task, work.sid)
             await act(task, work)
@@ -108,3 +110,7 @@ class Actions:
 
     def _power(self, sid: str) -> PowerControl | ContainerPower:
         return self._guests.power if kind_of(sid) is Kind.MACHINE else self._guests.containers.power
+
+
+def _reason(work: Work) -> str:
+    return f"Requested by HA. {work.reason}".strip()

@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from cluster.availability.files import Files
+from cluster.availability.reservations import Purpose, Reservations
 from cluster.availability.resources import guest_of
 from cluster.availability.status import MOVING, Service
 from cluster.control import guest_requests as requests
@@ -109,17 +110,11 @@ class ProtectedGuests:
 
     async def _migrate(self, request: MigrateGuest, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
         along, blocking = self._changes.blocking(sid, request.target)
+        reservations = Reservations(self._files, self._guest_files.node, Purpose.OPTIONAL)
+        if obstacle := reservations.obstacle(request.vmid, request.target):
+            raise Conflict(obstacle)
         if blocking:
-            raise Conflict(
-                Message("An HA rule does not allow {sid} on {target}.", sid=sid, target=request.target)
-                if blocking[0].sid == sid
-                else Message(
-                    "{sid} has an anti-affinity rule with {other}, which is on {target}.",
-                    sid=sid,
-                    other=blocking[0].sid,
-                    target=request.target,
-                )
-            )
+            raise Conflict(Message("An HA rule does not allow {sid} on {target}.", sid=sid, target=request.target))
         if not along:
             return await proceed()
         await self._changes.command(f"migrate {sid} {request.target}", request.user)

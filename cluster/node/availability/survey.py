@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 from cluster.availability.files import Files
+from cluster.availability.reservations import reserved_node
 from cluster.availability.resources import guest_of
 from cluster.availability.situation import Guest, Host
 from cluster.devices.mappings import available_on
@@ -35,6 +36,7 @@ class Described:
     tie: str
     storages: frozenset[str]
     mappings: tuple[str, ...]
+    migrating_to: str
 
 
 def kind_of(sid: str) -> Kind:
@@ -76,7 +78,7 @@ def _guest(tree: Tree, sid: str, node: str, state: MachineState | None, nodes: M
     its = described(tree, node, sid)
     places, tie, copied = _places(tree, sid, node, its, nodes)
     used = (state.cpu_cores, state.memory_host) if state else (0.0, 0)
-    return Guest(node, its.locked, its.order, its.cores, its.memory, *used, places, tie, copied)
+    return Guest(node, its.locked, its.order, its.cores, its.memory, *used, places, tie, copied, its.migrating_to)
 
 
 def _places(
@@ -119,6 +121,5 @@ def _described(data: bytes, kind: Kind) -> Described:
         tie = Message("The guest uses the local resource {resource}.", resource=own[0])
     storages = frozenset(storage_of(each) for each in volumes if not is_of_host(each))
     mappings = tuple(each.mapping_path for each in host_resources(config.main) if each.mapping)
-    return Described(
-        "lock" in config.main, start_order(config), *cores_and_memory(config.main), tie, storages, mappings
-    )
+    size = cores_and_memory(config.main)
+    return Described("lock" in config.main, start_order(config), *size, tie, storages, mappings, reserved_node(config))

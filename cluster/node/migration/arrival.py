@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+from collections.abc import Callable
 from functools import partial
+from typing import TypeVar
 
 from cluster.control.line import join
 from cluster.deadline import time_limit
@@ -40,6 +42,7 @@ from cluster.storage import streams
 
 BEHIND_S = 10.0  # how far this node's store may lag behind the source's
 
+T = TypeVar("T")
 log = logging.getLogger(__name__)
 
 
@@ -66,7 +69,10 @@ class Arrival:
         self._committed.clear()
 
     async def expect(self, request: Expect) -> list[str]:
-        await self._coming(request)
+        # A stopped container with nothing to copy can arrive before this request does.
+        await self._catch_up(
+            lambda: self._leftovers.coming(request.guest_id, request.task) or self._files.is_here(request.guest_id)
+        )
         while self._leftovers.coming(request.guest_id, request.task):
             await self._committed.wait()
         account = Account(request.task)
@@ -151,9 +157,12 @@ class Arrival:
             await cold_start(self._power, task, guest_id)
 
     async def _coming(self, request: OfMigration) -> Found:
+        return await self._catch_up(lambda: self._leftovers.coming(request.guest_id, request.task))
+
+    async def _catch_up(self, find: Callable[[], T | None]) -> T:
         try:
             async with time_limit(BEHIND_S):
-                while (found := self._leftovers.coming(request.guest_id, request.task)) is None:
+                while not (found := find()):
                     await self._committed.wait()
         except TimeoutError:
             raise Conflict(f"{self._files.node} has no record of this migration. Has it lost quorum?") from None

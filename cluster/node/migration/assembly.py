@@ -7,6 +7,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from cluster.availability.reservations import Purpose
 from cluster.control.line import Line
 from cluster.errors import NotFound, TaskFailed
 from cluster.guests.keys import Kind
@@ -95,7 +96,7 @@ class Migration:
             messages.Connect: self.arrival.connect,
             messages.Holds: self.arrival.holds,
             messages.SendBack: lambda request: self.maintenance.move(
-                Wish(request.guest_id, request.node), request.user
+                Wish(request.guest_id, request.node, purpose=Purpose.REQUIRED), request.user
             ),
         }
 

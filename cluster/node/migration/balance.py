@@ -55,4 +55,5 @@ class Balance:
             self._full = 0
             if advice := await self.advice():
                 log.info("Memory is low: migrating VM %d to %s.", advice.migrant.guest_id, advice.plan.target)
-                await self._maintenance.move(Wish(advice.migrant.guest_id, advice.plan.target), ROOT)
+                wish = Wish(advice.migrant.guest_id, advice.plan.target, reason="Requested by memory balancing.")
+                await self._maintenance.move(wish, ROOT)

@@ -13,8 +13,9 @@ import time
 from collections.abc import Callable
 from functools import partial
 
+from cluster.availability.reservations import Purpose
 from cluster.deadline import within
-from cluster.errors import Changed, QuireError, StoreRefusal, TaskFailed
+from cluster.errors import Changed, Conflict, QuireError, StoreRefusal, TaskFailed
 from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
@@ -35,10 +36,14 @@ from cluster.node.migration.restart import Restart
 from cluster.node.migration.sending import Sending
 from cluster.node.migration.transfers import Transfers
 from cluster.node.migration.tunnel import Tunnel
+from cluster.node.proposals import propose
+from cluster.replica.operations import AnyOperation
 from cluster.replication import moves
 
 AT_ONCE = 8
 TARGET_ACTS_S = 60.0  # for the target to resume the guest
+RESERVE_TRIES = 32  # each related guest that migrates at the same time can cause several conflicts
+CHANGED = "The guest was changed, or its last migration is being cleaned up. Try again."
 
 
 class Departure:
@@ -66,6 +71,8 @@ class Departure:
         type_ = "qmigrate" if (await self._planning.checked(wish))[0].kind is Kind.MACHINE else "vzmigrate"
 
         async def work(task: Task) -> None:
+            if wish.reason:
+                task.log(wish.reason)
             if self._places.locked():
                 task.log(f"Waiting, because {AT_ONCE} guests are already migrating from this node.")
             async with self._places:
@@ -110,7 +117,7 @@ class Departure:
         await self._power.firmware.save(guest_id)
         found, plan, run = await self._planning.checked(wish)  # it may have waited
         limit = self._planning.limit(wish, plan, live=run is not None and found.kind is Kind.MACHINE)
-        await self._lock(task, found, plan, run)
+        await self._lock(task, found, plan, run, wish.purpose)
         arrival = asyncio.create_task(self._expect(plan.target, Expect(guest_id, task.upid)))
         tunnel = Tunnel(self._transfers.offers, limit)
         outbound = Outbound(self._transfers, tunnel, plan.target, plan.route, task.log)
@@ -166,19 +173,28 @@ class Departure:
                 raise TaskFailed(f"migration aborted: {error.message.rstrip('.')}. {outcome}") from None
             raise
 
-    async def _lock(self, task: Task, found: Found, plan: Plan, run: Run | None) -> None:
-        """Fails if the config has changed since the plan was made."""
+    async def _lock(self, task: Task, found: Found, plan: Plan, run: Run | None, purpose: Purpose) -> None:
+        """Lock the guest and reserve its target in one change. Fails if the config has changed since the plan."""
         copies = [each.to for each in plan.transfers]
         unfinished.begin(found.config, "migrate", (each.volume for each in plan.transfers), task.upid)
         note = {unfinished.TARGET: plan.target, unfinished.COPIES: ",".join(copies), unfinished.RUN: run and run.value}
         found.config.special[unfinished.SECTION] |= {key: value for key, value in note.items() if value}
         expected = leftovers.noting(plan.target, found.guest_id, task.upid, copies, first=True)
+
+        def reserve() -> list[AnyOperation]:
+            if self._files.here(found.guest_id).digest != found.digest:
+                raise Changed(CHANGED)
+            reservations = self._planning.reservations(purpose)
+            if obstacle := reservations.obstacle(found.guest_id, plan.target):
+                raise Conflict(obstacle)
+            return [*reservations.conditions(found.guest_id), *written(found, found.node), *expected]
+
         try:
-            await self._store.propose([*written(found, found.node), *expected], task.user)
+            await propose(self._store, reserve, task.user, RESERVE_TRIES)
         except StoreRefusal as error:
-            if error.errno not in (errno.EEXIST, errno.ESTALE):
+            if error.errno != errno.EEXIST:
                 raise
-            raise Changed("The guest was changed, or its last migration is being cleaned up. Try again.") from None
+            raise Changed(CHANGED) from None
 
     async def _hand_over(self, task: Task, guest_id: int) -> None:
         found = self._files.here(guest_id)

@@ -15,6 +15,7 @@ import msgspec
 
 from cluster import codec
 from cluster.availability.files import Files
+from cluster.availability.reservations import Purpose
 from cluster.availability.resources import guest_of
 from cluster.control.migration_requests import Blocker, PlannedMigration
 from cluster.deadline import time_limit
@@ -40,6 +41,7 @@ WORKERS = 2
 MOVE_S, STOP_S = 48 * 3600.0, 120.0
 
 NO_RESTART = Hindrance(Message("A running container requires a restart migration."))
+FOREIGN_COMPANION = Hindrance(Message("An HA rule keeps the guest with another one that you may not migrate."))
 
 Move = Callable[[], Awaitable[None]]
 
@@ -61,6 +63,10 @@ class Selection:
     restart: bool = False
     may_stay: Collection[int] = ()
     for_removal: bool = False
+
+    @property
+    def purpose(self) -> Purpose:
+        return Purpose.REMOVAL if self.for_removal else Purpose.REQUIRED
 
 
 class Maintenance:
@@ -105,7 +111,7 @@ class Maintenance:
     async def _plan(self, selection: Selection) -> list[tuple[Migrant, Plan]]:
         if not (guests := self._planning.surveyor.machines()):
             return []
-        now = await self._planning.situation(guests)
+        now = await self._planning.situation(guests, purpose=selection.purpose)
         migrants = {each.guest_id: each for each in now.migrants if each.running or selection.stopped}
         plans = dict.fromkeys(migrants, Plan("", hindrances=(NO_RESTART,)))
         going = (each for each in migrants.values() if selection.restart or not each.restarts)
@@ -129,7 +135,9 @@ class Maintenance:
                     task.log(f"{migrant.config.kind.title} {migrant.guest_id} stays: {planned.refusal}")
                     continue
                 online = selection.restart or migrant.config.kind is Kind.MACHINE
-                move = partial(self.move, Wish(migrant.guest_id, planned.target, online), user)
+                move = partial(
+                    self.move, Wish(migrant.guest_id, planned.target, online, purpose=selection.purpose), user
+                )
                 moves[migrant.guest_id] = partial(_refuse, planned) if planned.hindrances else move
             await self._note(Noted(tuple(dict.fromkeys([*before, *moves]))), user)
             await self._move_all(task, moves, workers, deadline_s)
@@ -153,10 +161,17 @@ class Maintenance:
         return self._alone("maintenanceend", user, work)
 
     def migrate_all(self, wanted: Sequence[int], target: str, user: str, workers: int | None) -> str:
-        """Without `wanted`, all guests that the user may migrate."""
-        here = (each.guest_id for each in self._planning.surveyor.machines())
-        chosen = self._in_order(each for each in here if (each in wanted or not wanted) and self._may(user, each))
-        moves = {each: partial(self.move, Wish(each, target), user) for each in chosen}
+        """Without `wanted`, all guests that the user may migrate. The guests of an affinity rule migrate together."""
+        here, reservations = set(self._files.own_ids()), self._planning.reservations(Purpose.OPTIONAL)
+        moves: dict[int, Move] = {}
+        for guest_id in self._in_order(
+            each for each in here if (each in wanted or not wanted) and self._may(user, each)
+        ):
+            group = [guest_id, *sorted(reservations.companions(guest_id) & here)]
+            if all(self._may(user, each) for each in group):
+                moves |= {each: partial(self.move, Wish(each, target), user) for each in group}
+            else:
+                moves[guest_id] = partial(_refuse, Plan(target, hindrances=(FOREIGN_COMPANION,)))
         return self._tasks.start("migrateall", "", user, lambda task: self._move_all(task, moves, workers, MOVE_S))
 
     async def move(self, wish: Wish, user: str) -> None:
@@ -175,19 +190,27 @@ class Maintenance:
 
     async def _move_all(self, task: Task, moves: Mapping[int, Move], workers: int | None, deadline_s: float) -> None:
         """A failure does not stop the other migrations. Raises TaskFailed with the guests that are left."""
-        waiting, left = iter(moves.items()), set(moves)
+        waiting, left = dict(moves), set(moves)
+
+        async def migrate(guest_id: int, move: Move) -> None:
+            name = f"{(self._files.kind(guest_id) or Kind.MACHINE).title} {guest_id}"
+            task.step(name, 1 - len(left) / len(moves))
+            try:
+                await move()
+            except QuireError as error:
+                task.warn(f"{name}: {error.message}")
+            else:
+                left.remove(guest_id)
+                task.log(f"{name} migrated.")
 
         async def work() -> None:
-            for guest_id, move in waiting:
-                name = f"{(self._files.kind(guest_id) or Kind.MACHINE).title} {guest_id}"
-                task.step(name, 1 - len(left) / len(moves))
-                try:
-                    await move()
-                except QuireError as error:
-                    task.warn(f"{name}: {error.message}")
-                else:
-                    left.remove(guest_id)
-                    task.log(f"{name} migrated.")
+            while waiting:
+                first = next(iter(waiting))
+                # Companions start at once. Otherwise HA would find them separated, and migrate one back.
+                companions = self._planning.reservations(Purpose.REQUIRED).companions(first)
+                async with asyncio.TaskGroup() as together:
+                    for guest_id in (first, *sorted(waiting.keys() & companions)):
+                        together.create_task(migrate(guest_id, waiting.pop(guest_id)))
 
         count = min(workers or whole(self._planning.option("max_workers"), WORKERS) or WORKERS, AT_ONCE)
         try:

@@ -9,6 +9,8 @@ from dataclasses import dataclass, field, replace
 import msgspec
 
 from cluster.access.names import ROOT
+from cluster.availability.files import Files
+from cluster.availability.reservations import Purpose, Reservations
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, PeerError, QuireError
 from cluster.formats.key_values import read_key_values
@@ -16,7 +18,18 @@ from cluster.formats.transport import read_transports
 from cluster.guests.container import mounted
 from cluster.guests.forecast import Forecast, forecast, restart_forecast, wanted_pause_s
 from cluster.guests.keys import Kind
-from cluster.guests.migration import LOCAL, Host, Migrant, Plan, is_image, is_of_host, plan, storage_of
+from cluster.guests.migration import (
+    LOCAL,
+    Constraints,
+    Host,
+    Migrant,
+    Plan,
+    declared_shared,
+    is_image,
+    is_of_host,
+    plan,
+    storage_of,
+)
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined
@@ -38,6 +51,7 @@ class Wish:
 
     `online` allows a running guest to migrate. A container is then restarted, and has `shutdown_s` to shut down.
     `network` and `type` override the datacenter's `migration` option. `user` has requested the limit.
+    `reason` is for the task log of a migration that no user has requested.
     """
 
     guest_id: int
@@ -49,6 +63,8 @@ class Wish:
     network: str = ""
     type: str = ""
     user: str = ROOT
+    purpose: Purpose = Purpose.OPTIONAL
+    reason: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,11 +94,15 @@ class Planning:
         self._open_line, self._others, self._containers = open_line, others, containers
         self._speeds, self._limits = speeds, limits
         self._foreseen: dict[tuple[int, str], Forecast] = {}
+        self._ha = Files(lambda: store.tree)
+
+    def reservations(self, purpose: Purpose) -> Reservations:
+        return Reservations(self._ha, self._files.node, purpose)
 
     async def checked(self, wish: Wish) -> tuple[Found, Plan, Run | None]:
         """Raises Conflict with all blockers."""
         found = self._files.here(wish.guest_id)
-        now = await self.situation([found], [wish.target], wish.storages)
+        now = await self.situation([found], [wish.target], wish.storages, wish.purpose)
         migrant = replace(now.migrants[0], transport=now.migrants[0].transport.overridden(wish.network, wish.type))
         planned, run = plan(migrant, now.source, now.others[0], wish.storages), now.running.get(wish.guest_id)
         if planned.hindrances:
@@ -94,9 +114,14 @@ class Planning:
         return found, planned, run
 
     async def situation(
-        self, machines: Sequence[Found], nodes: Iterable[str] | None = None, storages: Mapping[str, str] | None = None
+        self,
+        machines: Sequence[Found],
+        nodes: Iterable[str] | None = None,
+        storages: Mapping[str, str] | None = None,
+        purpose: Purpose = Purpose.OPTIONAL,
     ) -> Situation:
-        """Surveys `nodes`, by default all others. With `storages`, they also list their images of the first guest."""
+        """Surveys `nodes`, by default all others. With `storages`, they also list their images of the first guest,
+        and verify that they can access its shared volumes."""
         source, running = await self.surveyor.host(), await self._containers.running()
         if any(each.kind is Kind.MACHINE for each in machines):  # a node may have no libvirt
             running |= await self._hypervisor.running()
@@ -106,11 +131,16 @@ class Planning:
         ]
         volumes = {volume for each in migrants for volume in each.images}
         request = Survey(tuple(sorted(each for each in volumes if not is_image(each) and not is_of_host(each))))
+        shared = [] if storages is None else declared_shared(machines[0].config, source)
         if storages is not None:
-            there = {*map(storage_of, filter(is_image, volumes)), *storages.values()}
+            there = {*map(storage_of, filter(is_image, (*volumes, *shared))), *storages.values()}
             there |= {LOCAL} if any(map(is_of_host, volumes)) else set()
-            request = Survey(request.library, machines[0].guest_id, tuple(sorted(there)))
+            request = Survey((*request.library, *shared), machines[0].guest_id, tuple(sorted(there)))
         others = await asyncio.gather(*(self._host(name, request) for name in nodes or self._others()))
+        if absent := [each for each in shared if any(not host.problem and each not in host.volumes for host in others)]:
+            migrants[0] = replace(migrants[0], unshared=tuple(await self.surveyor.sizes(absent)))
+        reservations = self.reservations(purpose)
+        migrants = [replace(each, constraints=_constraints(reservations, each.guest_id, others)) for each in migrants]
         return Situation(source, migrants, others, running)
 
     async def forecast(self, migrant: Migrant, planned: Plan) -> Forecast | None:
@@ -162,3 +192,8 @@ class Planning:
             return Host(name, Message("{name} does not answer.", name=name))
         except QuireError as error:
             return Host(name, joined([f"{name}:", error.message]))
+
+
+def _constraints(reservations: Reservations, guest_id: int, hosts: Iterable[Host]) -> Constraints:
+    obstacles = {host.name: reservations.obstacle(guest_id, host.name) for host in hosts}
+    return Constraints(obstacles, reservations.companions(guest_id), reservations.opponents(guest_id))

@@ -106,12 +106,16 @@ class Surveyor:
 
     async def as_target(self, request: Survey) -> Host:
         host = await self.host()
-        volumes = {volume: image.size for volume in request.library if (image := await self._image(volume))}
+        volumes: dict[str, int] = {}
         for storage in request.storages:
             if storage in host.storages and host.storages[storage].active:
                 there = await self._volumes.look(storage, "list", content="images", guest=request.guest_id)
                 volumes |= {without_base(f"{storage}:{one['name']}"): one["size"] for one in there}
-        return replace(host, volumes=volumes)
+        return replace(host, volumes=volumes | await self.sizes(set(request.library) - volumes.keys()))
+
+    async def sizes(self, volumes: Iterable[str]) -> dict[str, int]:
+        """Of those volumes that this node can access."""
+        return {volume: image.size for volume in volumes if (image := await self._image(volume))}
 
     def machines(self) -> list[Found]:
         return list(map(self._files.here, self._files.own_ids()))

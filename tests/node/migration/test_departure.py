@@ -122,7 +122,7 @@ async def test_an_image_of_the_same_name_on_the_target_is_left_alone(hall: Hall)
 async def test_a_disk_that_another_machine_has_too_does_not_move(hall: Hall) -> None:
     await hall.alpha.make()
     await hall.alpha.make(101, "scsi1: local:100/vm-100-disk-0.raw", runs=False)
-    with pytest.raises(Conflict, match="VM 101 needs local:100/vm-100-disk-0.raw too"):
+    with pytest.raises(Conflict, match="Guest 101 needs local:100/vm-100-disk-0.raw too"):
         await hall.alpha.migrate("beta")
 
 
