@@ -56,7 +56,7 @@ def zones(path: str) -> NodeReferences:
         return {name: each["nodes"].split(",") for name, each in found.items() if each.get("nodes")}
 
     def removed(data: bytes, node: str) -> Cleaned:
-        shorter = Message("The node is removed from the list.")
+        shorter: str = Message("The node is removed from the list.")
         kept = Message("Kept, but no other node has this zone.")
         found = [(name, shorter if nodes[1:] else kept) for name, nodes in nodes_of(data).items() if node in nodes]
         return sdn.with_renamed_node(path, data, node, ""), found
