@@ -5,7 +5,7 @@ const SECOND_WITHIN_MS = 1500;
 const PLACES = { s: "/datacenter/summary", g: "/datacenter/machines", c: "/datacenter/cluster", f: "/datacenter/config", a: "/datacenter/api" };
 const palette = async () => (await import("./palette.js")).openPalette();
 const showKeys = async () => (await import("./palette.js")).openKeys();
-let firstAt = 0;
+let firstAt = -Infinity;
 
 document.addEventListener("keydown", (event) => {
   if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === "k") {
@@ -15,14 +15,15 @@ document.addEventListener("keydown", (event) => {
   }
   if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open], :popover-open")) return;
   if (event.target.closest("input, textarea, select, [contenteditable]")) return;
-  if (handled(event.key)) event.preventDefault();
+  if (handled(event)) event.preventDefault();
 });
 
-function handled(key) {
-  const second = Date.now() - firstAt < SECOND_WITHIN_MS;
-  firstAt = 0;
+// `timeStamp` is when the key was pressed. A busy page may handle the event much later.
+function handled({ key, timeStamp }) {
+  const second = timeStamp - firstAt < SECOND_WITHIN_MS;
+  firstAt = -Infinity;
   if (second) return goTo(key);
-  if (key === "g") firstAt = Date.now();
+  if (key === "g") firstAt = timeStamp;
   else if (key === "/") palette();
   else if (key === "?") showKeys();
   else if (key === "t") toggleDrawer();

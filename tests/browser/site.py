@@ -8,6 +8,7 @@ import os
 import signal
 import socket
 import subprocess
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -102,6 +103,15 @@ def go(page: Page, url: str) -> Page:
     """A URL without a path opens the Cluster page, where most tests start."""
     page.goto(url if urlsplit(url).path else f"{url}/datacenter/cluster")
     return await_live(page)
+
+
+def press_sequence(page: Page, keys: str) -> None:
+    """Press keys with fixed timestamps. `keyboard.press` waits for the page, so a busy one would stretch the gaps."""
+    session, first_s = page.context.new_cdp_session(page), time.time()
+    for index, key in enumerate(keys):
+        for kind in ("keyDown", "keyUp"):
+            session.send("Input.dispatchKeyEvent", {"type": kind, "key": key, "timestamp": first_s + index / 1000})
+    session.detach()
 
 
 def go_again(page: Page) -> Page:

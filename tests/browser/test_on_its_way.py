@@ -7,7 +7,7 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Visitor
 from tests.browser.on_its_way import OnItsWay
-from tests.browser.site import Site, go, signed_in
+from tests.browser.site import Site, go, press_sequence, signed_in
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
@@ -22,8 +22,7 @@ def test_a_page_that_was_on_its_way_when_a_node_went(site: Site, page: Page) -> 
     page.locator("#tree-node-beta").click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("beta")
     cluster = OnItsWay(page, "**/datacenter/summary")
-    page.keyboard.press("g")
-    page.keyboard.press("s")
+    press_sequence(page, "gs")
     cluster.await_made()
     site.do("set_online", name="gamma", online=False)
     expect(page.locator("#tree-state-gamma")).to_have_text("offline")

@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import Page, Request, expect
 
 from tests.browser.conftest import Visitor
-from tests.browser.site import Site, await_live, go_again, signed_in
+from tests.browser.site import Site, await_live, go_again, press_sequence, signed_in
 
 SCRIPT = re.compile(r"/(js/app|vendor/quire)\.js$")
 
@@ -29,8 +29,7 @@ def test_everything_is_reached_by_the_keyboard_alone(page: Page) -> None:
     expect(page.locator("#palette").get_by_role("option").first).to_contain_text("gamma")
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_contain_text("gamma")
-    page.keyboard.press("g")
-    page.keyboard.press("s")
+    press_sequence(page, "gs")
     expect(page.get_by_role("heading", level=1)).to_contain_text("Summary")
     expect(sections.get_by_role("link", name="Summary", exact=True)).to_have_attribute("aria-current", "page")
     page.keyboard.press("]")
@@ -42,6 +41,14 @@ def test_everything_is_reached_by_the_keyboard_alone(page: Page) -> None:
     expect(page.locator("#palette").get_by_role("combobox")).to_be_focused()
     page.keyboard.type("nothing is called this")
     expect(page.get_by_text("No results")).to_be_visible()
+
+
+def test_a_two_key_shortcut_works_while_the_page_is_busy(page: Page) -> None:
+    page.evaluate("""addEventListener('keyup', () => {
+      for (const until = performance.now() + 1600; performance.now() < until; );
+    }, { once: true })""")
+    press_sequence(page, "gs")
+    expect(page.get_by_role("heading", level=1)).to_contain_text("Summary")
 
 
 def test_a_key_pressed_while_typing_is_only_typed(page: Page) -> None:
