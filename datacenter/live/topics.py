@@ -37,6 +37,7 @@ class Update:
 
     `before` is the picture of the previous update, None in the first one. `metrics_only` means that nothing but usage
     figures and task progress has changed since. `state` belongs to the function and lasts as long as the subscription.
+    `run_again` requests another update after the topic's interval, even if nothing changes.
     """
 
     request: Any
@@ -45,6 +46,7 @@ class Update:
     before: Picture | None
     metrics_only: bool
     state: dict[str, Any]
+    run_again: Callable[[], None]
 
     def render(self, template: str, **context: Any) -> str:
         """A fragment whose root element has an id and `{% oob %}`."""
@@ -117,13 +119,16 @@ class Subscription:
     async def _update(self, picture: Picture, metrics_only: bool) -> list[str]:
         """The fragments that differ from those of the previous update."""
         metrics_only = metrics_only and self._before is not None
-        update = Update(self._request, self._argument, picture, self._before, metrics_only, self._state)
+        update = Update(
+            self._request, self._argument, picture, self._before, metrics_only, self._state, self._changed.set
+        )
         try:
             if not await permitted(Call.of(self._request), self._topic.permission):
                 return []
             fragments = list(await self._topic.render(update))
         except QuireError:
-            self._before = None  # the daemon is unreachable or the object is gone: start over with the next change
+            self._before = None  # the daemon is unreachable or the object is gone: start over
+            update.run_again()
             return []
         except Exception:
             logger.exception("a live topic failed")

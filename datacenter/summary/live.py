@@ -28,6 +28,8 @@ async def summary(update: Update) -> list[str]:
     if update.before is None:
         state.clear()
     await _refresh(update)
+    if state["stale"]:
+        update.run_again()
     values = context.build(update.picture.cluster, state["facts"], update.argument, state["preview"])
     fragments = [update.render(template, **values) for template in FRAGMENTS]
     is_root = await permitted(Call.of(update.request), ROOT)

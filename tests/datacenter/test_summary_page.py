@@ -177,8 +177,8 @@ async def test_new_usage_of_a_thousand_guests_asks_the_daemon_nothing_and_sends_
     request, state = RequestFactory().get(PAGE), {}
     request.quire_user = SimpleNamespace(username=ROOT, in_browser=True)
     before = await load_picture()
-    await live.summary(Update(request, "", before, None, False, state))
+    await live.summary(Update(request, "", before, None, False, state, pytest.fail))
     daemon.sample()
     now, asked = await load_picture(), len(daemon.asked)
-    sent = "".join(await live.summary(Update(request, "", now, before, True, state)))
+    sent = "".join(await live.summary(Update(request, "", now, before, True, state, pytest.fail)))
     assert len(daemon.asked) == asked and "map-guest" not in sent and len(sent) < 50_000

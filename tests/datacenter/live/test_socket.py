@@ -22,6 +22,7 @@ from datacenter.live import consumers, topics
 from datacenter.live.send_queue import UNSEEN_MAX
 from datacenter.routing import sockets
 from datacenter.sheets.own import Own
+from datacenter.summary import live as summary
 from datacenter.templatetags.quire import mark
 from tests.datacenter.conftest import cookie_of, ticket
 from tests.datacenter.fake_daemon import FakeDaemon
@@ -334,6 +335,34 @@ async def test_bytes_are_not_understood(daemon: FakeDaemon, opened: Open) -> Non
 
 
 # --- topics -----------------------------------------------------------------------------------------------------------
+
+
+async def test_a_reload_that_the_summary_postpones_needs_no_further_change(
+    daemon: FakeDaemon, opened: Open, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(summary, "REST_PER_WORK", 1e9)  # the longest pause, as after a slow reload
+    daemon.form(3)
+    daemon.run_guests(12)
+    socket = await opened()
+    await socket.send_json_to({"topics": ["summary/beta"]})
+    await hear(socket, "4 guests stay down")
+    daemon.run_guests(15)
+    await hear(socket, "5 guests stay down")
+
+
+async def test_a_failed_update_is_retried_without_a_further_change(
+    daemon: FakeDaemon, opened: Open, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def busy_at_first(update: topics.Update) -> list[str]:
+        update.state["runs"] = update.state.get("runs", 0) + 1
+        if update.state["runs"] < 4:
+            raise Unavailable("The daemon is busy.")
+        return ["<p>recovered</p>"]
+
+    monkeypatch.setitem(topics.registered(), "busy", topics.Topic(busy_at_first, SIGNED_IN, 0.05))
+    socket = await opened()
+    await socket.send_json_to({"topics": ["busy"]})
+    await hear(socket, "recovered")
 
 
 async def test_a_topic_is_rendered_for_its_user_and_sends_only_what_changed(
