@@ -52,6 +52,11 @@ def split_token(auth_id: str) -> tuple[str, str]:
     return user, token
 
 
+def is_self_or_token(caller: str, auth_id: str) -> bool:
+    """Whether `auth_id` is the caller, or one of the caller's API tokens."""
+    return caller in (auth_id, split_token(auth_id)[0])
+
+
 def is_token(text: str) -> bool:
     user, bang, token = text.partition("!")
     return bool(bang) and is_user(user) and is_token_name(token)

@@ -15,7 +15,7 @@ from cluster.guests.properties import is_true, parse_properties
 
 Given = Mapping[str, str]
 ROOT_ONLY = ("tmpdir", "dumpdir", "script", "job-id")
-OF_THE_NODE = ("prune-backups", "maxfiles", "bwlimit", "performance", "ionice", "stop")  # they take Sys.Modify on /
+TUNING, RETENTION = ("bwlimit", "performance", "ionice"), ("prune-backups", "maxfiles")
 SELECTING = ("vmid", "all", "exclude", "pool", "node")
 USUALLY_LEFT_OUT = ("/tmp/?*", "/var/tmp/?*", "/var/run/?*.pid")
 VARIABLES = ("cluster", "guestname", "node", "vmid")

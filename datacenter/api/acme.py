@@ -22,7 +22,7 @@ ACCOUNTS, PLUGINS = "/cluster/acme/account", "/cluster/acme/plugins"
 ACCOUNT, PLUGIN = f"{ACCOUNTS}/{{name}}", f"{PLUGINS}/{{id}}"
 META, CERTIFICATE = "/cluster/acme/meta", "/nodes/{node}/certificates/acme/certificate"
 MODIFY, MODIFY_NODE = perm("/", "Sys.Modify"), perm("/nodes/{node}", "Sys.Modify")
-NETWORK = Within("Sys.AccessNetwork on the node, or Sys.Audit and Sys.Modify on /; root@pam for a custom directory.")
+LOOK_UP = Within("Any signed-in user; root@pam for a custom directory.")
 META_TIMEOUT_S = 40.0
 
 
@@ -183,7 +183,7 @@ ENDPOINTS = (
         META,
         "Get the metadata of an ACME directory.",
         asks(requests.AcmeMeta, META_TIMEOUT_S),
-        NETWORK,
+        LOOK_UP,
         DirectoryParameters,
         dict[str, Any],
     ),
@@ -192,7 +192,7 @@ ENDPOINTS = (
         "/cluster/acme/tos",
         "Get the URL of a directory's terms.",
         terms,
-        NETWORK,
+        LOOK_UP,
         DirectoryParameters,
         str | None,
     ),

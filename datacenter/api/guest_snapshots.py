@@ -18,7 +18,7 @@ from datacenter.api.types import OptionText, Upid
 
 SNAPSHOT = perm("/vms/{vmid}", "VM.Snapshot")
 BACK = perm("/vms/{vmid}", "VM.Snapshot", "VM.Snapshot.Rollback", any=True)
-LOOK = perm("/vms/{vmid}", "VM.Snapshot", "VM.Audit", any=True)
+LOOK = perm("/vms/{vmid}", "VM.Snapshot", "VM.Snapshot.Rollback", "VM.Audit", any=True)
 Name = Annotated[str, Meta(max_length=40, description="a snapshot name of at most 40 characters")]
 
 

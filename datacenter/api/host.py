@@ -20,7 +20,7 @@ from datacenter.api.endpoint import Endpoint, Listed, OpenRow, Parameters, Row
 from datacenter.api.nodes import NodeParameters
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import asks
-from datacenter.api.permission import NODE_AUDIT, SIGNED_IN, perm
+from datacenter.api.permission import NODE_AUDIT, NODE_OR_CLUSTER_AUDIT, SIGNED_IN, perm
 from datacenter.api.types import Count, Cursor, Filter, Moment, NodeName, Pem, ServiceName, Time
 
 PACKAGES_TIMEOUT_S = 60.0  # on a busy host
@@ -167,7 +167,8 @@ ENDPOINTS = (
     ),
     _on_node("time", "Get the time and time zone of a node.", asks(requests.HostTime), NODE_AUDIT, Clock),
     _on_node("dns", "Get the DNS settings of a node.", asks(requests.HostDns), NODE_AUDIT, Dns),
-    _on_node("hosts", "Get the contents of /etc/hosts on a node.", asks(requests.HostNames), NODE_AUDIT, Names),
+    _on_node("hosts", "Get the contents of /etc/hosts on a node.", asks(requests.HostNames),
+             NODE_OR_CLUSTER_AUDIT, Names),
     _on_node("services", "List the system services that the cluster depends on.", asks(requests.HostServices),
              NODE_AUDIT, list[Service]),
     _on_node(
@@ -192,7 +193,7 @@ ENDPOINTS = (
         SIGNED_IN, Subscription,
     ),
     Endpoint(
-        "GET", "/nodes/{node}/config", "Get the configuration of a node.", config, NODE_AUDIT, ConfigParameters,
-        NodeConfig,
+        "GET", "/nodes/{node}/config", "Get the configuration of a node.", config, NODE_OR_CLUSTER_AUDIT,
+        ConfigParameters, NodeConfig,
     ),
 )  # fmt: skip

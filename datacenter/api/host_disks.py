@@ -11,7 +11,7 @@ from cluster.control.request import Request
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Handler, Parameters
 from datacenter.api.pass_through import asks
-from datacenter.api.permission import AUDIT, ROOT, perm
+from datacenter.api.permission import AUDIT, NODE_OR_CLUSTER_AUDIT, ROOT, perm
 from datacenter.api.types import NodeName, StorageId
 
 LOOK_S = 60.0
@@ -91,7 +91,16 @@ def _get(
 
 
 ENDPOINTS: tuple[Endpoint, ...] = (
-    _get("/list", "List the node's disks.", requests.ListDisks, list[requests.HostDisk], DiskListParameters),
+    Endpoint(
+        "GET",
+        f"{_DISKS}/list",
+        "List the node's disks.",
+        asks(requests.ListDisks, LOOK_S),
+        NODE_OR_CLUSTER_AUDIT,
+        DiskListParameters,
+        list[requests.HostDisk],
+        on_node=True,
+    ),
     _get("/smart", "Get the SMART health of a disk.", requests.DiskSmart, requests.Smart, SmartParameters),
     _get("/lvm", "List the LVM volume groups.", requests.ListVolumeGroups, requests.VolumeGroups),
     _get("/lvmthin", "List the LVM thin pools.", requests.ListThinPools, list[requests.ThinPoolRow]),

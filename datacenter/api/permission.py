@@ -100,8 +100,13 @@ def both(*parts: Permission) -> Combined:
     return Combined("and", parts)
 
 
+def either(*parts: Permission) -> Combined:
+    return Combined("or", parts)
+
+
 AUDIT = perm("/", "Sys.Audit")
 NODE_AUDIT = perm("/nodes/{node}", "Sys.Audit")
+NODE_OR_CLUSTER_AUDIT = either(NODE_AUDIT, AUDIT)
 
 
 def in_words(permission: Permission) -> str:

@@ -96,7 +96,7 @@ ENDPOINTS: tuple[Endpoint, ...] = (
         "/access/domains/{realm}",
         "Get the configuration of a realm.",
         asks(realm_requests.RealmShow),
-        _MAY,
+        perm("/access/realm", "Realm.Allocate", "Sys.Audit", any=True),
         OneRealm,
         RealmShown,
     ),

@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
+import contextlib
 from typing import Annotated, Any, Literal
 
 from msgspec import Meta
 
 from cluster.control import replication_requests as ask
 from cluster.control.task_requests import LogLine
+from cluster.errors import Forbidden
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, NoParameters, OpenRow, Parameters
 from datacenter.api.guests import OfNode
 from datacenter.api.parameter_tables import texts
-from datacenter.api.permission import Within
+from datacenter.api.permission import SIGNED_IN, Within
 from datacenter.api.types import Count, Digest, Filter, GuestId, NameList, NodeName
 
 JOBS, STATUS, AT_NODE = "/cluster/replication", "/cluster/replication-status", "/nodes/{node}/replication"
 JOB, JOB_AT_NODE = f"{JOBS}/{{id}}", f"{AT_NODE}/{{id}}"
 SEEN = Within("Only jobs of guests on which the caller has VM.Audit are listed.")
 AUDIT, REPLICATE = Within("VM.Audit on the job's guest."), Within("VM.Replicate on the job's guest.")
+READ_LOG = Within("VM.Audit on the job's guest, or Sys.Audit on the node.")
 SETTINGS = ("comment", "disable", "rate", "remove_job", "schedule", "source")
 OF_SECTION = ("id", "type", "guest", "jobnum", "target", "digest", *SETTINGS)
 LOG_LINES = 50
@@ -131,7 +134,8 @@ async def of_node(call: Call, asked: OfGuests) -> Any:
 
 
 async def below(call: Call, asked: OfJobAtNode) -> Any:
-    await status(call, asked)
+    with contextlib.suppress(Forbidden):  # only those who may see the job learn that it does not exist
+        await status(call, asked)
     return [{"name": name} for name in ("log", "schedule_now", "status")]
 
 
@@ -166,13 +170,15 @@ ENDPOINTS = (
         "GET", AT_NODE, "List the status of the replication jobs for the guests on a node.", of_node, SEEN, OfGuests,
         list[StatusRow], on_node=True,
     ),
-    Endpoint("GET", JOB_AT_NODE, "List the subpaths of a replication job.", below, AUDIT, OfJobAtNode, list[OpenRow]),
+    Endpoint(
+        "GET", JOB_AT_NODE, "List the subpaths of a replication job.", below, SIGNED_IN, OfJobAtNode, list[OpenRow],
+    ),
     Endpoint(
         "GET", f"{JOB_AT_NODE}/status", "Get the status of a replication job.", status, AUDIT, OfJobAtNode, StatusRow,
         on_node=True,
     ),
     Endpoint(
-        "GET", f"{JOB_AT_NODE}/log", "Read the log of a replication job's last run.", log, AUDIT, LogParameters,
+        "GET", f"{JOB_AT_NODE}/log", "Read the log of a replication job's last run.", log, READ_LOG, LogParameters,
         list[LogLine], on_node=True,
     ),
     Endpoint(

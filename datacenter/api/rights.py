@@ -8,7 +8,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters
 from datacenter.api.pass_through import asks
-from datacenter.api.permission import SIGNED_IN, Within, perm
+from datacenter.api.permission import SIGNED_IN, Within, either, perm
 from datacenter.api.types import AuthId, AuthIdList, Flag, GroupName, NameList, ObjectPath, RoleName, Text
 
 
@@ -61,6 +61,10 @@ async def permissions(call: Call, asked: WhoseRights) -> dict[str, dict[str, Fla
     return {path: row["privs"] for row in rows for path in row["paths"]}
 
 
+_READ_GROUP = either(
+    perm("/access/groups/{groupid}", "Sys.Audit", "Group.Allocate", any=True),
+    perm("/access/groups", "Sys.Audit", "Group.Allocate", any=True),
+)
 _GROUPS = perm("/access/groups", "Group.Allocate")
 _ROLES = perm("/access", "Sys.Modify")
 
@@ -72,7 +76,7 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint("POST", "/access/groups", "Create a group.", asks(requests.GroupAdd), _GROUPS, NewGroup),
     Endpoint(
         "GET", "/access/groups/{groupid}", "Get a group and its members.", asks(requests.GroupShow),
-        perm("/access/groups/{groupid}", "Sys.Audit", "Group.Allocate", any=True), OneGroup, GroupShown,
+        _READ_GROUP, OneGroup, GroupShown,
     ),
     Endpoint("PUT", "/access/groups/{groupid}", "Update a group.", asks(requests.GroupChange), _GROUPS, ChangedGroup),
     Endpoint(

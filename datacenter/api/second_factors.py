@@ -99,6 +99,6 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     ),
     Endpoint(
         "PUT", "/access/users/{userid}/unlock-tfa", "Unlock a user's second factors.",
-        asks(requests.FactorsUnlock), MAY_CHANGE, OneUser, Flag,
+        asks(requests.FactorsUnlock), OWN_OR_OVER, OneUser, Flag,
     ),
 )  # fmt: skip

@@ -11,6 +11,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import UNSET, UnsetType
 
+from cluster.access.names import is_self_or_token
 from cluster.control.task_requests import ClusterTasks, LogLine, TaskList, TaskLog, TaskStatus, TaskStop
 from cluster.errors import InvalidInput, NotFound
 from cluster.model import TaskState
@@ -111,8 +112,12 @@ async def task_log(call: Call, asked: LogParameters) -> Listed:
 
 
 async def stop_task(call: Call, asked: TaskParameters) -> None:
-    await _task(call, asked, NODE_MODIFY)
-    await gateway.call(TaskStop(asked.upid, call.user))
+    if not await permitted(call, NODE_MODIFY.at({"node": asked.node})):
+        await _task(call, asked, NODE_MODIFY)
+    try:
+        await gateway.call(TaskStop(asked.upid, call.user))
+    except NotFound as error:
+        raise InvalidInput(HEADLINE, fields={"upid": error.message}) from None
 
 
 # --- which tasks ------------------------------------------------------------------------------------------------------
@@ -130,7 +135,7 @@ async def _task(call: Call, asked: TaskParameters, permission: Privileged) -> Ta
 
 
 def _is_own(call: Call, task: TaskState) -> bool:
-    return call.user == task.user.partition("!")[0]
+    return is_self_or_token(call.user, task.user)
 
 
 def _is_asked_for(task: TaskState, asked: ListParameters) -> bool:

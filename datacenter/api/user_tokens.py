@@ -10,7 +10,7 @@ from datacenter.api.permission import Within
 from datacenter.api.types import Text, TicketOrPassword, Time, TokenName, Words
 from datacenter.api.users import OWN_OR_OVER, OneUser, confirmation
 
-MAY_REMOVE = Within(OWN_OR_OVER.text + " API tokens with privilege separation are not allowed.")
+MAY_REMOVE = Within(OWN_OR_OVER.text + " A token with privilege separation cannot manage its own user's tokens.")
 MAY_CHANGE = Within(MAY_REMOVE.text + " In a browser session, the caller must re-enter their password.")
 
 

@@ -249,3 +249,27 @@ async def test_what_is_wrong_names_its_field(
 ) -> None:
     response = await root.call(method, path, **params)
     assert response.status_code == 400 and list(body(response)["errors"]) == [field]
+
+
+async def test_a_token_follows_its_own_tasks_but_not_its_users(node: Alone, root: Caller) -> None:
+    async def work(_task: object) -> None:
+        pass
+
+    data(await root.post("/access/users", userid=ALICE))
+    made = data(await root.post(f"/access/users/{ALICE}/token/ci"))
+    token = Caller().with_token(made["full-tokenid"], made["value"])
+    own, other = (node.daemon.tasks.start("qmstart", "100", user, work) for user in (made["full-tokenid"], ALICE))
+    assert [row["upid"] for row in data(await token.get("/nodes/alpha/tasks", source="all"))] == [own]
+    for method, path in (("GET", "/status"), ("GET", "/log"), ("DELETE", "")):
+        assert (await token.call(method, f"/nodes/alpha/tasks/{quote(own)}{path}")).status_code == 200
+        assert (await token.call(method, f"/nodes/alpha/tasks/{quote(other)}{path}")).status_code == 403
+
+
+async def test_no_access_on_a_group_keeps_a_user_administrator_out_of_it(root: Caller) -> None:
+    data(await root.post("/access/users", userid=ALICE, password=PASSWORD))
+    data(await root.post("/access/groups", groupid="admins"))
+    data(await root.put("/access/acl", path="/access", roles="PVEUserAdmin", users=ALICE))
+    data(await root.put("/access/acl", path="/access/groups/admins", roles="NoAccess", users=ALICE))
+    alice = await Caller().with_password(ALICE, PASSWORD)
+    assert (await alice.put(f"/access/users/{ALICE}", groups="admins")).status_code == 403
+    assert (await alice.post("/access/users", userid=BOB, groups="admins")).status_code == 403

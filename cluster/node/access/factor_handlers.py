@@ -14,13 +14,26 @@ from cluster.node.access.confirmation import Confirmation
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.enrolment import Enrolment
 from cluster.node.access.rights import Rights
-from cluster.node.access.user_checks import ForAccount, may_audit, no_token, self_or_auditor, self_or_manager
+from cluster.node.access.user_checks import (
+    ForAccount,
+    demand_manager,
+    may_audit,
+    no_token,
+    self_or_auditor,
+    self_or_manager,
+)
 from cluster.node.dispatch import handles
 
 
 def _may_change(rights: Rights, request: ForAccount) -> None:
     no_token(rights, request)
     self_or_manager(rights, request)
+
+
+def _may_unlock(rights: Rights, request: ForAccount) -> None:
+    rights.demand_active(request.user)
+    if request.user != request.userid:
+        demand_manager(rights, request.user, request.userid)
 
 
 @dataclass(frozen=True)
@@ -68,7 +81,7 @@ class FactorHandlers:
         await self.confirmation.of_account(request, request.password, "password")
         await self.directory.change(lambda draft: draft.factors.remove(request.userid, request.id), user=request.user)
 
-    @handles(requests.FactorsUnlock, _may_change)
+    @handles(requests.FactorsUnlock, _may_unlock)
     async def unlock(self, request: requests.FactorsUnlock) -> Flag:
         return flag(await self.directory.change(lambda draft: draft.factors.unlock(request.userid), user=request.user))
 

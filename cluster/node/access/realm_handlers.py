@@ -22,10 +22,16 @@ from cluster.node.access.user_checks import GROUPS
 from cluster.node.access.user_handlers import delete_user
 from cluster.node.dispatch import handles
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
+from cluster.replica.operations import digest_of
+from cluster.store_files.catalog import declaration_of
 
 SECRET_KEYS = ("client-key",)
 
 _may_allocate = require.privilege("Realm.Allocate", "/access/realm")
+
+
+def _may_read(rights: Rights, request: requests.RealmShow) -> None:
+    rights.demand(request.user, "/access/realm", "Realm.Allocate", "Sys.Audit", one_is_enough=True)
 
 
 def _may_sync(rights: Rights, request: requests.RealmSync) -> None:
@@ -38,20 +44,24 @@ class RealmHandlers:
     directory: Directory
     sessions: SessionRegistry
     tasks: TaskRunner
+    rights: Rights
 
     @handles(requests.RealmList, require.no_user)
     async def list_realms(self, request: requests.RealmList) -> list[requests.RealmRow]:
         return [_public_row(realm) for realm in self.directory.realms().values()]
 
-    @handles(requests.RealmShow, _may_allocate)
+    @handles(requests.RealmShow, _may_read)
     async def get(self, request: requests.RealmShow) -> dict[str, str | int]:
-        realm = domains.find(self.directory.realms(), request.realm)
+        data, secrets = self.directory.read(domains.PATH) or b"", declaration_of(domains.PATH).secrets
+        if secrets and not self.rights.may(request.user, "/access/realm", "Realm.Allocate"):
+            data = secrets.masked(data)
+        realm = domains.find(domains.parse(data), request.realm)
         settings: dict[str, str | int] = {
             key: int(realm.is_on(key)) if key in domains.FLAGS else value
             for key, value in realm.properties.items()
             if key not in SECRET_KEYS
         }
-        return {"type": realm.kind, **settings, "digest": self.directory.digest(domains.PATH)}
+        return {"type": realm.kind, **settings, "digest": digest_of(data)}
 
     @handles(requests.RealmAdd, _may_allocate)
     async def add(self, request: requests.RealmAdd) -> None:

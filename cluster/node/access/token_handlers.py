@@ -6,6 +6,7 @@ import uuid
 from dataclasses import dataclass
 
 from cluster.access import edits
+from cluster.access.names import split_token
 from cluster.access.user_cfg import Token, User
 from cluster.control import access_requests as requests
 from cluster.control.access_requests import TokenInfo, TokenRow, flag
@@ -21,8 +22,8 @@ from cluster.node.dispatch import handles
 
 def _may_change(rights: Rights, request: ForAccount) -> None:
     """A privilege-separated token could otherwise create one with all of its user's privileges."""
-    if rights.is_separated(request.user):
-        raise Forbidden("An API token with privilege separation cannot manage API tokens.")
+    if rights.is_separated(request.user) and split_token(request.user)[0] == request.userid:
+        raise Forbidden("An API token with privilege separation cannot manage its own user's API tokens.")
     self_or_manager(rights, request)
 
 

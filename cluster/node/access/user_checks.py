@@ -37,8 +37,12 @@ def self_or_auditor(rights: Rights, request: ForAccount) -> None:
 def demand_manager(rights: Rights, caller: str, user: str) -> None:
     if user == ROOT and caller != ROOT:
         raise Forbidden(Message("Only {root} can manage the account {root}.", root=ROOT))
-    if not _holds_over(rights, caller, user, "User.Modify"):
+    if not may_manage(rights, caller, user):
         raise _forbidden("User.Modify")
+
+
+def may_manage(rights: Rights, caller: str, user: str) -> bool:
+    return (user != ROOT or caller == ROOT) and _holds_over(rights, caller, user, "User.Modify")
 
 
 def may_audit(rights: Rights, caller: str, user: str) -> bool:

@@ -18,9 +18,10 @@ from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.factor_handlers import factor_locks
 from cluster.node.access.realms import RealmPasswords, put_hash
 from cluster.node.access.rights import Rights
+from cluster.node.access.second_factor import KEYS_MOVED
 from cluster.node.access.sessions import SessionRegistry
 from cluster.node.access.token_handlers import token_info, token_rows
-from cluster.node.access.user_checks import GROUPS, demand_manager, may_audit, no_token, self_or_auditor
+from cluster.node.access.user_checks import GROUPS, demand_manager, may_audit, may_manage, no_token, self_or_auditor
 from cluster.node.dispatch import handles
 from cluster.secret import given
 
@@ -29,14 +30,20 @@ TEXTS: Final = ("firstname", "lastname", "email", "comment", "keys")
 
 def _may_add(rights: Rights, request: requests.UserAdd) -> None:
     rights.demand(request.user, f"/access/realm/{realm_of(request.userid)}", "Realm.AllocateUser")
-    for path in [f"{GROUPS}/{group}" for group in request.groups] or [GROUPS]:
-        rights.demand(request.user, path, "User.Modify")
+    if not request.groups:
+        rights.demand(request.user, GROUPS, "User.Modify")
+    _may_assign(rights, request.user, request.groups)
 
 
 def _may_change(rights: Rights, request: requests.UserChange) -> None:
     demand_manager(rights, request.user, request.userid)
-    for group in request.groups or ():
-        rights.demand(request.user, f"{GROUPS}/{group}", "User.Modify")
+    _may_assign(rights, request.user, request.groups or [])
+
+
+def _may_assign(rights: Rights, caller: str, groups: list[str]) -> None:
+    for path in (f"{GROUPS}/{group}" for group in groups):
+        if not rights.may(caller, GROUPS, "User.Modify") or rights.is_denied(caller, path, path):
+            rights.demand(caller, path, "User.Modify")
 
 
 def _may_allocate(rights: Rights, request: requests.UserRemove | requests.PasswordChange) -> None:
@@ -61,7 +68,7 @@ class UserHandlers:
     @handles(requests.UserList, require.active_user)
     async def list_users(self, request: requests.UserList) -> list[UserRow]:
         return [
-            self._row(name, user, full=request.full)
+            self._row(request.user, name, user, full=request.full)
             for name, user in sorted(self.directory.users().users.items())
             if request.enabled in (None, user.enabled)
             if name == split_token(request.user)[0] or may_audit(self.rights, request.user, name)
@@ -71,7 +78,8 @@ class UserHandlers:
     async def get(self, request: requests.UserShow) -> UserShown:
         user = edits.user(self.directory.users(), request.userid)
         tokens = {name: token_info(token) for name, token in sorted(user.tokens.items())}
-        return {**_facts(user), "groups": self.directory.users().groups_of(request.userid), "tokens": tokens}
+        facts = self._facts(request.user, request.userid, user)
+        return {**facts, "groups": self.directory.users().groups_of(request.userid), "tokens": tokens}
 
     @handles(requests.UserAdd, _may_add)
     async def add(self, request: requests.UserAdd) -> None:
@@ -127,12 +135,22 @@ class UserHandlers:
 
         await self.directory.change(edit, user=request.user)
 
-    def _row(self, name: str, user: User, *, full: bool) -> UserRow:
+    def _row(self, caller: str, name: str, user: User, *, full: bool) -> UserRow:
         realm = self.directory.realms().get(realm_of(name))
         details: requests.UserDetails = {} if realm is None else {"realm-type": realm.kind}
         if full:
             details |= {"groups": ",".join(self.rights.groups_of(name)), "tokens": token_rows(user)}
-        return {"userid": name, **_facts(user), **details, **factor_locks(self.directory.factors(), name)}
+        facts = self._facts(caller, name, user)
+        return {"userid": name, **facts, **details, **factor_locks(self.directory.factors(), name)}
+
+    def _facts(self, caller: str, name: str, user: User) -> UserFacts:
+        facts: UserFacts = {"enable": flag(user.enabled), "expire": user.expire_s}
+        for key in TEXTS:
+            if text := getattr(user, key):
+                facts[key] = text
+        if user.keys.partition("!")[0] not in ("", KEYS_MOVED) and not may_manage(self.rights, caller, name):
+            facts["keys"] = KEYS_MOVED  # legacy TOTP secrets
+        return facts
 
 
 def delete_user(draft: Draft, sessions: SessionRegistry, userid: str) -> None:
@@ -144,14 +162,6 @@ def delete_user(draft: Draft, sessions: SessionRegistry, userid: str) -> None:
         draft.shadow.of.pop(userid.rpartition("@")[0], None)
     draft.factors.forget(userid)
     sessions.end_in(draft, userid)
-
-
-def _facts(user: User) -> UserFacts:
-    facts: UserFacts = {"enable": flag(user.enabled), "expire": user.expire_s}
-    for name in TEXTS:
-        if text := getattr(user, name):
-            facts[name] = text
-    return facts
 
 
 def _text(request: requests.UserAdd | requests.UserChange, name: str) -> str:

@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from cluster.control import acme_requests as requests
-from cluster.errors import QuireError, wrong_field
+from cluster.errors import Busy, QuireError, wrong_field
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.acme import files
-from cluster.node.acme.calls import AuthorityCalls
+from cluster.node.acme.calls import AT_ONCE, AuthorityCalls
 from cluster.node.dispatch import handles
 from cluster.node.guests.files import Store
 from cluster.node.guests.tasks import Account, Task
-from cluster.node.outgoing.permission import demand_network
 from cluster.node.store.operations import writes
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Expect, Remove
@@ -28,11 +28,12 @@ META_S = 25.0
 
 @dataclass(frozen=True)
 class AccountHandlers:
-    node: str
     store: Store
     authority: AuthorityCalls
     tasks: TaskRunner
     rights: Rights
+    # Any user can look up a directory, which must leave slots free for renewals.
+    _lookups: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(AT_ONCE // 2), init=False)
 
     @handles(requests.AcmeAccounts, require.active_user)
     async def list_accounts(self, request: requests.AcmeAccounts) -> list[dict[str, str]]:
@@ -45,10 +46,12 @@ class AccountHandlers:
 
     @handles(requests.AcmeMeta, require.active_user)
     async def meta(self, request: requests.AcmeMeta) -> dict[str, object]:
-        demand_network(self.rights, request.user, self.node)
         if request.directory not in requests.DIRECTORIES.values():
             self.rights.demand_root(request.user)  # it may be any address, also a local one
-        return dict(await self.authority.call(Account(""), {"directory": request.directory}, "meta", META_S))
+        if self._lookups.locked():
+            raise Busy(Message("Too many ACME requests are running. Try again later."))
+        async with self._lookups:
+            return dict(await self.authority.call(Account(""), {"directory": request.directory}, "meta", META_S))
 
     @handles(requests.RegisterAcmeAccount, require.root)
     async def register(self, request: requests.RegisterAcmeAccount) -> str:

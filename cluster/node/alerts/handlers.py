@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from cluster.alerts import settings
 from cluster.control.alert_requests import AlertOverview, AlertRemove, Alerts, AlertSet, AlertTest, TestResult
 from cluster.formats.sections import Section
 from cluster.node.access import require
+from cluster.node.access.rights import Rights
 from cluster.node.alerts.watch import Alerting
 from cluster.node.dispatch import handles
+from cluster.node.store.permissions import Viewer
 
 _modify = require.privilege("Sys.Modify", "/")
 
@@ -16,10 +19,11 @@ _modify = require.privilege("Sys.Modify", "/")
 @dataclass(frozen=True)
 class AlertHandlers:
     alerting: Alerting
+    rights: Rights
 
     @handles(Alerts, require.privilege("Sys.Audit", "/"))
     async def overview(self, request: Alerts) -> AlertOverview:
-        return self.alerting.overview()
+        return self.alerting.overview(Viewer(self.rights, request.user).secrets(settings.PATH))
 
     @handles(AlertSet, _modify)
     async def set(self, request: AlertSet) -> None:

@@ -32,6 +32,7 @@ from cluster.node.status.messages import AlertsSaid, encode
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import Mkdir, Write
 from cluster.replica.tree import AnyOperation
+from cluster.store_files.masks import Secrets
 
 LOOK_EVERY_S = 1.0
 FACTS_EVERY_S = 60.0
@@ -270,10 +271,10 @@ class Alerting(NodeService):
 
     # --- asked ------------------------------------------------------------------------------------------------------
 
-    def overview(self) -> AlertOverview:
+    def overview(self, hidden: Secrets) -> AlertOverview:
         listed: list[dict[str, str | bool]] = [
             {"type": one.kind, "id": one.name, **one.properties, "secret": bool(self._secret(one))}
-            for one in self.settings.sections
+            for one in settings.read(hidden.masked(self._local_store.tree.read(settings.PATH) or b"")).sections
         ]
         return {"leads": self.leads, "current": list(self._states(time.time())), "settings": listed}
 

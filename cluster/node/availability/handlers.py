@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal
 
 from cluster import codec
 from cluster.access.names import ROOT
 from cluster.availability import decisions
+from cluster.availability.resources import guest_of
 from cluster.control import availability_requests as requests
 from cluster.errors import Conflict, NotFound, wrong_field
 from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.node.access import require
+from cluster.node.access.rights import Rights
 from cluster.node.availability import fence_devices
 from cluster.node.availability.assembly import Availability
 from cluster.node.dispatch import handles
@@ -28,6 +31,7 @@ _CHANGE = require.privilege("Sys.Console", "/")
 class AvailabilityHandlers:
     ha: Availability
     cluster_log: ClusterLog
+    rights: Rights
 
     @handles(requests.Resources, require.audit)
     async def resources(self, request: requests.Resources) -> requests.ConfigFile:
@@ -84,7 +88,9 @@ class AvailabilityHandlers:
 
     @handles(requests.GetHaStatus, require.audit)
     async def status(self, request: requests.GetHaStatus) -> requests.HaStatus:
-        return await self.ha.report.status(foreseen=request.foreseen)
+        status = await self.ha.report.status(foreseen=request.foreseen)
+        self._hide_names(request.user, status["services"])
+        return status
 
     @handles(requests.StatusLines, require.audit)
     async def status_lines(self, request: requests.StatusLines) -> list[dict[str, str | int]]:
@@ -92,7 +98,9 @@ class AvailabilityHandlers:
 
     @handles(requests.SimulateFailure, require.audit)
     async def simulate(self, request: requests.SimulateFailure) -> list[requests.Failover]:
-        return self.ha.report.simulate_failure(set(map(self._member, request.nodes)))
+        failovers = self.ha.report.simulate_failure(set(map(self._member, request.nodes)))
+        self._hide_names(request.user, failovers)
+        return failovers
 
     @handles(requests.Decisions, require.audit)
     async def list_decisions(self, request: requests.Decisions) -> list[requests.Decision]:
@@ -126,6 +134,11 @@ class AvailabilityHandlers:
         if (device := self.ha.driver.devices().get(request.node)) is None:
             raise NotFound(Message("{node} has no fence device.", node=request.node[:64]))
         return "on" if await self.ha.driver.fence_agents.is_on(device) else "off"
+
+    def _hide_names(self, user: str, rows: Iterable[requests.ServiceRow | requests.Failover]) -> None:
+        for row in rows:
+            if not self.rights.may(user, f"/vms/{guest_of(row['sid'])}", "VM.Audit"):
+                row["name"] = ""
 
     def _member(self, name: str) -> str:
         if name not in self.ha.nodes():

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from cluster.backup import retention
-from cluster.backup.options import OF_THE_NODE, ROOT_ONLY
+from cluster.backup.options import RETENTION, ROOT_ONLY, TUNING
 from cluster.control import backup_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.control.storage_requests import OptionalTask
@@ -40,7 +40,7 @@ def _may_back_up(rights: Rights, request: requests.BackUp) -> None:
     rights.demand_active(request.user)
     if request.values.keys() & ROOT_ONLY:
         rights.demand_root(request.user)
-    if request.values.keys() & OF_THE_NODE:
+    if request.values.keys() & TUNING:
         rights.demand(request.user, "/", "Sys.Modify")
 
 
@@ -73,6 +73,7 @@ class BackupHandlers:
 
     @handles(requests.BackUp, _may_back_up)
     async def back_up(self, request: requests.BackUp) -> OptionalTask:
+        self._check_options(request)
         pools, name = self.directory.users().pools, request.values.get("pool")
         if name is not None and name not in pools:
             raise NotFound(f"pool '{name}' does not exist")
@@ -150,6 +151,16 @@ class BackupHandlers:
     @handles(requests.RestoreTestScreenshot, require.on_guest("VM.Backup", "VM.Console"))
     async def screenshot(self, request: requests.RestoreTestScreenshot) -> requests.Screenshot:
         return self.backups.restore_tests.picture(request.vmid)
+
+    def _check_options(self, request: requests.BackUp) -> None:
+        """Pruning and stopping affect other users' backups."""
+        if self.rights.may(request.user, "/", "Sys.Modify"):
+            return
+        values = self.backups.in_force(request.values)
+        if request.values.keys() & RETENTION:
+            self.rights.demand(request.user, f"/storage/{values.get('storage', '')}".rstrip("/"), "Datastore.Allocate")
+        if "stop" in request.values and values["stop"] == "1":
+            self.rights.demand(request.user, f"/nodes/{self.guest_files.node}", "Sys.Modify")
 
     def _retention(self, request: requests.PlanPruning | requests.Prune) -> str:
         keep = request.keep or self.storages.here(request.storage).properties.get("prune-backups", "")

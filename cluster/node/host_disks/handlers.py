@@ -32,13 +32,18 @@ def _may_create(
 
 
 class HostDiskHandlers:
-    def __init__(self, options: Options, guest_files: GuestFiles, directory: Directory, tasks: TaskRunner) -> None:
+    def __init__(
+        self, options: Options, guest_files: GuestFiles, directory: Directory, tasks: TaskRunner, rights: Rights
+    ) -> None:
+        self._node, self._rights = options.name, rights
         self._is_real = options.engine == "corosync" and not options.simulated_hardware
         self._guest_files, self._collector = guest_files, Collector()
         self._provisioning = DiskProvisioning(options.name, self._facts, directory, tasks)
 
-    @handles(requests.ListDisks, require.audit)
+    @handles(requests.ListDisks, require.active_user)
     async def list_disks(self, request: requests.ListDisks) -> list[requests.HostDisk]:
+        if not self._rights.may(request.user, "/", "Sys.Audit"):
+            self._rights.demand(request.user, f"/nodes/{self._node}", "Sys.Audit")
         facts, smart = await self._facts(), {}
         if not request.skipsmart and self._is_real:
             smart = await self._collector.smart_of_all(facts)

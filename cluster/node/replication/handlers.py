@@ -60,8 +60,10 @@ class ReplicationHandlers:
     async def remove(self, request: requests.RemoveReplication) -> None:
         await self.replication.edits.remove(request.job, request.user, keep=request.keep)
 
-    @handles(requests.ReplicationLog, _on_guest_of_job("VM.Audit"))
+    @handles(requests.ReplicationLog, require.active_user)
     async def log(self, request: requests.ReplicationLog) -> list[str]:
+        if not self.rights.may(request.user, f"/nodes/{self.guest_files.node}", "Sys.Audit"):
+            _on_guest_of_job("VM.Audit")(self.rights, request)
         return self.replication.runs.log_of(self.replication.own_job(request.job))
 
     @handles(requests.ReplicateNow, _on_guest_of_job("VM.Replicate"))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from cluster.access.names import split_token
+from cluster.access.names import is_self_or_token
 from cluster.control import task_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.model import TaskState
@@ -54,6 +54,6 @@ class TaskHandlers:
     def _authorize(self, upid: str, user: str, privilege: str) -> TaskState:
         """Users have access to their own tasks and their tokens'. Other tasks need the privilege on this node."""
         task = self.tasks.status(upid)
-        if user != split_token(task.user)[0]:
+        if not is_self_or_token(user, task.user):
             self.rights.demand(user, f"/nodes/{self.node_name}", privilege)
         return task

@@ -112,7 +112,11 @@ def _status(node: Services) -> list[object]:
 
 
 def _events(node: Services) -> list[object]:
-    return [EventHandlers(node.timeline), AlertHandlers(node.alerting), WhatIfHandlers(node.local_store.document)]
+    return [
+        EventHandlers(node.timeline),
+        AlertHandlers(node.alerting, node.access.rights),
+        WhatIfHandlers(node.local_store.document),
+    ]
 
 
 def _access(node: Services) -> list[object]:
@@ -136,7 +140,7 @@ def _access(node: Services) -> list[object]:
         TokenHandlers(access.directory, access.tokens, access.confirmation),
         FactorHandlers(access.directory, access.rights, access.enrolment, access.confirmation),
         AclHandlers(access.directory, access.rights),
-        RealmHandlers(access.directory, access.sessions, node.tasks),
+        RealmHandlers(access.directory, access.sessions, node.tasks, access.rights),
         CertificateHandlers(name, node.local_store, node.served),
     ]
 
@@ -150,7 +154,7 @@ def _administration(node: Services) -> list[object]:
         UpdateHandlers(name, node.updates, state, open_line, node.cluster_log, rights),
         ShellHandlers(node.shells, Offers(node.tasks, "vncshell"), node.forwarding, open_line, node.keys),
         AcmeHandlers(name, node.acme, rights),
-        AccountHandlers(name, store, node.acme.authority, node.tasks, rights),
+        AccountHandlers(store, node.acme.authority, node.tasks, rights),
         PluginHandlers(store, rights),
     ]
 
@@ -233,7 +237,7 @@ def _storage(node: Services) -> list[object]:
     return [
         StorageHandlers(storages, node.publisher, directory, rights),
         ScanHandlers(node.options, storages, volumes, directory.read),
-        HostDiskHandlers(node.options, guest_files, directory, tasks),
+        HostDiskHandlers(node.options, guest_files, directory, tasks, rights),
         PoolHandlers(directory, node.local_store, storages, rights),
         VolumeHandlers(storages, volumes, guest_files, disks, backups.archives, backups.records, tasks, rights),
         UploadHandlers(node.uploads, storages, volumes, node.forwarding, tasks),
@@ -241,7 +245,7 @@ def _storage(node: Services) -> list[object]:
         BackupHandlers(backups, storages, guest_files, directory, tasks, rights),
         JobHandlers(node.jobs, guest_files, rights),
         ReplicationHandlers(node.replication, node.local_store, guest_files, rights),
-        AvailabilityHandlers(node.availability, node.cluster_log),
+        AvailabilityHandlers(node.availability, node.cluster_log, rights),
     ]
 
 
