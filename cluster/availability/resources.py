@@ -9,6 +9,7 @@ import msgspec
 
 from cluster.errors import wrong_field
 from cluster.formats import sections
+from cluster.formats.bounds import is_whole
 from cluster.formats.sections import Section
 from cluster.message import Message
 
@@ -107,7 +108,7 @@ def _state(text: str) -> str:
 
 def _tries(section: Section, key: str) -> int:
     text = section.properties.get(key, "")[:9]
-    return min(int(text), TRIES_MAX) if text.isdecimal() else 1
+    return min(int(text), TRIES_MAX) if is_whole(text) else 1
 
 
 def _unless_off(section: Section, key: str) -> bool:

@@ -73,9 +73,12 @@ _encode_request = msgspec.msgpack.Encoder(enc_hook=revealed).encode  # only requ
 
 
 def request_frame(number: int, request: Request, by: Secret | None = None) -> bytes:
-    """Raises `InvalidInput` when the request is larger than a frame may be."""
+    """Raises `InvalidInput` when the request is larger than a frame may be, or a number exceeds 64 bits."""
     envelope = {"id": number, "request": request, "by": by} if by else {"id": number, "request": request}
-    return frame(_encode_request(envelope))
+    try:
+        return frame(_encode_request(envelope))
+    except OverflowError:
+        raise InvalidInput("A number in the request is too large.") from None
 
 
 def plain_request(request: Request) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from functools import lru_cache
 
 from cluster.errors import wrong_field
 from cluster.formats.text import read_text
-from cluster.guests.properties import Properties, parse_properties, split_option
+from cluster.guests.properties import Properties, distinct_options, parse_properties, split_option
 from cluster.guests.schema.vm_devices import DEVICE_ID, PCI_ADDRESS, USB_PORT
 from cluster.message import Message
 
@@ -52,7 +52,7 @@ def parse(data: bytes | None) -> dict[str, ResourceMapping]:
         key, *rest = line.strip().split(maxsplit=1)
         value = "".join(rest)
         if key.lower() != "description":
-            value = re.sub(r"(^#|\s+#(\s|$)).*", "", value)
+            value = re.sub(r"(^#|(?<!\s)\s+#(\s|$)).*", "", value)
         if not line[0].isspace() and not value:
             current = found[key] = ResourceMapping()
         elif key.lower() == "map":
@@ -86,13 +86,15 @@ def check(kind: str, name: str, mapping: ResourceMapping) -> None:
         raise wrong_field("id", Message("must be like {example}", example="gpu-1"))
     if not mapping.properties.get("description", "").isprintable():
         raise wrong_field("description", Message("has a line break"))
+    nodes: set[str] = set()
     for entry in mapping.entries:
-        for part in entry.split(","):
+        for part in distinct_options(entry):
             option, value = split_option(part)
             if not part.isprintable() or not re.fullmatch((_COMMON | _OPTIONS[kind]).get(option, "(?!)"), value):
                 raise wrong_field("map", Message("has the invalid option {option}", option=part[:60]))
         options = parse_properties(entry)
         if missing := [each for each in _REQUIRED[kind] if each not in options]:
             raise wrong_field("map", Message("needs the option {name}", name=missing[0]))
-        if kind != "pci" and len(mapping.on(options["node"])) > 1:
+        if kind != "pci" and options["node"].lower() in nodes:
             raise wrong_field("map", Message("has more than one entry for {node}", node=options["node"]))
+        nodes.add(options["node"].lower())

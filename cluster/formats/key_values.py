@@ -14,7 +14,7 @@ from urllib.parse import unquote
 from cluster.formats.text import read_text
 
 _KEY = re.compile(r"[a-z][\w.-]*")
-_COMMENT = re.compile(r"\s+#")
+_COMMENT = re.compile(r"(?<!\s)\s+#")
 
 
 @dataclass(frozen=True, slots=True)

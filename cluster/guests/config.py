@@ -8,11 +8,11 @@ cannot be a setting is reported in `notes` and written back unchanged.
 from __future__ import annotations
 
 import re
-from copy import deepcopy
 from dataclasses import dataclass, field
 from functools import lru_cache
-from urllib.parse import unquote_to_bytes
+from urllib.parse import quote, unquote_to_bytes
 
+from cluster.formats.bounds import ERRORS_MAX
 from cluster.formats.text import read_text
 from cluster.guests import schema
 from cluster.guests.keys import Kind
@@ -26,6 +26,8 @@ _SPECIAL = {"adopted", "cloudinit", "fleecing", "unfinished"}
 _SNAPSHOT = re.compile(r"[a-z][a-z0-9_-]+", re.IGNORECASE)
 _VARIABLE = "lxc.environment.runtime"  # a line for each part of `env`, which has NUL between them
 _PENDING = {Kind.MACHINE: "PENDING", Kind.CONTAINER: "pve:pending"}
+_LARGE_BYTES = 16 << 10
+_UNESCAPED = "\n" + "".join(char for char in map(chr, range(32, 127)) if char not in "%:")
 _CODE_PAGE = "cp1252"
 _REPLACEMENT = "\N{REPLACEMENT CHARACTER}"
 
@@ -54,7 +56,21 @@ class GuestConfig:
     unknown_sections: list[bytes] = field(default_factory=list)  # their lines
 
     def copy(self) -> GuestConfig:
-        return deepcopy(self)
+        """A deep copy; `deepcopy` would visit every string."""
+        return GuestConfig(
+            self.kind,
+            dict(self.main),
+            dict(self.pending),
+            {name: dict(values) for name, values in self.special.items()},
+            {name: dict(values) for name, values in self.snapshots.items()},
+            {name: list(lines) for name, lines in self.raw.items()},
+            list(self.notes),
+            {
+                name: Leftovers(list(each.lines), dict(each.comments), dict(each.values))
+                for name, each in self.leftovers.items()
+            },
+            list(self.unknown_sections),
+        )
 
 
 def is_snapshot_name(name: str) -> bool:
@@ -63,6 +79,15 @@ def is_snapshot_name(name: str) -> bool:
 
 def parse(data: bytes, kind: Kind = Kind.MACHINE) -> GuestConfig:
     """Never fails. If a section or a key is repeated, the last one counts."""
+    return _parse_large(data, kind).copy() if len(data) > _LARGE_BYTES else _parse(data, kind)
+
+
+@lru_cache(maxsize=16)  # one request reads a config several times
+def _parse_large(data: bytes, kind: Kind) -> GuestConfig:
+    return _parse(data, kind)
+
+
+def _parse(data: bytes, kind: Kind) -> GuestConfig:
     config = GuestConfig(kind)
     section: _Section | None = _Section(config, "", config.main)
     stored = data.splitlines()
@@ -70,7 +95,9 @@ def parse(data: bytes, kind: Kind = Kind.MACHINE) -> GuestConfig:
         line = text.strip()
         if not line:
             continue
-        if line.startswith("["):
+        if line[0] == "#" and section is not None and line.isascii():  # notes can have many thousands of lines
+            section.description.append(_unescaped(line[1:]) if "%" in line else line[1:])
+        elif line.startswith("["):
             if section is not None:
                 section.close()
             section = _open(config, line, number)
@@ -84,6 +111,8 @@ def parse(data: bytes, kind: Kind = Kind.MACHINE) -> GuestConfig:
             config.unknown_sections.append(_bytes_of(text, stored, number))
     if section is not None:
         section.close()
+    if len(config.notes) > schema.WARNINGS_MAX:
+        config.notes[schema.WARNINGS_MAX :] = ["Further warnings are not shown."]
     return config
 
 
@@ -101,6 +130,7 @@ class _Section:
     header: str
     values: Values
     description: list[str] = field(default_factory=list)
+    variables: list[str] = field(default_factory=list)
     leftovers: Leftovers = field(default_factory=Leftovers)
 
     def take(self, line: str) -> tuple[str, str]:
@@ -109,7 +139,7 @@ class _Section:
             self.description.append(_unescaped(line[1:]))
         elif self.config.kind is Kind.CONTAINER and (raw := _RAW.fullmatch(line)):
             if raw[1] == _VARIABLE:
-                self.values["env"] = "\0".join(filter(None, (self.values.get("env"), raw[2])))
+                self.variables.append(raw[2])
             else:
                 self.config.raw.setdefault(self.header, []).append((raw[1], raw[2]))
         elif pair := _PAIR.fullmatch(line):
@@ -126,19 +156,24 @@ class _Section:
         setting = schema.find(self.config.kind, key)
         if setting is None:
             if key != written:
-                return f"{key} {schema.unknown_key(self.config.kind, key)}"
+                with_hint = len(self.config.notes) < ERRORS_MAX
+                return f"{key} {schema.unknown_key(self.config.kind, key, with_hint=with_hint)}"
             self.values[key] = text
             return ""
         value, comment = _value_of(self.config.kind, key, text)
         if value is None:
             return f"{key} must be {setting.format.expected}"
         self.values[key] = value
+        if key == "env":
+            self.variables.clear()
         self.leftovers.comments.pop(key, None)
         if comment:
             self.leftovers.comments[key] = comment
         return ""
 
     def close(self) -> None:
+        if self.variables:
+            self.values["env"] = "\0".join(filter(None, (self.values.get("env"), *self.variables)))
         if self.description:
             self.values["description"] = "\n".join(self.description).rstrip()
         if self.leftovers.lines or self.leftovers.comments:
@@ -152,6 +187,8 @@ def _value_of(kind: Kind, key: str, text: str) -> tuple[str | None, str]:
     setting = schema.find(kind, key)
     assert setting is not None
     text, comment = setting.split_comment(text)
+    if isinstance(setting.format, schema.Options) and setting.format.has_misplaced(text):
+        return text, comment
     value, problems = setting.read(text)
     return None if problems and not setting.format.has_type(text) else value, comment
 
@@ -213,7 +250,7 @@ def _block(config: GuestConfig, header: str, values: Values) -> bytes:
     def is_unchanged(key: str) -> bool:
         return values.get(key) == leftovers.values.get(key)
 
-    lines = [f"#{_escaped(line)}" for line in values["description"].split("\n")] if "description" in values else []
+    lines = [_as_comment(values["description"])] if "description" in values else []
     apart = ("description", "env") if config.kind is Kind.CONTAINER else ("description",)
     for key in sorted(values.keys() - apart):
         comment = f" {leftovers.comments[key]}" if key in leftovers.comments and is_unchanged(key) else ""
@@ -225,10 +262,5 @@ def _block(config: GuestConfig, header: str, values: Values) -> bytes:
     return "".join(f"{line}\n" for line in lines).encode("utf-8", "replace") + unreadable
 
 
-def _escaped(line: str) -> str:
-    plain = (char if " " <= char <= "~" and char not in "%:" else _percent(char) for char in line)
-    return "".join(plain)
-
-
-def _percent(char: str) -> str:
-    return "".join(f"%{byte:02X}" for byte in char.encode("utf-8", "replace"))
+def _as_comment(text: str) -> str:
+    return "#" + quote(text, _UNESCAPED, errors="replace").replace("\n", "\n#")

@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Mapping
 
 from cluster.errors import InvalidInput
 from cluster.guests import creation
 from cluster.guests.config import Values
-from cluster.guests.drives import GIB, DriveWish, Wish, is_memory
+from cluster.guests.drives import DriveWish, Wish, is_memory, new_size
 from cluster.guests.keys import Kind, is_mount, series_name, series_of
 from cluster.guests.properties import Properties, parse_properties, render_properties
 from cluster.guests.volume_ids import on_pool
 from cluster.message import Message
 
 MEMORY_MIB, SWAP_MIB, VOLUME_MIB_MIN = 512, 512, 8
-_NUMBER = r"[0-9]{1,9}(\.[0-9]+)?"
+_NUMBER = r"[0-9]+(\.[0-9]+)?"
 _MOUNTABLE = re.compile(rf"/[^=]*|[\w.-]+:({_NUMBER}|[0-9]+/[\w.-]+\.(raw|subvol))", re.ASCII)
 
 
@@ -75,7 +74,7 @@ def wish_of(key: str, value: str) -> DriveWish:
     storage, _, size = volume.partition(":")
     if volume.startswith("/") or not re.fullmatch(_NUMBER, size):
         return DriveWish(key, Wish.THERE, storage, source=volume, options=options)
-    return DriveWish(key, Wish.NEW, storage, math.ceil(float(size) * GIB / (1 << 20)) << 20, "", "raw", options)
+    return DriveWish(key, Wish.NEW, storage, new_size(key, size, 1 << 20), "", "raw", options)
 
 
 def cloned(values: Values, random: creation.Random, mac_prefix: str = creation.MAC_PREFIX) -> Values:

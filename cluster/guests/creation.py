@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 
 from cluster.errors import InvalidInput
 from cluster.formats import sections
+from cluster.formats.bounds import ERRORS_MAX
 from cluster.formats.key_values import before_comment, read_key_values
 from cluster.guests import schema, ssh_keys
 from cluster.guests.config import Values
@@ -15,10 +16,14 @@ from cluster.guests.keys import Kind, is_drive, series_name, series_of
 from cluster.guests.layout import Layout
 from cluster.guests.properties import Properties, parse_properties, render_properties
 from cluster.guests.schema.formats import suggestion
+from cluster.guests.schema.setting import PROBLEMS_MAX
 from cluster.guests.schema.vm_devices import NIC
 from cluster.message import Message, joined
 
 MAC_PREFIX = "BC:24:11"
+ITEMS_MAX = 4096
+_COMPOUND = (schema.Options, schema.ListOf)
+_LISTS = ("cdrom", "nameserver", "searchdomain", "tags")  # whose format is plain text
 
 Random = Callable[[int], bytes]
 
@@ -33,7 +38,10 @@ def checked(
     """
     values: Values = {}
     faults: dict[str, str] = {}
+    _check_item_count(kind, {key: text for key, text in given.items() if text != (stored or {}).get(key)})
     for key, text in given.items():
+        if len(faults) == ERRORS_MAX:
+            break
         try:
             if stored is not None and stored.get(key) == text:
                 values[key] = _checked_stored(kind, key, text)
@@ -50,10 +58,22 @@ def checked(
     return values
 
 
+def _check_item_count(kind: Kind, given: Mapping[str, str]) -> None:
+    """Each option and list item takes time whenever the config is used."""
+    counts = {
+        key: sum(map(text.count, ",; "))
+        for key, text in given.items()
+        if key in _LISTS or ((setting := schema.find(kind, key)) and isinstance(setting.format, _COMPOUND))
+    }
+    if sum(counts.values()) > ITEMS_MAX:
+        reason = Message("has too many options or list items; one request may have {limit}", limit=ITEMS_MAX)
+        raise InvalidInput("Parameter verification failed.", fields={max(counts, key=counts.__getitem__): reason})
+
+
 def _checked_stored(kind: Kind, key: str, text: str) -> str:
     """A backup can come from anywhere, so values that could reach the host are checked even then."""
     setting = schema.find(kind, key)
-    if guarded := [problem.reason for problem in (setting.read(text)[1] if setting else ()) if problem.guarded]:
+    if setting and (guarded := [problem.reason for problem in setting.guarded_problems(text)]):
         raise ValueError(joined(guarded, "; "))
     return text
 
@@ -73,7 +93,7 @@ def _checked_new(kind: Kind, key: str, text: str) -> str:
         raise ValueError(Message("has a line break"))
     value, problems = setting.read(text)
     if problems:
-        raise ValueError(joined((problem.reason for problem in problems[:5]), "; "))
+        raise ValueError(joined((problem.reason for problem in problems[:PROBLEMS_MAX]), "; "))
     return parse_properties(value, "file").popitem()[1] if key.startswith("unused") else value
 
 
@@ -137,9 +157,11 @@ def _nic_options(value: str) -> Properties:
     """With `model` and `macaddr` under those names, whichever notation was used. An invalid address is left out."""
     nic: Properties = {}
     for name, text in NIC.parts(value):
+        if name in nic:
+            continue
         canonical, problems = NIC.options[name].read(text) if name in NIC.options else (text, [])
         if not (name == "macaddr" and problems):
-            nic.setdefault(name, canonical)
+            nic[name] = canonical
     return nic
 
 

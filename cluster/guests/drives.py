@@ -12,9 +12,10 @@ from dataclasses import dataclass
 from enum import Enum
 
 from cluster.errors import InvalidInput
+from cluster.formats.bounds import SIZE_MAX, is_whole
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.keys import is_drive, is_mount
-from cluster.guests.properties import Properties, parse_properties, render_properties, size_bytes, size_text
+from cluster.guests.properties import Properties, is_size, parse_properties, render_properties, size_bytes, size_text
 from cluster.guests.snapshots import STATE_KEYS
 from cluster.guests.volume_ids import file_of, on_pool
 from cluster.message import Message
@@ -80,7 +81,7 @@ def owner_of(volume: str) -> int | None:
     if volume.startswith("/") or is_address(volume):
         return None
     parts = volume.partition(":")[2].split("/")
-    return int(parts[-2]) if len(parts) > 1 and parts[-2].isdecimal() else None
+    return int(parts[-2]) if len(parts) > 1 and is_whole(parts[-2]) else None
 
 
 def base_of(volume: str) -> str:
@@ -112,10 +113,10 @@ def read_wish(key: str, value: str) -> DriveWish:
             key, Wish.CLOUD_INIT, storage, CLOUD_INIT_BYTES, format="raw", options=options | {"media": "cdrom"}
         )
     if has_storage and _SIZE.fullmatch(rest):
-        size = math.ceil(float(rest) * GIB / BLOCK) * BLOCK
+        size = new_size(key, rest, BLOCK)
         if source:
             return DriveWish(
-                key, Wish.COPY, storage, size_bytes(options.pop("size", "")) or 0, source, format_, options,
+                key, Wish.COPY, storage, _size_of(key, options.pop("size", "")) or 0, source, format_, options,
                 given.get("checksum", ""),
             )  # fmt: skip
         size = {"efidisk0": EFI_BYTES, "tpmstate0": TPM_BYTES}.get(key, size)
@@ -131,12 +132,32 @@ def read_wish(key: str, value: str) -> DriveWish:
     return DriveWish(key, Wish.THERE, storage, source=volume, options=kept, checksum=given.get("checksum", ""))
 
 
+def new_size(key: str, gib: str, unit: int) -> int:
+    """The bytes of `STORAGE:GIB`, rounded up to a multiple of `unit`. Raises InvalidInput."""
+    check_size(key, size := float(gib) * GIB)
+    return math.ceil(size / unit) * unit
+
+
+def check_size(key: str, size: float) -> None:
+    if size > SIZE_MAX:
+        reason = Message("must be at most {size}", size=size_text(SIZE_MAX))
+        raise InvalidInput(Message("{key}: {reason}.", key=key, reason=reason), fields={key: reason})
+
+
+def _size_of(key: str, text: str) -> int | None:
+    """Like `size_bytes`, but raises InvalidInput for a size that is too large."""
+    if (size := size_bytes(text)) is None and is_size(text):
+        check_size(key, math.inf)
+    return size
+
+
 def grown(before: int, size: str) -> int:
     """`size` is the new size, or an increment with `+`. Raises InvalidInput, also for shrinking."""
-    wanted = size_bytes(size.removeprefix("+"))
+    wanted = _size_of("size", size.removeprefix("+"))
     if wanted is None:
         raise InvalidInput(Message("The size is invalid."), fields={"size": Message("must be like 32G or +8G")})
     wanted += before if size.startswith("+") else 0
+    check_size("size", wanted)
     if wanted < before:
         raise InvalidInput(
             Message("shrinking disks is not supported"),

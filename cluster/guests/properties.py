@@ -3,12 +3,21 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
+
+from cluster.formats.bounds import SIZE_MAX
 
 Properties = dict[str, str]
 
 _NAME = re.compile(r"[\w-]+")
 _SIZE = re.compile(r"([0-9]+)(?:\.([0-9]+))?\s*([KMGT])?i?B?", re.IGNORECASE)
+_SIZE_LENGTH_MAX = 100  # `int` refuses thousands of digits
 _UNITS = {"": 1, "K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40}
+
+
+def distinct_options(text: str) -> Iterable[str]:
+    """The parts between commas. Repeating one changes nothing, so each is returned once."""
+    return dict.fromkeys(text.split(","))
 
 
 def split_option(part: str, default: str = "") -> tuple[str, str]:
@@ -26,7 +35,7 @@ def split_option(part: str, default: str = "") -> tuple[str, str]:
 def parse_properties(text: str, default: str = "") -> Properties:
     """Empty options are skipped. If an option is repeated, the first one counts."""
     found: Properties = {}
-    for part in text.split(","):
+    for part in distinct_options(text):
         name, value = split_option(part, default)
         if name and value:
             found.setdefault(name, value)
@@ -40,13 +49,18 @@ def render_properties(values: Properties, default: str = "") -> str:
 
 
 def size_bytes(text: str) -> int | None:
-    """`32G`, `4.5 GiB`, `34359738368`; None for what is no size."""
+    """`32G`, `4.5 GiB`, `34359738368`; None if it is not a size, or exceeds `SIZE_MAX`."""
     match = _SIZE.fullmatch(text.strip())
-    if match is None:
+    if match is None or len(match[0]) > _SIZE_LENGTH_MAX:
         return None
     unit = _UNITS[(match[3] or "").upper()]
     fraction = int(match[2]) * unit // 10 ** len(match[2]) if match[2] else 0
-    return int(match[1]) * unit + fraction
+    size = int(match[1]) * unit + fraction
+    return size if size <= SIZE_MAX else None
+
+
+def is_size(text: str) -> bool:
+    return _SIZE.fullmatch(text.strip()) is not None
 
 
 def size_text(size: int) -> str:

@@ -10,6 +10,7 @@ import contextlib
 import hashlib
 import re
 from dataclasses import dataclass
+from functools import lru_cache
 
 from cluster.errors import InvalidInput
 from cluster.guests.config import Values
@@ -61,8 +62,8 @@ def vlan_of(key: str, nic: Properties) -> Vlan | None:
     tag = nic.get("tag", "0")
     if not re.fullmatch("[0-9]{1,9}", tag) or int(tag) > ID_MAX:
         raise _invalid(key, "tag", Message("must be a whole number from 0 to {max}", max=ID_MAX))
-    trunks = {_range(key, item.strip()) for item in nic.get("trunks", "").split(";") if item.strip()}
-    return Vlan(nic["bridge"], int(tag), tuple(sorted(trunks))) if int(tag) or trunks else None
+    trunks = _trunks(key, nic.get("trunks", ""))
+    return Vlan(nic["bridge"], int(tag), trunks) if int(tag) or trunks else None
 
 
 def bridge_of(key: str, nic: Properties) -> str:
@@ -84,6 +85,11 @@ def vlans_of(values: Values) -> dict[str, Vlan]:
 def bridges_by_tap(guest_id: int, values: Values) -> dict[str, str]:
     """The VLAN bridge of each tagged NIC of a VM."""
     return {Kind.MACHINE.device(guest_id, int(key[3:])): vlan.bridge for key, vlan in vlans_of(values).items()}
+
+
+@lru_cache(maxsize=256)  # a start reads each NIC many times
+def _trunks(key: str, text: str) -> tuple[tuple[int, int], ...]:
+    return tuple(sorted({_range(key, item.strip()) for item in text.split(";") if item.strip()}))
 
 
 def _range(key: str, text: str) -> tuple[int, int]:

@@ -76,7 +76,7 @@ def ceph_key(text: str, user: str) -> str:
     """The user's key from a keyring, or the text itself if it is a bare key. Empty if there is none.
 
     A keyring that was pasted into a single-line field has lost its line breaks."""
-    text = re.sub(r"(?m)^\s*[#;].*", "", text)
+    text = re.sub(r"(?m)^[^\S\n]*[#;].*", "", text)
     own = re.search(rf"\[\s*client\.{re.escape(user)}\s*\]([^\[]*)", text)
     if own is None and "[" in text:
         return ""
@@ -96,5 +96,5 @@ def checked_ceph_key(text: str, user: str) -> str:
 
 
 def _monitors_in(conf: str) -> str:
-    found = re.search(r"(?m)^\s*mon[ _]host\s*=\s*([^#\n]*)", conf)
+    found = re.search(r"(?m)^[^\S\n]*mon[ _]host\s*=\s*([^#\n]*)", conf)
     return found[1].strip() if found else ""

@@ -11,6 +11,7 @@ import json
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import islice
 
 from cluster.formats.key_values import lines_of, read_pair
 from cluster.formats.section_keys import BOOLEANS
@@ -26,6 +27,7 @@ SECTIONS = {
 MAPPINGS = {"mapping/pci.cfg", "mapping/usb.cfg", "mapping/directory.cfg"}  # sections with a bare name
 KEY_VALUES = {"datacenter.cfg"}
 JSONS = {"priv/tfa.cfg", "ha/manager_status"}
+FINDINGS_MAX = 100
 
 _HEADER = re.compile(r"[A-Za-z][\w-]*:\s*(\S+)(?:\s+(?:#.*)?)?")
 _SECTION_LINE = re.compile(r"[ \t]+[A-Za-z][\w.-]*(?:[ \t]+\S.*)?")
@@ -56,7 +58,7 @@ def check(path: str, data: bytes) -> tuple[Finding, ...]:
     if not kind:
         return ()
     if kind == "keys and values":
-        return tuple(_key_values(data))
+        return tuple(islice(_key_values(data), FINDINGS_MAX))
     try:
         text = data.decode()
     except UnicodeDecodeError as error:
@@ -64,7 +66,7 @@ def check(path: str, data: bytes) -> tuple[Finding, ...]:
     if path in MAPPINGS:
         text = re.sub(r"(?m)^(?=[A-Za-z][\w-]*[ \t\r]*(#.*)?$)", "mapping: ", text)
     checks = {"sections": _sections, "JSON": _json}
-    return tuple(checks[kind](text))
+    return tuple(islice(checks[kind](text), FINDINGS_MAX))
 
 
 def _sections(text: str) -> Iterator[Finding]:
@@ -111,7 +113,7 @@ def _key_values(data: bytes) -> Iterator[Finding]:
 def _json(text: str) -> Iterator[Finding]:
     try:
         json.loads(text or "{}")
-    except ValueError as error:
+    except (ValueError, RecursionError) as error:
         yield Finding(getattr(error, "lineno", 0), Message("This is not JSON."))
 
 

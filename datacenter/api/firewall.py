@@ -9,6 +9,7 @@ from typing import Any
 
 from cluster.control.firewall_requests import ChangeFirewall, FirewallConfig, FirewallNames, Part, ReadFirewall
 from cluster.errors import NotFound
+from cluster.formats.bounds import is_whole
 from datacenter import gateway
 from datacenter.api import firewall_parameters as takes
 from datacenter.api.call import Call
@@ -89,9 +90,7 @@ def _reading(scope: Scope, part: Part, *, one: bool) -> Handler:
         file, given, (section, key) = await scope.file(call, asked), texts(asked), _NAMED_BY[part]
         if part == "options":
             options = {name: file["holds"].get(name, text) for name, text in file["options"].items()}
-            numbers = {
-                name: int(text) for name, text in options.items() if text.isdecimal() and name != "log_ratelimit"
-            }
+            numbers = {name: int(text) for name, text in options.items() if is_whole(text) and name != "log_ratelimit"}
             return options | numbers | {"digest": file["digest"]}
         rows = rows_of(file, part, given.get(section, ""))
         if not one:

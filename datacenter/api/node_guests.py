@@ -9,6 +9,7 @@ from msgspec import Meta
 
 from cluster.control import guest_requests as requests
 from cluster.errors import InvalidInput
+from cluster.formats.bounds import is_whole
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint
 from datacenter.api.guests import OfNode, begun
@@ -48,7 +49,7 @@ async def stop_all(call: Call, params: StopAllParameters) -> str:
 
 def guest_ids(text: str | None) -> list[int]:
     names = listed(text or "")
-    if not all(name.isdecimal() for name in names):
+    if not all(is_whole(name) for name in names):
         raise InvalidInput(HEADLINE, fields={"vms": "must be ids of guests"})
     return [int(name) for name in names]
 

@@ -17,10 +17,12 @@ from django.core.exceptions import RequestDataTooBig
 from django.http import HttpRequest
 
 from cluster.errors import InvalidInput
+from cluster.formats.bounds import DIGITS_MAX, ERRORS_MAX, NUMBER_MAX
 from cluster.message import Message
 from datacenter.api.endpoint import Parameters
 
 FIELDS_MAX = 100
+TEXT_MAX, ITEMS_MAX = 16 << 10, 1024  # of a parameter whose type sets no length
 HEADLINE = Message("Parameter verification failed.")
 JSON = "application/json"
 FORM = "application/x-www-form-urlencoded"
@@ -37,6 +39,10 @@ class WrongBody(Exception):
         super().__init__(reason)
         self.status = status
         self.reason = reason
+
+
+class OutOfBounds(ValueError):
+    """The value has the right type. The message continues a sentence that starts with the parameter's name."""
 
 
 def given(request: HttpRequest, in_path: dict[str, str]) -> Given:
@@ -58,9 +64,10 @@ def given(request: HttpRequest, in_path: dict[str, str]) -> Given:
 
 def read(kind: type[Parameters], values: Given) -> Any:
     """`values` as the endpoint's parameters. Raises `InvalidInput` with every field that is wrong."""
-    known = {field.encode_name: field for field in msgspec.structs.fields(kind)}
+    known = fields_of(kind)
     wanted = types_of(kind)
-    errors = {name: "is not a parameter of this call" for name in values if name not in known}
+    unknown = [name for name in values if name not in known]
+    errors = dict.fromkeys(unknown[:ERRORS_MAX], "is not a parameter of this call")
     found: Given = {}
     for name, field in known.items():
         value = values.get(name)
@@ -70,11 +77,19 @@ def read(kind: type[Parameters], values: Given) -> Any:
             continue
         try:
             found[field.name] = converted(value, wanted[name])
+        except OutOfBounds as error:
+            errors[name] = str(error)
         except ValueError:
             errors[name] = Message("must be {expected}", expected=Message.from_template(words(wanted[name]), {}))
     if errors:
         raise InvalidInput(HEADLINE, fields=errors)
     return kind(**found)
+
+
+@cache
+def fields_of(kind: type[Parameters]) -> dict[str, msgspec.structs.FieldInfo]:
+    """By name on the wire."""
+    return {field.encode_name: field for field in msgspec.structs.fields(kind)}
 
 
 @cache
@@ -147,9 +162,21 @@ def converted(value: Any, wanted: Any) -> Any:
     if isinstance(value, str) and spelling is not None and not spelling.fullmatch(value):
         raise ValueError  # msgspec would also take 1e3, "true" and "null"
     found = msgspec.convert(value, wanted, strict=False)  # forms have only text: "1" is a number where one is due
+    if meta is None or (meta.max_length is None and (meta.le is None or meta.ge is None)):
+        _check_bounds(found)
     if (check := extra.get("check")) is not None and not check(found):
         raise ValueError
     return found
+
+
+def _check_bounds(value: object) -> None:
+    """For a type without bounds of its own."""
+    if isinstance(value, int | float) and not abs(value) <= NUMBER_MAX:  # also NaN
+        raise OutOfBounds(Message("must be a number of at most {limit} digits", limit=DIGITS_MAX))
+    if isinstance(value, str) and len(value) > TEXT_MAX:
+        raise OutOfBounds(Message("must have at most {limit} characters", limit=TEXT_MAX))
+    if isinstance(value, list) and len(value) > ITEMS_MAX:
+        raise OutOfBounds(Message("must have at most {count} entries", count=ITEMS_MAX))
 
 
 def _joined(items: list[Any]) -> str:

@@ -24,6 +24,16 @@ async def send(api: Api, content: bytes | str, kind: str = FORM, query: str = ""
 
 
 @pytest.mark.parametrize(
+    ("wanted", "value"),
+    [(int, 10**18), (int, -(10**30)), (float, "inf"), (float, "nan"), (str, "a" * 16385), (list[str], ["a"] * 1025)],
+    ids=["large", "negative", "infinite", "nan", "text", "list"],
+)
+def test_a_type_without_bounds_gets_the_default_ones(wanted: Any, value: Any) -> None:
+    with pytest.raises(ValueError, match="at most"):
+        parameters.converted(value, wanted)
+
+
+@pytest.mark.parametrize(
     "content",
     [
         b"[1,2]",

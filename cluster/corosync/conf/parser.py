@@ -24,7 +24,7 @@ KEY_MAX = 64  # characters
 VALUE_MAX = 255  # characters; corosync itself stores no more
 KEY = re.compile(rf"[A-Za-z0-9_][A-Za-z0-9_.-]{{0,{KEY_MAX - 1}}}")
 VALUE = re.compile(r"[ \t!-~]+")  # printable ASCII; blanks inside
-REMARK = re.compile(r"(?:^|[ \t]+)#.*")
+REMARK = re.compile(r"(?:^|(?<![ \t])[ \t]+)#.*")
 REPEATABLE = frozenset({"node", "interface", "member", "logger_subsys", "logging_daemon", "uidgid"})
 TOP = frozenset({"totem", "nodelist", "quorum", "logging"})
 # What decides who is a member, who votes and what is encrypted: written otherwise, corosync passes over it.

@@ -11,7 +11,8 @@ from cluster.message import Message
 BOOLEAN, TEXT = Boolean(), Text()
 _EXTENSION = r"\.(?i:iso|img|raw|qcow2|vmdk|ya?ml)"
 # In a config file, " # " starts a comment. It may be part of a file name only before the extension.
-NO_COMMENT = rf"(?!.*{_EXTENSION}\s+#)(?:(?!.*\s#(?:\s|$))|(?=.*{_EXTENSION}$))"
+# The first branch is a shortcut for text without a "#".
+NO_COMMENT = rf"(?:(?=[^#]*$)|(?!.*{_EXTENSION}\s+#)(?:(?!.*\s#(?:\s|$))|(?=.*{_EXTENSION}$)))"
 STORAGE_ID = r"[A-Za-z][\w.-]*"
 VOLUME_ID = rf"{NO_COMMENT}{STORAGE_ID}:.+"
 VOLUME = Text(Message("a volume ID, like local:100/vm-100-disk-0.qcow2"), VOLUME_ID)

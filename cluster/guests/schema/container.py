@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import ipaddress
 import re
-import shlex
 from dataclasses import replace
 
+from cluster.formats.bounds import MIB_MAX
 from cluster.guests.schema.common import (
     DOMAINS,
     INTERFACE,
@@ -25,9 +25,11 @@ from cluster.guests.schema.formats import Address, Choice, Integer, ListOf, MacA
 from cluster.guests.schema.setting import Options, Setting
 from cluster.message import Message
 
-_SEGMENTS = r"(/(?!\.\.?(/|$))[^/\\]+)+/?"
+_SEGMENTS = r"(?!(?s:.*)/(?:/|\.\.?(?:/|$)))/[^\\]+"  # none is empty, . or ..
 _PATH = NO_COMMENT + _SEGMENTS
 _OS_TYPES = "debian devuan ubuntu centos redhat fedora opensuse archlinux alpine gentoo nixos unmanaged"
+# What `shlex.split` accepts, which itself takes quadratic time
+_COMMAND = re.compile(r"""(?:[^'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")*""", re.DOTALL)
 _ID_RANGE = "[ug]:[0-9]+:[0-9]+:[1-9][0-9]*"
 
 
@@ -37,10 +39,8 @@ def _guarded(settings: dict[str, Setting]) -> dict[str, Setting]:
 
 
 def _check_command(text: str) -> None:
-    try:
-        shlex.split(text)
-    except ValueError:
-        raise ValueError(Message("has an unclosed quotation mark or a trailing backslash")) from None
+    if not _COMMAND.fullmatch(text):
+        raise ValueError(Message("has an unclosed quotation mark or a trailing backslash"))
 
 
 def _check_name_servers(text: str) -> None:
@@ -149,14 +149,14 @@ SETTINGS = {
     "cpuunits": Setting(Integer(0, 500_000), "CPU weight relative to other guests.", "100"),
     "debug": unsupported(flag("Log details at start.")),
     "features": Setting(Options(_FEATURES), "Additional capabilities."),
-    "memory": Setting(Integer(16), "Memory limit in MiB.", "512"),
+    "memory": Setting(Integer(16, MIB_MAX), "Memory limit in MiB.", "512"),
     "nameserver": Setting(
         Text(Message("IP addresses separated by spaces"), check=_check_name_servers),
         "DNS servers; by default the host's.",
     ),
     "ostype": Setting(Choice(_OS_TYPES), "Distribution. With unmanaged, Quire changes no files in the container."),
     "searchdomain": Setting(DOMAINS, "DNS search domains; by default the host's."),
-    "swap": Setting(Integer(), "Swap limit in MiB.", "512"),
+    "swap": Setting(Integer(0, MIB_MAX), "Swap limit in MiB.", "512"),
     "tty": Setting(Integer(0, 6), "Number of terminals.", "2"),
     "unprivileged": flag("Run in a user namespace. New containers get 1."),
     "rootfs": Setting(Options(_ROOT, "volume"), "The root volume."),

@@ -103,8 +103,9 @@ class Choice(Format):
         return Message("{choices} or {last}", choices=", ".join(most), last=last) if most else last
 
     def normal(self, text: str) -> str:
+        lower = text.lower()
         for choice in self.choices:
-            if choice.lower() == text.lower():
+            if choice.lower() == lower:
                 return choice
         raise self.refusal(suggestion(self._hints.get(text.lower(), text), self.choices))
 
@@ -142,11 +143,13 @@ class ListOf(Format):
         return f"a list separated by {separator}, each item {self.item.expected}"
 
     def items(self, text: str) -> list[str]:
-        return [item.strip() for item in re.split(f"[{self.separators}]", text) if item.strip()]
+        return list(filter(None, map(str.strip, re.split(f"[{self.separators}]+", text))))
 
     def normal(self, text: str) -> str:
+        items = self.items(text)
         try:
-            return self.separators[0].join(map(self.item.normal, self.items(text)))
+            normal = {item: self.item.normal(item) for item in dict.fromkeys(items)}
+            return self.separators[0].join(map(normal.__getitem__, items))
         except ValueError as error:
             raise ValueError(Message("has an item that {error}", error=error)) from None
 

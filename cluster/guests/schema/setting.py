@@ -7,10 +7,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import Enum
 
-from cluster.guests.properties import split_option
+from cluster.guests.properties import distinct_options, split_option
 from cluster.guests.schema.formats import Choice, Format, ListOf, Text, closest
 from cluster.message import Message, joined
 
+PROBLEMS_MAX = 5  # of one value
 _QUOTED = 40  # characters of an unknown name that a message repeats
 
 
@@ -56,15 +57,21 @@ class Setting:
         except ValueError as error:
             return text, [Problem(str(error), self.guarded)]
 
+    def guarded_problems(self, text: str) -> list[Problem]:
+        if isinstance(self.format, Options):
+            problems = self.format.problems_in(text, limit=0) + self.format.missing_from(text)
+        else:
+            problems = self.read(text)[1]
+        return [problem for problem in problems if problem.guarded]
+
     def split_comment(self, text: str) -> tuple[str, str]:
         """A value from a config file and its trailing comment. A `#` that is valid in the value is not a comment."""
         options = self.format if isinstance(self.format, Options) else None
-        offset = 0
-        for part in text.split(",") if options else [text]:
-            mark = re.search(r"\s#(\s|$)", part) or re.search(r"(^|\s)#", part)
-            if mark and (options.problems_in(part) if options else self.read(part)[1]):
-                return text[: offset + mark.start()].rstrip(), text[offset + mark.start() :].lstrip()
-            offset += len(part) + 1
+        for part in distinct_options(text) if options and "#" in text else [text]:
+            mark = "#" in part and (re.search(r"\s#(\s|$)", part) or re.search(r"(^|\s)#", part))
+            if mark and (options.has_misplaced(part) or options.problems_in(part) if options else self.read(part)[1]):
+                start = f",{text},".index(f",{part},") + mark.start()
+                return text[:start].rstrip(), text[start:].lstrip()
         return text, ""
 
     def unsupported(self, value: str) -> Iterator[str]:
@@ -73,8 +80,13 @@ class Setting:
             if value not in ("", self.default):
                 yield ""
         elif isinstance(self.format, Options):
+            unseen = {
+                name: each
+                for name, each in self.options.items()
+                if each.support is Support.UNSUPPORTED or each.unsupported_values
+            }
             for name, text in self.format.parts(value):
-                if (option := self.options.get(name)) is not None:
+                if (option := unseen.pop(name, None)) is not None:
                     for phrase in option.unsupported(option.read(text)[0]):
                         yield (
                             Message("{phrase} of option {name}", phrase=phrase, name=name)
@@ -84,7 +96,9 @@ class Setting:
         elif self.unsupported_values:
             items = self.format.items(value) if isinstance(self.format, ListOf) else [value]
             yield from (
-                Message("value {item}", item=item) for item in items if item.startswith(self.unsupported_values)
+                Message("value {item}", item=item)
+                for item in dict.fromkeys(items)
+                if item.startswith(self.unsupported_values)
             )
 
 
@@ -114,7 +128,7 @@ class Options(Format):
 
     def parts(self, text: str) -> Iterator[tuple[str, str]]:
         """The name and the value of each option. A value that lacks a name has an empty one."""
-        for part in text.split(","):
+        for part in distinct_options(text):
             name, value = split_option(part, self.default)
             if self._is_choice(name):
                 yield self.default, name
@@ -122,28 +136,38 @@ class Options(Format):
             if value:
                 yield name, value
 
-    def problems_in(self, text: str) -> list[Problem]:
-        """Of the options that are present."""
+    def problems_in(self, text: str, limit: int = PROBLEMS_MAX) -> list[Problem]:
+        """Of the options that are present: the first `limit` problems, and every guarded one."""
         seen: dict[str, str] = {}
-        problems = []
+        problems: list[Problem] = []
         for name, value in self.parts(text):
-            if name not in self.options:
-                problems.append(Problem(self._unknown(name, value)))
-            elif seen.setdefault(name, value) != value:
-                reason = Message("has more than one value for {name}", name=name)
-                problems.append(Problem(joined([reason, self._meant(value)])))
-            else:
-                found = self.options[name].read(value)[1]
-                problems += [Problem(joined([name, each.reason]), each.guarded) for each in found]
+            if name in self.options and name not in seen:
+                seen[name] = value
+                if len(problems) < limit or self.options[name].guarded:
+                    found = self.options[name].read(value)[1]
+                    problems += [Problem(joined([name, each.reason]), each.guarded) for each in found]
+            elif seen.get(name) != value and len(problems) < limit:
+                problems.append(Problem(self._misplaced(name, value)))
         return problems
+
+    def missing_from(self, text: str) -> list[Problem]:
+        return [
+            Problem(Message("needs the option {name}", name=name), option.guarded)
+            for name, option in self.options.items()
+            if option.required and all(name != present for present, _ in self.parts(text))
+        ]
+
+    def has_misplaced(self, text: str) -> bool:
+        """Whether an option is unknown or has two values. Much faster than `problems_in`, which looks for hints."""
+        seen: dict[str, str] = {}
+        return any(name not in self.options or seen.setdefault(name, each) != each for name, each in self.parts(text))
 
     def read(self, text: str) -> tuple[str, list[Problem]]:
         """The canonical value keeps the order and the notation of the options, because API clients compare them."""
-        problems, present = self.problems_in(text), dict(self.parts(text))
-        for name, option in self.options.items():
-            if option.required and name not in present:
-                problems.append(Problem(Message("needs the option {name}", name=name), option.guarded))
-        return text if problems else ",".join(filter(None, map(self._normal_part, text.split(",")))), problems
+        if problems := self.problems_in(text) + self.missing_from(text):
+            return text, problems
+        normal = {part: self._normal_part(part) for part in distinct_options(text)}
+        return ",".join(filter(None, map(normal.get, text.split(",")))), []
 
     def _normal_part(self, part: str) -> str:
         name, value = split_option(part, self.default)
@@ -158,7 +182,9 @@ class Options(Format):
         choice = self.options[self.default].format if self.named_by_choice else None
         return isinstance(choice, Choice) and name in choice.choices
 
-    def _unknown(self, name: str, value: str) -> str:
+    def _misplaced(self, name: str, value: str) -> str:
+        if name in self.options:
+            return joined([Message("has more than one value for {name}", name=name), self._meant(value)])
         if not name:
             return joined([Message("has a value without an option name"), self._meant(value)])
         choice = self.options[self.default].format if self.named_by_choice else None

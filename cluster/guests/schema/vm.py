@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from cluster.formats.bounds import MIB_MAX
 from cluster.guests import ssh_keys
 from cluster.guests.schema.common import (
     DOMAINS,
@@ -125,7 +126,7 @@ SETTINGS = {
     "localtime": flag("Set the real-time clock to local time; by default for Windows.", ""),
     "machine": Setting(Options(_MACHINE, "type"), "Machine type.", "pc"),
     "migrate_downtime": Setting(Number(), "Longest downtime of a live migration, in seconds.", "0.1"),
-    "migrate_speed": Setting(Integer(), "Migration rate limit in MiB/s; 0 is unlimited.", "0"),
+    "migrate_speed": Setting(Integer(0, MIB_MAX), "Migration rate limit in MiB/s; 0 is unlimited.", "0"),
     "ostype": Setting(Choice(_OS_TYPES, linux="l26", windows="win11"), "Operating system.", "other"),
     "reboot": flag("Allow reboots. With 0, a reboot stops the VM.", "1"),
     "smbios1": Setting(Options(_SMBIOS), "SMBIOS system information."),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from cluster.formats.bounds import MIB_MAX
 from cluster.guests.schema.common import flag, unsupported
 from cluster.guests.schema.formats import Choice, Format, Integer, ListOf, Number, Text, suggestion
 from cluster.guests.schema.setting import Options, Setting
@@ -63,7 +64,7 @@ _NUMA_NODE = {
     "hostnodes": Setting(ListOf(_RANGE), "Host NUMA nodes that supply the memory."),
     "policy": Setting(Choice("preferred bind interleave"), "Allocation policy for hostnodes."),
 }
-_MEMORY = {"current": Setting(Integer(1, 999_999_999), "Memory in MiB.", "512", required=True)}
+_MEMORY = {"current": Setting(Integer(1, MIB_MAX), "Memory in MiB.", "512", required=True)}
 
 SETTINGS = {
     "affinity": Setting(ListOf(_RANGE, ","), "Host CPUs on which the VM runs."),
@@ -76,7 +77,7 @@ SETTINGS = {
     "sockets": Setting(Integer(1, VCPUS_MAX), "CPU sockets.", "1"),
     "vcpus": Setting(Integer(1, VCPUS_MAX), "vCPUs that are online at start; by default all."),
     "allow-ksm": flag("Let the host merge identical memory pages.", "1"),
-    "balloon": Setting(Integer(0, 999_999_999), "Minimum memory in MiB under memory pressure; 0 removes the balloon."),
+    "balloon": Setting(Integer(0, MIB_MAX), "Minimum memory in MiB under memory pressure; 0 removes the balloon."),
     "hugepages": Setting(Choice("any 2 1024"), "Size of huge pages in MiB."),
     "keephugepages": flag("Keep huge pages allocated after the VM stops."),
     "memory": Setting(Options(_MEMORY, "current"), "Memory in MiB.", "512"),

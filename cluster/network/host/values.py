@@ -23,7 +23,7 @@ def words(text: str) -> list[str]:
 
 
 def cidr_words(text: str) -> list[str]:
-    return words(re.sub(r"\s*/\s*", "/", text))
+    return words(re.sub(" ?/ ?", "/", " ".join(text.split())))
 
 
 def number(field: str, text: str, low: int, high: int) -> int:
@@ -78,7 +78,7 @@ def interface_name(text: str, known: Iterable[str]) -> str:
 def vlan_ranges(field: str, text: str) -> Ranges:
     """Sorted, with overlapping ranges merged."""
     ranges = []
-    for item in words(re.sub(r"\s*[-\N{EN DASH}]\s*", "-", text)):
+    for item in words(re.sub(r" ?[-\N{EN DASH}] ?", "-", " ".join(text.split()))):
         match = re.fullmatch("([0-9]{1,4})(?:-([0-9]{1,4}))?", item)
         first, last = (int(match[1]), int(match[2] or match[1])) if match else (0, 0)
         if not 1 <= first <= last <= VLAN_ID_MAX:

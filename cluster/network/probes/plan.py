@@ -52,7 +52,7 @@ def plan(guests: Iterable[Values], sdn: Sdn, vlans: str = "", bridge: str = "") 
 def parse_vlans(text: str) -> tuple[int, ...]:
     """IDs and ranges, separated by commas, semicolons or spaces. Raises InvalidInput."""
     found: set[int] = set()
-    for item in filter(None, re.split(r"[,;\s]+", re.sub(r"\s*[-\u2013]\s*", "-", text))):
+    for item in filter(None, re.split(r"[,;\s]+", re.sub(r" ?[-\u2013] ?", "-", " ".join(text.split())))):
         match = _RANGE.fullmatch(item)
         first, last = sorted((int(match[1]), int(match[2] or match[1]))) if match else (0, 0)
         if first < 1 or last > ID_MAX:

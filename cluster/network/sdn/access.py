@@ -42,9 +42,10 @@ def paths_of(bridge: str, tag: int, trunks: Iterable[tuple[int, int]], with_entr
     """The ACL paths on which a NIC needs SDN.Use, below the path `bridge`. Without a tag it is in the untagged network.
 
     VLANs that are not `with_entries` have the same permissions, so the first one stands for all."""
-    vlans, reached = list[str](), 0
+    vlans, reached = list[int](), 0
     for first, last in sorted(trunks):
-        vlans += [f"{bridge}/{each}" for each in range(max(first, reached + 1), last + 1)]
+        vlans += range(max(first, reached + 1), last + 1)
         reached = max(reached, last)
-    inheriting = [each for each in vlans if each not in with_entries]
-    return [f"{bridge}/{tag}" if tag else bridge, *inheriting[:1], *(each for each in vlans if each in with_entries)]
+    paths = [f"{bridge}/{each}" for each in (vlans if with_entries else vlans[:1])]
+    inheriting = [each for each in paths if each not in with_entries]
+    return [f"{bridge}/{tag}" if tag else bridge, *inheriting[:1], *(each for each in paths if each in with_entries)]

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Protocol
 
 from cluster.errors import QuireError
+from cluster.formats.bounds import is_whole
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
@@ -85,7 +86,7 @@ class BulkActions:
 def start_order(config: GuestConfig) -> int:
     """Guests without an order come last."""
     order = parse_properties(config.main.get("startup", ""), "order").get("order", "")
-    return int(order) if order.isdecimal() else 1 << 31
+    return int(order) if is_whole(order) else 1 << 31
 
 
 def start_delay_s(config: GuestConfig) -> int:
@@ -95,4 +96,4 @@ def start_delay_s(config: GuestConfig) -> int:
 
 def startup_seconds(config: GuestConfig, name: str) -> int:
     text = parse_properties(config.main.get("startup", "")).get(name, "")
-    return int(text) if text.isdecimal() else 0
+    return int(text) if is_whole(text) else 0

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from cluster.control.guest_requests import GuestStatus
+from cluster.formats.bounds import MIB_MAX, is_whole
 from cluster.guests import creation
 from cluster.guests.config import Values
 from cluster.guests.container import SWAP_MIB
@@ -75,4 +76,4 @@ def _is_data_disk(key: str, value: str) -> bool:
 
 def whole(text: str | None, default: int) -> int:
     """An invalid value in one hand-edited config must not break the list of all guests."""
-    return int(text) if text and text.isdecimal() else default
+    return min(int(text), MIB_MAX) if text and is_whole(text) else default

@@ -7,6 +7,7 @@ from collections.abc import Callable
 import psutil
 
 from cluster.errors import TaskFailed
+from cluster.formats.bounds import is_whole
 from cluster.guests.config import GuestConfig
 from cluster.guests.container import series
 from cluster.guests.keys import Kind
@@ -25,7 +26,7 @@ async def prepare(config: GuestConfig, warn: Callable[[str], None], only_key: st
     """Call before NICs are attached. An MTU above the bridge's fails a live change, but never prevents a start."""
     for number, nic in series(config.main, "net", "model").items():
         key, bridge, text = f"net{number}", nic.get("bridge", ""), nic.get("mtu", "0")
-        mtu = int(text) if text.isdecimal() else 0
+        mtu = int(text) if is_whole(text) else 0
         if only_key not in ("", key) or mtu <= BRIDGE_MTU or not (limit := bridge_mtu(bridge)):
             continue
         if mtu > limit:

@@ -44,6 +44,8 @@ def may_be_reached(text: str, local: bool) -> bool:
 
 def open_line(host: str, port: int, local: bool, secure: ssl.SSLContext | None, resolve: Resolve) -> socket.socket:
     """With `secure` it is encrypted, and the certificate must be that of `host`. Raises OSError."""
+    if not 0 <= port <= 65535:
+        raise OSError("the port must be from 0 to 65535")
     found = [(family, place) for family, *_, place in resolve(host, port, type=socket.SOCK_STREAM)]
     allowed = [each for each in found if may_be_reached(str(each[1][0]), local)][:ADDRESSES_MAX]
     if not allowed:
