@@ -112,6 +112,14 @@ CHECKS: dict[str, tuple[str, ...]] = {
         "datacenter/test_read_only.py::test_a_node_that_does_not_keep_up_is_named_on_the_cluster_page",
         "simulation/properties/always.py::a14_queues_are_bounded",
     ),
+    "C15": (
+        "store/test_mount_concurrent.py::test_shells_that_append_keep_every_line",
+        "store/test_mount_concurrent.py::test_writes_at_different_offsets_are_merged",
+        "store/test_mount_concurrent.py::test_a_conflict_fails_every_flush",
+        "store/test_mount_concurrent.py::test_an_append_with_an_unknown_outcome_is_never_repeated",
+        "scenarios/test_store_appends.py::test_concurrent_appends_from_all_nodes_are_kept",
+        "scenarios/test_store_appends.py::test_no_append_is_lost_or_duplicated_when_corosync_is_killed",
+    ),
 }
 
 
@@ -131,7 +139,7 @@ def test_the_checks_of_a_guarantee_exist(clause: str) -> None:
 
 def test_the_contract_and_the_checks_list_the_same_guarantees() -> None:
     text = CONTRACT.read_text(encoding="utf-8")
-    assert re.findall(r"^## (C\d+) ", text, re.MULTILINE) == list(CHECKS) == [f"C{number}" for number in range(1, 15)]
+    assert re.findall(r"^## (C\d+) ", text, re.MULTILINE) == list(CHECKS) == [f"C{number}" for number in range(1, 16)]
 
 
 def test_every_guarantee_states_its_implementation_and_its_limits() -> None:

@@ -76,7 +76,7 @@ def test_each_fsync_is_a_change_and_closing_adds_none(mount: Mounted, folder: Pa
         file.write(b"two")
         os.fsync(file)
         assert mount.content(f"{folder.name}/file") == b"onetwo"
-    assert mount.changes() == [["Write"], ["Write"]]
+    assert mount.changes() == [["Write"], ["Expect", "Write"]]
 
 
 def test_an_untouched_handle_proposes_nothing(mount: Mounted, folder: Path) -> None:

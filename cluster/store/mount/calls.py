@@ -81,9 +81,9 @@ def _read(fs: StoreFileSystem, request: Request) -> Answer:
 
 
 def _write(fs: StoreFileSystem, request: Request) -> Answer:
-    handle, offset, size = p.WRITE_IN.unpack_from(request.body)
+    handle, offset, size, flags = p.WRITE_IN.unpack_from(request.body)
     data = request.body[p.WRITE_IN.size : p.WRITE_IN.size + size]
-    return after(fs.write(handle, offset, data), lambda written: p.WRITE_OUT.pack(written, 0))
+    return after(fs.write(handle, offset, data, flags), lambda written: p.WRITE_OUT.pack(written, 0))
 
 
 def _flush(fs: StoreFileSystem, request: Request) -> Answer:

@@ -7,18 +7,20 @@ process that writes sees any of it: a writing handle goes past the kernel's page
 
 from __future__ import annotations
 
-import asyncio
 import errno
 import os
+import threading
 from collections.abc import Callable, Sequence
 from typing import TypeVar
 
-from cluster.errors import QuireError, StoreRefusal
+from cluster.errors import StoreRefusal
 from cluster.replica.entry import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
-from cluster.replica.operations import AnyOperation, Touch, Write
+from cluster.replica.operations import AnyOperation, Write
 from cluster.store.mount import virtual
-from cluster.store.mount.answers import Failure, Later, errno_of, text_of
+from cluster.store.mount.answers import Failure, Later, text_of
+from cluster.store.mount.commits import Committer
 from cluster.store.mount.door import StoreDoor
+from cluster.store.mount.drafts import Draft
 from cluster.store.mount.handles import READING, Handle
 from cluster.store.mount.protocol import DIRECT_IO, KEEP_CACHE, NO_FLUSH, Attributes, Request
 from cluster.store.mount.read_operations import LookingFileSystem
@@ -26,7 +28,6 @@ from cluster.store.mount.view import View
 
 T = TypeVar("T")
 Opened = tuple[int, int]  # a handle's number, and how the kernel is to treat it
-PROPOSALS_MAX = 48
 WRITING = os.O_WRONLY | os.O_RDWR
 # Who only reads has nothing to have acknowledged: with no flush, its close waits for nobody.
 OPEN_TO_READ: Opened = (READING, KEEP_CACHE | NO_FLUSH)
@@ -36,9 +37,9 @@ OPEN_TO_READ_UNCACHED: Opened = (READING, DIRECT_IO | NO_FLUSH)
 class WritingFileSystem(LookingFileSystem):
     """Requests about open files, and what changes of any kind need: room, quorum, and to be proposed."""
 
-    def __init__(self, door: StoreDoor, view: View) -> None:
+    def __init__(self, door: StoreDoor, view: View, lock: threading.Lock) -> None:
         super().__init__(door, view)
-        self._proposing = 0  # of the event loop
+        self._committer = Committer(door, view, self._handles, lock)
 
     # --- requests ---------------------------------------------------------------------------------------------------
 
@@ -52,9 +53,9 @@ class WritingFileSystem(LookingFileSystem):
         if not flags & WRITING:
             return OPEN_TO_READ_UNCACHED if self._is_waiting(node) or self._view.is_second(node) else OPEN_TO_READ
         self._check_writable()
-        handle = Handle(node, asker.uid, asker.pid, bool(flags & os.O_APPEND))
-        if flags & os.O_TRUNC:
-            handle.buffer, handle.dirty = bytearray(), True
+        handle = _writer(node, flags, asker)
+        # After ESTALE for a deleted file, the kernel looks up the name again.
+        handle.path = self._committer.target(handle, only_appends=False)
         return self._handles.open(handle), DIRECT_IO
 
     def create(
@@ -62,15 +63,16 @@ class WritingFileSystem(LookingFileSystem):
     ) -> tuple[Attributes, Opened] | Later[tuple[Attributes, Opened]]:
         text = self._changeable(parent, name)
         self._check_new(parent, text)
-        handle = Handle(0, asker.uid, asker.pid, bool(flags & os.O_APPEND))
+        handle = _writer(0, flags, asker)
+        handle.path = self._view.path(parent, text)
         if flags & os.O_EXCL:
-            made = Write(self._view.path(parent, text), b"", create=True)
+            handle.draft = None
+            made = Write(handle.path, b"", create=True)
             return self._propose([made], asker.uid, lambda: self._opened(parent, text, handle), holds=(parent,))
         if self._view.child(parent, text) is not None:  # another node made it just now
-            handle.buffer, handle.dirty = (bytearray(), True) if flags & os.O_TRUNC else (None, False)
             return self._opened(parent, text, handle)
         handle.inode = self._handles.make_provisional(parent, text)
-        handle.buffer, handle.dirty = bytearray(), True
+        handle.draft = handle.draft or Draft()
         opened = self._handles.open(handle), DIRECT_IO
         return self._told(self._provisional_attributes(handle.inode, asker.pid)), opened
 
@@ -92,19 +94,35 @@ class WritingFileSystem(LookingFileSystem):
             return bytes(handle.buffer[offset : offset + size])
         return self._content(node)[offset : offset + size]
 
-    def write(self, number: int, offset: int, data: memoryview) -> int | Later[int]:
+    def write(self, number: int, offset: int, data: memoryview, flags: int) -> int | Later[int]:
         handle = self._handles.get(number)
         if handle.virtual is not None:
             return self._write_virtual(handle, offset, bytes(data))
         self._check_writable()
-        buffer = self._buffer(handle)
-        offset = len(buffer) if handle.append else offset
-        self._check_room(handle.inode, offset + len(data))
-        if offset > len(buffer):
-            buffer.extend(bytes(offset - len(buffer)))
-        buffer[offset : offset + len(data)] = data
-        handle.dirty = True
+        handle.check_outcome()
+        if flags & os.O_APPEND:  # the kernel's offset is its cached size, which may be out of date
+            self._append(handle, data)
+        else:
+            self._write_at(handle, offset, data)
+        handle.just_truncated = False
         return len(data)
+
+    def _append(self, handle: Handle, data: memoryview) -> None:
+        current = self._current(handle, only_appends=True)
+        size = len(current)
+        if (latest := handle.draft or handle.in_flight) is not None:
+            size = len(latest.content)
+            if latest.only_appends and handle.in_flight is None:
+                size += len(current) - len(latest.base)
+        self._check_room(handle.inode, size + len(data))
+        self._draft(handle, current).append(data)
+
+    def _write_at(self, handle: Handle, offset: int, data: memoryview) -> None:
+        current = self._current(handle)
+        self._check_room(handle.inode, offset + len(data))
+        if handle.just_truncated and handle.draft is None and offset == 0:
+            handle.draft = Draft(replaces=True)  # a shell's `>` flushes between the open and the first write
+        self._draft(handle, current).write(offset, data)
 
     def flush(self, number: int) -> Later[None] | None:
         """Also fsync: both acknowledge everything written so far."""
@@ -125,61 +143,12 @@ class WritingFileSystem(LookingFileSystem):
     ) -> Later[T]:
         """The answer when a majority has the change on disk; an error that says whether it has happened."""
         self._check_writable()
-
-        async def work() -> None:
-            if self._proposing >= PROPOSALS_MAX:
-                raise Failure(errno.EBUSY)
-            self._proposing += 1
-            try:
-                await self._door.propose(operations, uid)
-            except QuireError as error:
-                raise Failure(errno_of(error)) from error
-            except asyncio.CancelledError:
-                raise Failure(errno.EIO) from None
-            finally:
-                self._proposing -= 1
-
-        return Later(work, lambda _: then(), holds)
+        return Later(lambda: self._committer.propose(operations, uid), lambda _: then(), holds)
 
     def _flush(self, handle: Handle, holds: tuple[int, ...] = ()) -> Later[None] | None:
-        """Propose what was written through a handle, once. What is written while that is under way is for the next."""
-        path = self._flush_path(handle) if handle.dirty else None
-        if path is None or handle.buffer is None:
-            handle.dirty = False
+        if not handle.dirty or handle.unlinked:
             return None
-        operations: list[AnyOperation] = [Write(path, bytes(handle.buffer))]
-        if handle.mtime_s is not None:
-            operations.append(Touch(path, handle.mtime_s))
-        proposed = self._propose(operations, handle.uid, lambda: self._flushed(handle, path))
-        handle.dirty = False
-
-        async def work() -> None:
-            try:
-                await proposed.work()
-            except Failure:
-                handle.dirty = True  # it can be tried again
-                raise
-
-        return Later(work, proposed.then, holds)
-
-    def _flushed(self, handle: Handle, path: str) -> None:
-        if not handle.dirty:
-            handle.mtime_s, handle.buffer = None, None
-        if self._is_waiting(handle.inode):
-            entry = self._view.tree.find(path)
-            if entry is None:  # removed again already
-                self._handles.abandon(handle.inode)
-            else:
-                self._handles.settle(handle.inode)
-                self._view.lead(handle.inode, entry.inode)
-
-    def _flush_path(self, handle: Handle) -> str | None:
-        """Where a handle's content goes; None when its file was removed: then it goes nowhere, as on any disk."""
-        one = self._handles.provisional(handle.inode)
-        if one is not None:
-            return None if one.abandoned else self._view.path(one.parent, one.name)
-        inode = self._view.inode_of(handle.inode)
-        return self._view.tree.path_of(inode) if inode in self._view.tree.entries else None
+        return Later(lambda: self._committer.flush(handle), lambda _: None, holds)
 
     def _write_virtual(self, handle: Handle, offset: int, data: bytes) -> Later[int]:
         if virtual.name_of(handle.inode) != ".debug" or offset or data[:2] not in (b"0\n", b"1\n"):
@@ -233,8 +202,21 @@ class WritingFileSystem(LookingFileSystem):
         """What a file holds, committed; nothing when it is not in the store yet."""
         return b"" if self._is_waiting(node) else self._entry_or_removed(node).data or b""
 
-    def _buffer(self, handle: Handle) -> bytearray:
-        """The bytes a handle works on; what is committed now is where they start."""
-        if handle.buffer is None:
-            handle.buffer = bytearray(self._content(handle.inode))
-        return handle.buffer
+    def _current(self, handle: Handle, *, only_appends: bool = False) -> bytes:
+        """The committed content that a write would change. Fails already here if the file is gone, because shells
+        report an error of write() but not of close()."""
+        if handle.unlinked:
+            return b"" if self._handles.provisional(handle.inode) is not None else self._content(handle.inode)
+        return self._view.tree.read(self._committer.target(handle, only_appends=only_appends)) or b""
+
+    def _draft(self, handle: Handle, current: bytes) -> Draft:
+        if handle.draft is None:
+            handle.draft = Draft(current if handle.in_flight is None else bytes(handle.in_flight.content))
+        return handle.draft
+
+
+def _writer(node: int, flags: int, asker: Request) -> Handle:
+    handle = Handle(node, asker.uid, asker.pid)
+    if flags & os.O_TRUNC:
+        handle.draft, handle.just_truncated = Draft(replaces=True), True
+    return handle

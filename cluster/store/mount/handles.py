@@ -8,26 +8,58 @@ it in the store with its content, as one change. One that was removed before tha
 
 from __future__ import annotations
 
+import asyncio
 import errno
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from cluster.store.mount.answers import Failure
+from cluster.store.mount.drafts import Draft
 
 READING = 0
 
 
 @dataclass(slots=True)
 class Handle:
-    """`buffer` is None until something was written or cut. `mtime_s` is a time set through the handle."""
+    """One open file, which duplicated and inherited descriptors share."""
 
     inode: int  # as the kernel knows it
     uid: int
     pid: int = 0
-    append: bool = False
-    buffer: bytearray | None = None
-    mtime_s: int | None = None
-    dirty: bool = False
+    path: str = ""  # at the open or the last flush
     virtual: bytes | None = None
+    in_flight: Draft | None = None  # the writes that are being committed
+    draft: Draft | None = None  # the writes after those
+    just_truncated: bool = False  # opened with O_TRUNC, and not written to yet
+    unlinked: bool = False  # through this mount: as on a local disk, the file stays usable and is then discarded
+    outcome_unknown: bool = False
+    flushing: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+    @property
+    def dirty(self) -> bool:
+        return self.draft is not None or self.in_flight is not None
+
+    @property
+    def buffer(self) -> bytearray | None:
+        """The content as this handle sees it, if it has uncommitted writes."""
+        latest = self.draft or self.in_flight
+        return latest.content if latest is not None else None
+
+    def check_outcome(self) -> None:
+        """The error is permanent because the first one may have gone to a child process, which ignored it."""
+        if self.outcome_unknown:
+            raise Failure(errno.EIO)
+
+    def begin_flush(self) -> Draft | None:
+        self.check_outcome()
+        self.in_flight, self.draft = self.draft, None
+        return self.in_flight
+
+    def fail_flush(self, failed: Draft, *, is_unknown: bool) -> None:
+        """Keep the writes for the next flush, unless that could apply them twice."""
+        self.outcome_unknown = is_unknown and not failed.replaces
+        if self.draft is not None:
+            failed.extend(self.draft)
+        self.in_flight, self.draft = None, failed
 
 
 @dataclass(slots=True)
@@ -85,7 +117,7 @@ class Handles:
         return self._of_inode.get(inode, [])
 
     def dirty_on(self, inode: int, pid: int | None = None) -> Handle | None:
-        """A handle with something not proposed yet; only of process `pid` when that is given."""
+        """A handle with uncommitted writes; only of process `pid` when that is given."""
         if inode not in self._of_inode:
             return None
         return next((one for one in self.of(inode) if one.dirty and (pid is None or one.pid == pid)), None)

@@ -9,7 +9,7 @@ import errno
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from cluster.replica.operations import AnyOperation, Mkdir, Remove, Rename, Touch, Write
+from cluster.replica.operations import Mkdir, Remove, Rename, Touch
 from cluster.store.mount import attributes, virtual
 from cluster.store.mount.answers import Failure, Later, after
 from cluster.store.mount.file_operations import WritingFileSystem
@@ -40,24 +40,25 @@ class StoreFileSystem(WritingFileSystem):
         path, is_dir = self._path_of(node)
         self._check_allowed(path, is_dir, change)
         handle = self._handles.get(number) if number else None
-        operations: list[AnyOperation] = []
         if change.size is not None:
             self._check_room(node, change.size)
-            if handle is not None:
-                self._cut(handle, change.size)
-            else:
-                operations.append(Write(path, self._content(node)[: change.size].ljust(change.size, b"\0")))
+            truncated = handle or Handle(node, asker.uid, asker.pid, path)
+            draft = self._draft(truncated, self._current(truncated))
+            draft.truncate(change.size)
+            truncated.just_truncated = False
+            if handle is None:
+                draft.mtime_s = change.mtime_s
+                return after(self._flush(truncated, holds=(node,)), lambda _: self.getattr(node, asker))
         if change.mtime_s is not None:
-            writer = handle if handle is not None else self._handles.dirty_on(node)
-            if writer is not None and writer.dirty:
-                writer.mtime_s = change.mtime_s
-            elif change.mtime_s == 0 and not operations:
+            writer = handle or self._handles.dirty_on(node)
+            if writer is not None and writer.draft is not None:
+                writer.draft.mtime_s = change.mtime_s
+            elif change.mtime_s == 0:
                 return self._unlock(node, path, asker)
             else:
-                operations.append(Touch(path, change.mtime_s))
-        if not operations:
-            return self.getattr(node, asker, number)
-        return self._propose(operations, asker.uid, lambda: self.getattr(node, asker, number), holds=(node,))
+                touched = Touch(path, change.mtime_s)
+                return self._propose([touched], asker.uid, lambda: self.getattr(node, asker, number), holds=(node,))
+        return self.getattr(node, asker, number)
 
     def _check_allowed(self, path: str, is_dir: bool, change: Change) -> None:
         """Owners and modes follow from the path: they may be set to what they are."""
@@ -65,11 +66,6 @@ class StoreFileSystem(WritingFileSystem):
             raise Failure(errno.EPERM)
         if change.uid not in (None, 0) or change.gid not in (None, self._gid):
             raise Failure(errno.EPERM)
-
-    def _cut(self, handle: Handle, size: int) -> None:
-        buffer = self._buffer(handle)
-        buffer[:] = buffer[:size].ljust(size, b"\0")
-        handle.dirty = True
 
     def _unlock(self, node: int, path: str, asker: Request) -> Later[Attributes]:
         """The time 0 asks for the end of a lock, and is a time like another for everything else."""
@@ -92,19 +88,24 @@ class StoreFileSystem(WritingFileSystem):
         waiting = self._handles.find_waiting(parent, text)
         if waiting is not None:
             self._handles.abandon(waiting)
-            if self._view.child(parent, text) is None:
-                return None
-        return self._remove(parent, text, asker)
+            self._mark_unlinked(waiting)
+        entry = self._view.child(parent, text)
+        if waiting is not None and entry is None:
+            return None
+        node = self._view.find_node(entry.inode) if entry is not None else None
+        removed = Remove(self._view.path(parent, text))
+        return self._propose([removed], asker.uid, lambda: self._mark_unlinked(node), holds=(parent,))
+
+    def _mark_unlinked(self, node: int | None) -> None:
+        for handle in self._handles.of(node) if node is not None else ():
+            handle.unlinked = True
 
     def rmdir(self, parent: int, name: bytes, asker: Request) -> Later[None]:
         text = self._changeable(parent, name)
         entry = self._view.child(parent, text)
         if entry is not None and self._handles.waits_in(self._view.node_of(entry.inode)):
             raise Failure(errno.ENOTEMPTY)
-        return self._remove(parent, text, asker)
-
-    def _remove(self, parent: int, name: str, asker: Request) -> Later[None]:
-        return self._propose([Remove(self._view.path(parent, name))], asker.uid, _done, holds=(parent,))
+        return self._propose([Remove(self._view.path(parent, text))], asker.uid, _done, holds=(parent,))
 
     def rename(self, parent: int, name: bytes, new_parent: int, new_name: bytes, asker: Request) -> Later[None] | None:
         old, new = self._changeable(parent, name), self._changeable(new_parent, new_name)

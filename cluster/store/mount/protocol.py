@@ -57,7 +57,7 @@ CREATE_IN = Struct("=IIII")  # flags, mode, umask, -
 OPEN_OUT = Struct("=QII")  # handle, flags, -
 HANDLE_IN = Struct("=Q")  # of FLUSH, FSYNC, RELEASE: the handle comes first
 READ_IN = Struct("=QQI")  # handle, offset, size
-WRITE_IN = Struct("=QQI20x")  # handle, offset, size
+WRITE_IN = Struct("=QQI12xI4x")  # handle, offset, size, the file's current open flags
 WRITE_OUT = Struct("=II")
 MKDIR_IN = Struct("=II")
 RENAME_IN = Struct("=Q")  # new directory

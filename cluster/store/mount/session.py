@@ -32,8 +32,8 @@ class Mount:
         self.path = path.absolute()
         self._door = door
         self._view = View()
-        self._fs = StoreFileSystem(door, self._view)
         self._lock = threading.Lock()  # of the view and the file system
+        self._fs = StoreFileSystem(door, self._view, self._lock)
         self._up: tuple[Channel, Serving, Notices] | None = None
         self._covered: HiddenFiles | None = None
 
