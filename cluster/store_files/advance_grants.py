@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
+from cluster.access.permissions import Permissions
 from cluster.access.user_cfg import UserConfig
 from cluster.message import Message
 from cluster.replica.tree import Tree
@@ -14,6 +15,7 @@ from cluster.store_files import guest_rights
 from cluster.store_files.guest_rights import GuestRights
 
 PATTERN = "priv/advance-grants/{guest}"
+_GRANTING = frozenset({"Permissions.Modify", "VM.Allocate"})
 
 
 def recorded(tree: Tree, guest_id: int) -> GuestRights:
@@ -21,21 +23,28 @@ def recorded(tree: Tree, guest_id: int) -> GuestRights:
 
 
 def noted(
-    tree: Tree, users: UserConfig, acl_path: str, subjects: Collection[str], roles: Collection[str]
+    tree: Tree, users: UserConfig, acl_path: str, subjects: Collection[str], roles: Collection[str], user: str
 ) -> dict[str, bytes | None]:
     """The files to write (None: delete) after these roles were granted or revoked in `users`."""
     guest_id = guest_rights.guest_of(acl_path)
     if guest_id is None or guest_id in tree.guests:
         return {}
+    if not _may_confirm(tree, users, guest_id, user):
+        subjects = ()
     known, current = recorded(tree, guest_id), guest_rights.of(users, guest_id).acl
     acl = tuple(each for each in current if each in known.acl or (each.subject in subjects and each.role in roles))
     return dict([_file(guest_id, GuestRights(acl, known.pool))])
 
 
-def noted_pool(tree: Tree, members: Collection[str], pool: str) -> dict[str, bytes | None]:
+def noted_pool(
+    tree: Tree, users: UserConfig, members: Collection[str], pool: str, user: str
+) -> dict[str, bytes | None]:
     """The same, after these IDs were added to a pool, or removed from theirs if `pool` is empty."""
     ids = filter(None, (guest_rights.guest_of(f"/vms/{each}") for each in members))
-    return dict(_file(each, GuestRights(recorded(tree, each).acl, pool)) for each in ids if each not in tree.guests)
+    free = [each for each in ids if each not in tree.guests]
+    if pool and free and _GRANTING.isdisjoint(Permissions(users).held(user, "/vms")):
+        free = [each for each in free if _may_confirm(tree, users, each, user)]
+    return dict(_file(each, GuestRights(recorded(tree, each).acl, pool)) for each in free)
 
 
 def warnings(tree: Tree, users: UserConfig) -> Iterator[str]:
@@ -49,6 +58,12 @@ def warnings(tree: Tree, users: UserConfig) -> Iterator[str]:
                 id=guest_id,
                 acl=guest_rights.describe(stale),
             )
+
+
+def _may_confirm(tree: Tree, users: UserConfig, guest_id: int, user: str) -> bool:
+    """The administrator of a deleted guest must not use leftover rights to silence the warning about them."""
+    confirmed = guest_rights.applied(users, guest_id, recorded(tree, guest_id))
+    return not _GRANTING.isdisjoint(Permissions(confirmed).held(user, f"/vms/{guest_id}"))
 
 
 def _file(guest_id: int, rights: GuestRights) -> tuple[str, bytes | None]:

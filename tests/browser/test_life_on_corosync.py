@@ -99,7 +99,7 @@ def test_a_node_that_has_content_is_shown_what_becomes_of_it_and_brings_it_along
     expect(plan.get_by_role("listitem").filter(has_text="storage.cfg")).to_contain_text("On this node only.")
     expect(plan.get_by_role("listitem").filter(has_text=OWN_GUEST)).to_contain_text("Keeps ID 100.")
     expect(plan.get_by_role("listitem").filter(has_text="datacenter.cfg")).to_contain_text(
-        "the cluster's version is used"
+        "only the cluster's settings apply"
     )
     look(gamma, "join-plan", ".plan-list")
 

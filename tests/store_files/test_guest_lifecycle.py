@@ -49,7 +49,7 @@ def users_of(tree):
 
 def grant(tree, user):
     data = tree.read("user.cfg") + f"acl:1:/vms/400:{user}:PVEVMAdmin:\n".encode()
-    noted = advance_grants.noted(tree, user_cfg.parse(data), "/vms/400", [user], ["PVEVMAdmin"])
+    noted = advance_grants.noted(tree, user_cfg.parse(data), "/vms/400", [user], ["PVEVMAdmin"], "root@pam")
     commit(tree, writes({"user.cfg": data, **noted}))
 
 

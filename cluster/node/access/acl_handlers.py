@@ -139,7 +139,8 @@ class AclHandlers:
                 edits.grant(draft.users, path, subjects, request.roles, request.propagate)
             if not self.rights.may(request.user, path, delegation.MODIFY):
                 delegation.check_effect(self.directory.users(), draft.users, request.user, path, subjects)
-            for file, data in advance_grants.noted(draft.tree, draft.users, path, subjects, request.roles).items():
+            noted = advance_grants.noted(draft.tree, draft.users, path, subjects, request.roles, request.user)
+            for file, data in noted.items():
                 draft.put(file, data)
 
         await self.directory.change(edit, user=request.user)

@@ -73,7 +73,8 @@ class PoolHandlers:
                         self.rights.demand(request.user, f"/pool/{name}", "Pool.Allocate")
                 pools.put_in(draft.users, request.poolid, request.vms, request.storage, move=request.allow_move)
             pool = "" if request.delete else request.poolid
-            for file, data in advance_grants.noted_pool(draft.tree, request.vms, pool).items():
+            noted = advance_grants.noted_pool(draft.tree, draft.users, request.vms, pool, request.user)
+            for file, data in noted.items():
                 draft.put(file, data)
 
         await self.directory.change(edit, user=request.user)

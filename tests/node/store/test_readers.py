@@ -90,6 +90,7 @@ async def test_rights_on_a_free_id_are_reported_unless_they_were_granted_in_adva
 
     tree = node.daemon.local_store.tree
     await write(node, "user.cfg", tree.read("user.cfg") + f"acl:1:/vms/100:{BOB}:PVEVMAdmin:\n".encode())
+    await node.ask(AclChange(BOB, "/vms/100", roles=("PVEVMAdmin",), users=(BOB,)))  # not his to confirm
     assert [BOB in each and "/vms/100" in each for each in await warnings()] == [True]
     await node.ask(AclChange(ROOT, "/vms/100", roles=("PVEVMAdmin",), users=(BOB,)))
     await node.ask(PoolAdd(user=ROOT, poolid="lab"))
