@@ -12,10 +12,10 @@ from cluster.guests.drives import DriveWish, Wish, read_wish
 from cluster.guests.firmware import STATE_DISKS, TPM_DISK
 from cluster.guests.keys import Kind, is_drive, is_mount, series_of
 from cluster.guests.properties import is_true, parse_properties, render_properties, size_bytes
+from cluster.guests.restrictions import HARMLESS_LINES
 from cluster.message import Message
 
 _OF_ITS_STATE = ("lock", "parent", "vmstate", "runningmachine", "runningcpu", "migration_target")
-_HOW_IT_STARTS = ("lxc.init.", "lxc.signal.")
 _NOT_IN_TESTS = ("net", "dev", "smbios", "freeze", "template", "hostpci", "usb", "virtiofs", "hugepages")
 StorageFor = Callable[[str], str]  # of a disk that was on that one
 
@@ -81,11 +81,6 @@ def with_new_uuid(values: Values, random: creation.Random) -> None:
     )
 
 
-def is_harmless(line: tuple[str, str]) -> bool:
-    """Whether an OCI image could also set this `lxc.*` line."""
-    return line[0].startswith(_HOW_IT_STARTS)
-
-
 def isolated(plan: Restored) -> Restored:
     """For a restore test: without host resources, network devices, or the original guest's identity."""
 
@@ -99,7 +94,7 @@ def isolated(plan: Restored) -> Restored:
         values |= {"reboot": "0"} | ({} if has_screen else {"vga": "std"})
     else:
         values |= {"tty": "2"}
-    raw = [line for line in plan.config.raw[""] if is_harmless(line) or line[0] == "lxc.idmap"]
+    raw = [line for line in plan.config.raw.get("", ()) if line[0].startswith(HARMLESS_LINES) or line[0] == "lxc.idmap"]
     wishes = [each for each in plan.wishes if each.wish is Wish.NEW and each.key != TPM_DISK]
     return Restored(GuestConfig(plan.config.kind, values, raw={"": raw}), wishes, [])
 
@@ -197,7 +192,11 @@ def _of_container(
 
 
 def _plain(values: Values) -> Values:
-    return {key: value for key, value in values.items() if not key.startswith(("unused", "unfinished", *_OF_ITS_STATE))}
+    return {
+        key: value
+        for key, value in values.items()
+        if key not in _OF_ITS_STATE and not key.startswith(("unused", "unfinished", "vmstate-"))
+    }
 
 
 def _disks(values: Values) -> dict[str, dict[str, str]]:

@@ -122,6 +122,7 @@ class RestoreBackup(Request[RestoreStarted], tag="backup.restore"):
     limit_kib_s: int | None = None
     ignore_errors: bool = False
     user: str = "root@pam"
+    pool: str = ""
 
 
 class RestoreDisk(Request[TaskStarted], tag="backup.restore-disk"):

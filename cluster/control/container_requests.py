@@ -43,6 +43,7 @@ class CreateContainer(Request[GuestCreated], tag="container.create"):
     start: bool = False
     user: str = "root@pam"
     limit_kib_s: int | None = None
+    pool: str = ""
 
     def settings(self) -> dict[str, str]:
         root = self.values.get("rootfs", "4")

@@ -183,6 +183,7 @@ class CreateGuest(Request[GuestCreated], tag="guest.create"):
     start: bool = False
     user: str = "root@pam"
     limit_kib_s: int | None = None
+    pool: str = ""
 
 
 class ChangeGuest(Request[ConfigChanged], tag="guest.change"):
@@ -242,6 +243,7 @@ class CloneGuest(Request[GuestCreated], tag="guest.clone"):
     target: str = ""
     user: str = "root@pam"
     limit_kib_s: int | None = None
+    pool: str = ""
 
 
 class MakeTemplate(Request[TaskStarted | None], tag="guest.template"):

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
-from cluster.guests import cloud_init
+from cluster.guests import cloud_init, unfinished
 from cluster.guests.config import GuestConfig
-from cluster.guests.drives import base_of, is_address, is_base, is_memory, owner_of, volume_in
+from cluster.guests.drives import DriveWish, base_of, is_address, is_base, is_memory, owner_of, volume_in
 from cluster.guests.keys import Kind, is_drive, is_mount
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.volume_ids import on_pool
@@ -39,6 +39,8 @@ class Reference:
         guest = f"{self.kind.title} {self.guest_id}"
         if self.trash:
             guest = Message("{guest} in the trash", guest=guest)
+        if self.key == unfinished.SECTION:
+            return Message("a running task of {guest}", guest=guest)
         if self.as_base:
             return Message("{guest}, a linked clone", guest=guest)
         if self.snapshot:
@@ -58,6 +60,19 @@ def references(config: GuestConfig, guest_id: int, trash: str = "") -> Iterator[
             yield Reference(volume, config.kind, guest_id, key, snapshot, trash)
             if base := base_of(volume):
                 yield Reference(base, config.kind, guest_id, key, snapshot, trash, as_base=True)
+
+
+def in_progress(config: GuestConfig, guest_id: int, trash: str = "") -> Iterator[Reference]:
+    """The volumes that the guest's running operation needs."""
+    return (
+        Reference(each, config.kind, guest_id, unfinished.SECTION, "", trash) for each in unfinished.volumes(config)
+    )
+
+
+def record_of(wishes: Iterable[DriveWish]) -> dict[str, str]:
+    """The record that protects the disk images which an operation copies or attaches; empty if there are none."""
+    used = ",".join(each.source for each in wishes if owner_of(each.source) is not None)
+    return {unfinished.USES: used} if used else {}
 
 
 def own_volumes(config: GuestConfig, guest_id: int) -> set[str]:

@@ -19,6 +19,8 @@ TARGET, COPIES, RUN = "unfinished-target", "unfinished-copies", "unfinished-run"
 # RUN and PAUSE give the run state to return to.
 BACKUP, ARCHIVE, BUFFER = "unfinished-backup", "unfinished-archive", "unfinished-buffer"
 ROLLBACK = "unfinished-rollback"  # a container's config has returned to SNAPSHOT, and its pool volumes must follow
+USES = "unfinished-uses"  # existing volumes that the operation copies or attaches
+FOR_GUEST = "unfinished-for"  # this guest is only locked on behalf of an operation on that one
 
 
 def begin(config: GuestConfig, lock: str, images: Iterable[str] = (), task: str = "", snapshot: str = "") -> None:
@@ -48,6 +50,11 @@ def images(config: GuestConfig) -> list[str]:
     volumes = (read(config) or {}).get(IMAGES, "")
     used = [value for values in (config.main, config.pending, *config.snapshots.values()) for value in values.values()]
     return [volume for volume in volumes.split(",") if volume and not any(volume in value.split(",") for value in used)]
+
+
+def volumes(config: GuestConfig) -> list[str]:
+    """Every volume that the operation creates, reads or deletes."""
+    return [volume for key in (IMAGES, COPIES, USES) for volume in get(config, key).split(",") if volume]
 
 
 def note_pause(config: GuestConfig) -> None:

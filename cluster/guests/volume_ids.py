@@ -2,7 +2,16 @@
 
 from __future__ import annotations
 
+import re
+
 from cluster.formats.pool_names import PoolName, pool_name
+
+_NEW = re.compile(r"[^:/]+:([0-9]+(\.[0-9]+)?|cloudinit)")
+
+
+def is_new(volume: str) -> bool:
+    """Whether this requests a volume instead of naming one: `STORAGE:SIZE` or `STORAGE:cloudinit`."""
+    return _NEW.fullmatch(volume) is not None
 
 
 def on_pool(volume: str) -> PoolName | None:

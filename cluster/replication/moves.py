@@ -21,12 +21,6 @@ def moved(tree: Tree, guest_id: int, source: str, target: str) -> list[AnyOperat
     return [*rewriting(tree, edited), *_removing(tree, forgotten)]
 
 
-def deleted(tree: Tree, guest_id: int) -> list[AnyOperation]:
-    """The next guest of this id gets neither its jobs nor its copies."""
-    kept = [records.copy_path(node.name, guest_id) for node in tree.listing("nodes") or ()]
-    return [*removed(tree, records.jobs_of(tree, guest_id), keep=True), *_removing(tree, kept)]
-
-
 def removed(tree: Tree, gone: list[Job], *, keep: bool) -> list[AnyOperation]:
     """Of jobs. A target deletes the files of a copy when it finds its record gone."""
     copies = [] if keep else [records.copy_path(job.target, job.guest_id) for job in gone]

@@ -24,7 +24,7 @@ from datacenter.api import (
 )
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow
-from datacenter.api.guest_settings import CONTAINER_KEYS, given, made_in_pool, with_keys
+from datacenter.api.guest_settings import CONTAINER_KEYS, given, with_keys
 from datacenter.api.guests import AUDIT, TASK_TIMEOUT_S, OfGuest, begun
 from datacenter.api.types import Count, Digest, GuestId, NodeName, OptionText, Password, StorageId, Text
 
@@ -115,9 +115,9 @@ async def create(call: Call, params: Any) -> str:
         )
     request = CreateContainer(
         params.ostemplate, given(params), params.vmid, params.storage or "local", Secret(params.password or ""),
-        params.ssh_public_keys or "", params.start, call.user, params.bwlimit,
+        params.ssh_public_keys or "", params.start, call.user, params.bwlimit, params.pool or "",
     )  # fmt: skip
-    return await made_in_pool(call, request, params.pool)
+    return await begun(request)
 
 
 async def clone(call: Call, params: ContainerClone) -> str:

@@ -8,11 +8,11 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint
 from datacenter.api.guests import TASK_TIMEOUT_S, OfGuest, OfNode, begun
-from datacenter.api.permission import SIGNED_IN, perm
+from datacenter.api.permission import SIGNED_IN, Within
 from datacenter.api.types import Upid
 
 PATH = "/nodes/{node}/deleted-guests"
-ALLOCATE = perm("/vms/{vmid}", "VM.Allocate")
+ALLOCATE = Within("VM.Allocate on the deleted guest: its own permissions and pool count, not those of its ID.")
 
 
 async def listing(call: Call, _params: OfNode) -> list[DeletedGuest]:

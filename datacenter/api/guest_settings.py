@@ -9,8 +9,6 @@ from msgspec import UNSET, UnsetType
 
 from cluster.control import guest_requests as requests
 from cluster.control.backup_requests import RestoreBackup
-from cluster.control.request import Request
-from cluster.control.storage_requests import PoolChange
 from cluster.errors import InvalidInput
 from cluster.guests import schema
 from cluster.guests.keys import Kind
@@ -30,7 +28,10 @@ CONFIG = perm(
     "VM.Config.HWType", "VM.Config.Options", "VM.Config.Cloudinit", any=True,
 )  # fmt: skip
 
-MAKE = Within("VM.Allocate on /vms/{vmid}, and Datastore.AllocateSpace on the storage of each disk.")
+MAKE = Within(
+    "VM.Allocate on /vms/{vmid} or on /pool/{pool}, the VM.Config privilege of each setting, and "
+    "Datastore.AllocateSpace on the storage of each disk."
+)
 
 
 def _parameter_type(setting: schema.Setting) -> Any:
@@ -144,23 +145,16 @@ async def create(call: Call, params: Any) -> str:
         return await restore(call, params, params.archive, "qemu", live=params.live_restore)
     values = given(params)
     start = params.start or (params.live_restore and any("import-from=" in each for each in values.values()))
-    request = requests.CreateGuest(values, params.vmid, start, call.user, params.bwlimit)
-    return await made_in_pool(call, request, params.pool)
+    request = requests.CreateGuest(values, params.vmid, start, call.user, params.bwlimit, params.pool or "")
+    return await begun(request)
 
 
 async def restore(call: Call, params: Any, archive: str, type_: str, **more: Any) -> str:
     request = RestoreBackup(
         archive, type_, params.vmid, given(params), params.storage or "", params.force, params.unique, params.start,
-        limit_kib_s=params.bwlimit, user=call.user, **more,
+        limit_kib_s=params.bwlimit, user=call.user, pool=params.pool or "", **more,
     )  # fmt: skip
-    return await made_in_pool(call, request, params.pool)
-
-
-async def made_in_pool(call: Call, request: Request[requests.GuestCreated], pool: str | None) -> str:
-    made = await gateway.call(request, timeout_s=TASK_TIMEOUT_S)
-    if pool:
-        await gateway.call(PoolChange(call.user, pool, vms=[str(made["vmid"])]))
-    return made["upid"]
+    return await begun(request)
 
 
 async def config(call: Call, params: ConfigParameters) -> dict[str, Any]:
@@ -212,9 +206,9 @@ def _change_request(call: Call, params: Any, background: bool) -> requests.Chang
 async def clone(call: Call, params: CloneParameters) -> str:
     request = requests.CloneGuest(
         params.vmid, params.newid, params.name or "", params.description or "", params.full, params.storage or "",
-        params.format or "", params.snapname or "", params.target or "", call.user, params.bwlimit,
+        params.format or "", params.snapname or "", params.target or "", call.user, params.bwlimit, params.pool or "",
     )  # fmt: skip
-    return await made_in_pool(call, request, params.pool)
+    return await begun(request)
 
 
 async def template(call: Call, params: TemplateParameters) -> str | None:

@@ -19,7 +19,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.errors import Changed, InvalidInput, NotFound
 from cluster.guests import schema
 from cluster.guests.keys import is_drive, is_mount
-from cluster.guests.privileges import privilege_for
+from cluster.guests.privileges import privileges_for
 from datacenter.guest_forms import config, lookups, volumes
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.form import Addition, Form
@@ -153,7 +153,7 @@ def permission(key: str, root_only: bool = False) -> dict[str, Any]:
     """The arguments `may` and `why` of an act that changes this key."""
     if root_only:
         return {"may": lambda own, row: own.is_root, "why": _("Only root@pam can do this.")}
-    privilege = privilege_for(key)
+    privilege = privileges_for(key)[0][0]
     return {
         "may": lambda own, row: own.holds(privilege, f"/vms/{row['vmid']}"),
         "why": lazy(lambda: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str)(),
@@ -161,7 +161,7 @@ def permission(key: str, root_only: bool = False) -> dict[str, Any]:
 
 
 def _may_change_row(own: Own, row: Values) -> bool:
-    return own.holds(privilege_for(row["key"]), f"/vms/{row['vmid']}")
+    return own.holds(privileges_for(row["key"])[0][0], f"/vms/{row['vmid']}")
 
 
 async def _revert(request: Any, values: dict[str, Any]) -> None:

@@ -6,7 +6,6 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.machines import power
 from datacenter.machines.dialogs import action, may
 from datacenter.machines.migration import nodes, storage_choices
 from datacenter.sheets.sheet import Field, Values
@@ -68,8 +67,8 @@ UNLOCK = action(
     submit=_("Unlock"),
     lead=_("Removes a lock left by an interrupted task. The lock of a running task cannot be removed."),
     fixed={"delete": "lock"},
-    may=may("VM.PowerMgmt"),
-    why=power.WHY,
+    may=may("VM.Allocate"),
+    why=ALLOCATE,
     applies=lambda row: bool(row["abandoned"]),
 )
 DELETE = action(

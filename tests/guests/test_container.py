@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from cluster.errors import InvalidInput
-from cluster.guests import container, privileges, schema
+from cluster.guests import container, restrictions, schema
 from cluster.guests.config import GuestConfig, parse, render
 from cluster.guests.container_files import HOSTS, INTERFACES, RESOLVER, files
 from cluster.guests.keys import Kind
@@ -50,9 +50,13 @@ def test_a_changed_card_keeps_its_address_and_a_clone_s_does_not() -> None:
     assert "BC:24:11:00:00:00" in container.cloned(values, bytes)["net0"]
 
 
-@pytest.mark.parametrize("value", ["/etc,mp=/a", "mp=/a,volume=/etc", " volume = /etc ,local:1,mp=/a"])
+@pytest.mark.parametrize(
+    "value", ["/etc,mp=/a", "mp=/a,volume=/etc", " volume = /etc ,local:1,mp=/a", "file=local:1,/etc,mp=/a"]
+)
 def test_a_folder_of_the_host_is_known_as_one_however_it_is_written(value: str) -> None:
-    assert privileges.storage_of_new("mp0", value) == "/"
+    config = GuestConfig(Kind.CONTAINER, {"unprivileged": "1", "mp0": value})
+    (found,) = restrictions.between(None, config, restrictions.Origin.BACKUP)
+    assert isinstance(found.requirement, restrictions.Root)
 
 
 def test_variables_are_a_line_each_in_the_file_and_reach_no_hook() -> None:

@@ -65,9 +65,7 @@ class Backups(NodeService):
         self._locks = BackupLocks(guests, archives)
         self._runs = Runs(guests, store, storages, volumes, rights, state, archives, self._locks, records)
         self.restores = Restores(guests, store, rights, archives, self._locks, RestoreVolumes(guests, storages))
-        self.restore_tests = RestoreTests(
-            node_options.state_dir / "drills", guests, storages, rights, archives, records
-        )
+        self.restore_tests = RestoreTests(node_options.state_dir / "drills", guests, storages, archives, records)
         self.file_restore = FileRestore(archives, self._cache)
         guests.recovery.register(unfinished.BACKUP, self._settle)
 

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Iterable
 from pathlib import Path
 
 from cluster.errors import NotFound, QuireError
-from cluster.guests import snapshots, unfinished
+from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
@@ -38,16 +38,13 @@ class BackupLocks:
         self, task: Task, guest_id: int, note: Values, images: Iterable[str] = (), digest: str = ""
     ) -> AsyncIterator[GuestConfig]:
         """Yields the locked config. `images` are deleted afterwards, unless the config refers to them."""
-
-        def begin(config: GuestConfig) -> GuestConfig:
-            snapshots.check_unlocked(config, *([SUSPENDED] if note[unfinished.BACKUP] == SAVING else []))
-            before = {unfinished.RUN: SUSPENDED} if config.main.get("lock") else {}
-            unfinished.begin(config, LOCK, images, task.upid)
-            config.special[unfinished.SECTION] |= note | before
-            return config.copy()
-
+        despite = [SUSPENDED] if note[unfinished.BACKUP] == SAVING else []
         with self._guests.tasks.expect(guest_id):
-            config = await self._files.change(guest_id, begin, task.user, digest)
+            async with self._guests.operations.mutex(guest_id):
+                before = {unfinished.RUN: SUSPENDED} if self._files.settings(guest_id).get("lock") else {}
+                config = await self._guests.operations.lock(
+                    task, guest_id, LOCK, images, record=note | before, digest=digest, despite=despite
+                )
             try:
                 yield config
             finally:

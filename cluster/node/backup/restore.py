@@ -23,18 +23,22 @@ from cluster.guests.drives import Wish, owner_of
 from cluster.guests.keys import Kind, is_drive
 from cluster.guests.ownership import own_volumes
 from cluster.guests.properties import parse_properties
+from cluster.guests.restrictions import Origin
 from cluster.message import Message
-from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
-from cluster.node.backup import permissions
 from cluster.node.backup.archives import Archive, Archives
 from cluster.node.backup.locks import LIVE, LOCK, RESTORING, BackupLocks
 from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
+from cluster.node.guests import permissions
+from cluster.node.guests.admission import Proposal, disk_work, storages_of
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.files import Found, Store, firewall_path, written
-from cluster.node.guests.power import undo_all
+from cluster.node.guests.provisioning import Claim
 from cluster.node.guests.tasks import Task
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
+from cluster.replica.tree import Tree
+from cluster.store_files import guest_lifecycle
+from cluster.store_files.guest_lifecycle import Change
 
 PULL_LOOK_S, AGAIN_S = 0.5, 300.0
 
@@ -68,33 +72,31 @@ class Restores:
         """Returns the task's UPID and the guest's ID."""
         kind, user = Kind(request.type), request.user
         is_there = request.vmid in self._files.ids()
-        permissions.demand_restore(self._rights, user, request.vmid, request.values, is_there=is_there)
-        if request.start or request.live:
-            self._rights.demand(
-                user, f"/vms/{request.vmid or ''}".rstrip("/"), "VM.PowerMgmt", "VM.Allocate", one_is_enough=True
-            )
+        if is_there:
+            self._rights.demand(user, f"/vms/{request.vmid}", "VM.Allocate", "VM.Backup", one_is_enough=True)
+        else:
+            permissions.create(self._rights, request)
         backup = await self.open(request.volume, kind)
         old = await self._replaced(request.vmid, kind, request.force) if request.vmid and is_there else None
         before = old.config.main if old else {}
         plan = self._restore_volumes.plan(backup, request.storage, request.values, before, unique=request.unique)
-        permissions.filter_config(self._rights, user, plan, request.values, old.config if old else None)
-        BridgeAccess(self._rights, self._store).demand_nics(user, plan.config.main, had=before)
-        self._files.addresses.check_room(old.guest_id if old else 0, plan.config)
+        proposal = await self._admitted(request, plan, old)
         self._keep_uuid_apart(plan, request.vmid)
-        if old is not None:
-            guest_id = old.guest_id
+        target: Found | Claim
+        if old is None:  # its addresses are assigned at the end, and may be those of the original
+            name = {key: value for key, value in plan.config.main.items() if key == kind.name_key}
+            target = await self._guests.provisioning.reserve(replace(proposal, new=GuestConfig(kind, name)), "create")
         else:
-            begun = GuestConfig(kind, {key: value for key, value in plan.config.main.items() if key == kind.name_key})
-            unfinished.begin(begun, "create")
-            guest_id = await self._guests.provisioning.claim(begun, request.vmid, user)
+            target = old
+        guest_id = target.guest_id
 
         async def work(task: Task) -> None:
             for note in plan.notes:
                 task.warn(note)
             is_live = await (
-                self._replace(task, old, backup, plan, request)
-                if old
-                else self._create(task, guest_id, backup, plan, request)
+                self._replace(task, target, backup, plan, request, proposal)
+                if isinstance(target, Found)
+                else self._create(task, target, backup, plan, request, proposal)
             )
             if is_live:
                 try:
@@ -109,9 +111,31 @@ class Restores:
                 await power.power_on(task, guest_id)
 
         type_ = "qmrestore" if kind is Kind.MACHINE else "vzrestore"
-        return self._guests.tasks.start(
-            type_, str(guest_id), user, self._guests.disks.in_turn(guest_id, work)
-        ), guest_id
+        return self._guests.operations.start(type_, guest_id, user, work), guest_id
+
+    async def _admitted(self, request: RestoreBackup, plan: Restored, old: Found | None) -> Proposal:
+        """Settings in the backup that the user may not make are skipped. Those in the request are refused."""
+        requested = {"ide2" if key == "cdrom" else key for key in request.values}
+        is_member = (
+            old and request.pool and not guest_lifecycle.joined_pool(self._store.tree, old.guest_id, request.pool)
+        )
+        proposal = Proposal(
+            request.user,
+            request.vmid,
+            old.config if old else None,
+            plan.config,
+            Origin.BACKUP,
+            requested,
+            storages_of(plan.wishes),
+            pool="" if is_member else request.pool,
+            start=request.start or request.live,
+        )
+        for key in self._guests.admission.trim(proposal):
+            plan.notes.append(Message("{key} is skipped because you lack the required privileges.", key=key))
+        self._guests.admission.admit(proposal)
+        given = {key: value for key, value in plan.config.main.items() if key in requested}
+        await self._guests.power.devices.resolver.check_settings(given)
+        return proposal
 
     async def _replaced(self, guest_id: int, kind: Kind, force: bool) -> Found:
         found = self._files.find(guest_id)
@@ -136,20 +160,19 @@ class Restores:
         if uuid and any(uuid in each for each in others):
             contents.with_new_uuid(plan.config.main, os.urandom)
 
-    async def _create(self, task: Task, guest_id: int, backup: Backup, plan: Restored, request: RestoreBackup) -> bool:
-        try:
-            volumes = await self._guests.disks.planned(guest_id, plan.wishes)
-            await self._files.change(
-                guest_id, lambda config: unfinished.begin(config, "create", volumes.values(), task.upid), task.user
-            )
+    async def _create(
+        self, task: Task, claim: Claim, backup: Backup, plan: Restored, request: RestoreBackup, proposal: Proposal
+    ) -> bool:
+        guest_id, provisioning = claim.guest_id, self._guests.provisioning
+        async with provisioning.building(task, claim):
+            volumes = await provisioning.plan_disks(task, guest_id, plan.wishes)
             is_live = await self._fill(task, guest_id, backup, plan, volumes, request)
-        except BaseException:
-            await undo_all([lambda: self._guests.provisioning.take_back(task, guest_id)], task.log)
-            raise
-        await self._commit(task, guest_id, plan.config, backup, is_live)
+        await self._commit(task, guest_id, proposal, backup, is_live)
         return is_live
 
-    async def _replace(self, task: Task, old: Found, backup: Backup, plan: Restored, request: RestoreBackup) -> bool:
+    async def _replace(
+        self, task: Task, old: Found, backup: Backup, plan: Restored, request: RestoreBackup, proposal: Proposal
+    ) -> bool:
         """Deletes the snapshots and the disks that the backup contains. Other disks stay, as unused disks if needed."""
         guest_id, main = old.guest_id, old.config.main
         volumes = await self._guests.disks.planned(guest_id, plan.wishes)
@@ -166,7 +189,7 @@ class Restores:
             named = {volume for _, volume in snapshots.volumes(plan.config, plan.config.main)}
             for volume in dict.fromkeys(each for each in kept if each not in named and owner_of(each) == guest_id):
                 plan.config.main[snapshots.free_unused(plan.config.main)] = volume
-            await self._commit(task, guest_id, plan.config, backup, is_live, is_held=True)
+            await self._commit(task, guest_id, proposal, backup, is_live)
         return is_live
 
     async def _fill(
@@ -195,28 +218,40 @@ class Restores:
         targets = await self._guests.disks.paths({key: volumes[key] for key in keys})
         return keys if keys and await archive.do("lend", name=backup.name, guest=guest_id, targets=targets) else []
 
-    async def _commit(
-        self, task: Task, guest_id: int, config: GuestConfig, backup: Backup, is_live: bool, is_held: bool = False
-    ) -> None:
-        found, rules = self._files.here(guest_id), firewall_path(guest_id)
-        made = config.copy()
-        if is_held or is_live:
+    async def _commit(self, task: Task, guest_id: int, proposal: Proposal, backup: Backup, is_live: bool) -> None:
+        made, firewall = proposal.new.copy(), self._firewall(task, guest_id, proposal, backup.firewall.encode())
+        if proposal.old or is_live:
             made.main["lock"] = LOCK
             how = {unfinished.BACKUP: LIVE, unfinished.ARCHIVE: backup.storage} if is_live else {}
-            made.special[unfinished.SECTION] = found.config.special[unfinished.SECTION] | how
-        firewall: list[AnyOperation] = [Remove(rules, missing_ok=True)]
-        if backup.firewall:
-            firewall = [Mkdir(rules.rpartition("/")[0], parents=True), Write(rules, backup.firewall.encode())]
-        operations = [*written(replace(found, config=made), found.node), *firewall]
-        for shortage in await self._files.addresses.commit(operations, task.user, {guest_id: made}):
+            made.special[unfinished.SECTION] = self._files.here(guest_id).config.special[unfinished.SECTION] | how
+
+        def change(tree: Tree) -> Change:
+            found = replace(self._files.here(guest_id), config=made)
+            pool = guest_lifecycle.joined_pool(tree, guest_id, proposal.pool) if proposal.old and proposal.pool else []
+            return Change([*written(found, found.node), *firewall, *pool])
+
+        for shortage in (await self._files.commit(guest_id, made, change, task.user)).notes:
             task.warn(shortage)
+
+    def _firewall(self, task: Task, guest_id: int, proposal: Proposal, rules: bytes) -> list[AnyOperation]:
+        path = firewall_path(guest_id)
+        if rules == (self._files.read(path) or b""):
+            return []
+        if not self._guests.admission.may_replace_firewall(proposal):
+            task.warn(Message("The current firewall rules are kept, because you lack VM.Config.Network."))
+            return []
+        return (
+            [Mkdir(path.rpartition("/")[0], parents=True), Write(path, rules)]
+            if rules
+            else [Remove(path, missing_ok=True)]
+        )
 
     def resume(self, guest_id: int, user: str) -> None:
         """Resumes an interrupted live restore in a new task. Raises Busy."""
         if time.monotonic() < self._resumed_s.get(guest_id, -AGAIN_S) + AGAIN_S:
             raise Busy("The restore will be resumed in a few minutes.")
         self._resumed_s[guest_id] = time.monotonic()
-        self._guests.tasks.start("qmrestore", str(guest_id), user, lambda task: self._complete(task, guest_id))
+        self._guests.operations.start("qmrestore", guest_id, user, lambda task: self._complete(task, guest_id))
 
     async def _complete(self, task: Task, guest_id: int) -> None:
         """QEMU copies the remaining data while the VM runs; otherwise the storage worker does."""
@@ -254,7 +289,7 @@ class Restores:
         storage_for = partial(self._restore_volumes.storage_for, Kind.MACHINE, request.storage)
         wish = contents.disk_wish(key, backup.config.main[key], backup.sizes[key], storage_for)
         wish = self._guests.disks.inheriting(wish)
-        self._rights.demand(request.user, f"/storage/{wish.storage}", "Datastore.AllocateSpace")
+        self._guests.admission.admit(disk_work(request.user, found, [wish.storage]))
         if request.replace:
             await self._check_stopped(guest_id)
 
@@ -277,6 +312,4 @@ class Restores:
                     await self._restore_volumes.fill(task, archive, backup, plan, volumes)
                 await self._files.change(guest_id, finish, task.user)
 
-        return self._guests.tasks.start(
-            "qmrestore", str(guest_id), request.user, self._guests.disks.in_turn(guest_id, work)
-        )
+        return self._guests.operations.start("qmrestore", guest_id, request.user, work)

@@ -28,13 +28,13 @@ from cluster.guests.domain import domain_xml
 from cluster.guests.drives import DriveWish
 from cluster.guests.keys import Kind, is_mount
 from cluster.guests.machine import Machine, Node, describe
+from cluster.guests.restrictions import Origin
 from cluster.guests.source import Source
 from cluster.message import Message
-from cluster.node.access.rights import Rights
-from cluster.node.backup import permissions
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.records import Records
 from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
+from cluster.node.guests.admission import Proposal, storages_of
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.capacity import Room
 from cluster.node.guests.host import this_node
@@ -52,9 +52,9 @@ _ESCAPES = re.compile(r"\x1b(\[[0-9;?]*[ -~]|.)|[\x00-\x09\x0b-\x1f\x7f]")
 
 class RestoreTests:
     def __init__(
-        self, folder: Path, guests: Guests, storages: StorageWatch, rights: Rights, archives: Archives, records: Records
+        self, folder: Path, guests: Guests, storages: StorageWatch, archives: Archives, records: Records
     ) -> None:
-        self._folder, self._guests, self._storages, self._rights = folder, guests, storages, rights
+        self._folder, self._guests, self._storages = folder, guests, storages
         self._archives, self._records, self._restore_volumes = archives, records, RestoreVolumes(guests, storages)
         self._pending, self._turn = folder / "under-way.json", asyncio.Lock()
 
@@ -124,7 +124,11 @@ class RestoreTests:
     def _check(self, task: Task, guest_id: int, backup: Backup, plan: Restored) -> None:
         """A test may use at most half of a storage's free space."""
         try:
-            permissions.filter_config(self._rights, task.user, plan, {}, self._guests.files.find(guest_id).config)
+            # The test guest lacks the host resources of the original, which must not count as their removal.
+            old = contents.isolated(Restored(self._guests.files.find(guest_id).config, [], [])).config
+            proposal = Proposal(task.user, guest_id, old, plan.config, Origin.BACKUP, storages=storages_of(plan.wishes))
+            self._guests.admission.trim(proposal)
+            self._guests.admission.admit(proposal)
             if self._guests.hypervisor.opens_disks and plan.config.kind is Kind.MACHINE:
                 memory_mib = describe(plan.config, TEST_ID, Node(Source)).memory_mib
                 Room(lambda: int(psutil.virtual_memory().available)).check_memory(memory_mib)

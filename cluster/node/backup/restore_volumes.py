@@ -77,7 +77,7 @@ class RestoreVolumes:
             if plan.config.kind is Kind.CONTAINER:
                 value = await self._guests.containers.volumes.make(guest_id, plan.config, wish, volumes[wish.key])
             else:
-                value = await self._guests.disks.make(guest_id, wish, [], volumes[wish.key])
+                value = await self._guests.disks.make(guest_id, wish, volumes[wish.key])
             plan.config.main[wish.key] = value
 
     async def fill(

@@ -141,14 +141,15 @@ class Runs:
             task.log(f"VM {guest_id} has moved to {node} and is skipped.")
             return ""
 
-        async def work(_task: Task) -> None:
+        async def work() -> None:
             with self._archives.open(options.storage or options.dumpdir, options.stall_s, options.ionice) as archive:
                 is_restic = REPOSITORY in archive.storage.properties  # restic cannot deduplicate compressed data
                 wanted = replace(options, compress="") if is_restic else options
                 await self._back_up(task, self._files.here(guest_id), wanted, archive)
 
         try:
-            await self._guests.disks.in_turn(guest_id, work)(task)
+            async with self._guests.operations.turn(task, guest_id):
+                await work()
         except QuireError as error:
             task.log(f"ERROR: Backup of VM {guest_id} failed - {error.message}")
             await self.note_failure(task, guest_id, error.message)

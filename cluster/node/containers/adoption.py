@@ -14,15 +14,21 @@ from cluster.guests.lxc_adoption import config_of
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.provisioning import Provisioning
-from cluster.node.guests.tasks import Tasks
 
 PREFIX = "lxc:"  # followed by the name, in place of a VM's UUID
 
 
 class ContainerAdoption:
-    def __init__(self, files: GuestFiles, tasks: Tasks, host: ContainerHost, guests: Provisioning) -> None:
-        self._files, self._tasks, self._host, self._guests, self._turn = files, tasks, host, guests, asyncio.Lock()
+    def __init__(self, files: GuestFiles, operations: Operations, host: ContainerHost, guests: Provisioning) -> None:
+        self._files, self._operations, self._host, self._guests, self._turn = (
+            files,
+            operations,
+            host,
+            guests,
+            asyncio.Lock(),
+        )
         host.know(self.names)
 
     def names(self) -> dict[int, str]:
@@ -44,9 +50,9 @@ class ContainerAdoption:
                     Message("LXC on {node} has no unmanaged container with this name.", node=self._files.node)
                 )
             config = config_of(found.name, found.text, psutil.virtual_memory().total)
-            return await self._guests.claim(config, guest_id, user)
+            return await self._guests.adopt(config, guest_id, user)
 
     def give_back(self, guest_id: int, user: str) -> str:
         if not is_adopted(self._files.here(guest_id).config):
             raise Conflict(Message("This container was not adopted from LXC."))
-        return self._tasks.start("vzgiveback", str(guest_id), user, lambda task: self._files.remove(guest_id, user))
+        return self._operations.start("vzgiveback", guest_id, user, lambda task: self._files.remove(guest_id, user))

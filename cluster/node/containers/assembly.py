@@ -22,9 +22,10 @@ from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.hooks import Hooks
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import Guard, unguarded
 from cluster.node.guests.provisioning import Provisioning
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task
 
 
 def make_container_host(hypervisor: str) -> ContainerHost:
@@ -38,7 +39,7 @@ class Containers:
     def __init__(
         self,
         files: GuestFiles,
-        tasks: Tasks,
+        operations: Operations,
         host: ContainerHost,
         disks: Disks,
         guests: Provisioning,
@@ -50,9 +51,9 @@ class Containers:
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         hooks = Hooks(files, disks, folder.with_suffix(".container-hooks"), host.running)
-        self.host, self.power = host, ContainerPower(files, tasks, host, disks, guard, vlans, hooks)
-        self.volumes = ContainerVolumes(files, tasks, self.power, disks)
-        parts = (files, tasks, self.power, self.volumes, disks)
+        self.host, self.power = host, ContainerPower(files, operations, host, disks, guard, vlans, hooks)
+        self.volumes = ContainerVolumes(files, operations, self.power, disks)
+        parts = (files, operations, self.power, self.volumes, disks)
         self.settings, self.snapshots = ContainerSettings(*parts), ContainerSnapshots(*parts)
         self.provisioning = ContainerProvisioning(*parts, guests, deleted, room, bring)
-        self.adoption = ContainerAdoption(files, tasks, host, guests)
+        self.adoption = ContainerAdoption(files, operations, host, guests)

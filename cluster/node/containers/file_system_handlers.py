@@ -20,7 +20,8 @@ from cluster.node.containers.volumes import ContainerVolumes, images_of
 from cluster.node.dispatch import handles
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
-from cluster.node.guests.tasks import GuestTasks, Task
+from cluster.node.guests.operations import Operations
+from cluster.node.guests.tasks import Task
 
 MOUNTED = "mounted"
 
@@ -28,7 +29,7 @@ MOUNTED = "mounted"
 @dataclass(frozen=True)
 class FileSystemHandlers:
     files: GuestFiles
-    tasks: GuestTasks
+    operations: Operations
     power: ContainerPower
     volumes: ContainerVolumes
     disks: Disks
@@ -87,7 +88,7 @@ class FileSystemHandlers:
                     (await self._run(request.vmid, "fsck-force" if request.force else "fsck", [request.device])).strip()
                 )
 
-        return {"upid": self.tasks.start("vzfsck", str(request.vmid), request.user, work)}
+        return {"upid": self.operations.start("vzfsck", request.vmid, request.user, work)}
 
     @handles(requests.TrimContainer, require.root)
     async def trim(self, request: requests.TrimContainer) -> TaskStarted:
@@ -100,7 +101,7 @@ class FileSystemHandlers:
                 for line in (await self._run(request.vmid, "fstrim", keys)).splitlines():
                     task.log(line)
 
-        return {"upid": self.tasks.start("vzfstrim", str(request.vmid), request.user, work)}
+        return {"upid": self.operations.start("vzfstrim", request.vmid, request.user, work)}
 
     def _find(self, guest_id: int) -> Found:
         self.files.check_native(guest_id)
@@ -119,6 +120,6 @@ class FileSystemHandlers:
 
     async def _run(self, guest_id: int, act: str, keys: Iterable[str]) -> Any:
         config = self._find(guest_id).config
-        with self.tasks.expect(guest_id):
+        with self.operations.tasks.expect(guest_id):
             paths = await self.disks.paths({key: container.mounted(config.main)[key] for key in keys})
             return await self.power.host.maintain(guest_id, act, config, paths)

@@ -8,13 +8,9 @@ from cluster.control import container_requests as requests
 from cluster.control.guest_requests import GuestCreated
 from cluster.control.storage_requests import CATALOG_PREFIX
 from cluster.errors import InvalidInput
-from cluster.guests.properties import is_true
 from cluster.hypervisor.containers.base import ContainerHost, Seed
 from cluster.message import Message
 from cluster.node.access import require
-from cluster.node.access.rights import Rights
-from cluster.node.access.volumes import demand_read
-from cluster.node.containers.checks import ContainerChecks
 from cluster.node.containers.provisioning import ContainerProvisioning
 from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
@@ -23,42 +19,37 @@ from cluster.node.guests.password_hash import hashed
 from cluster.node.storage.catalog_handlers import TemplateCatalog
 
 
-def _may_create(rights: Rights, request: requests.CreateContainer) -> None:
-    permissions.allocate(rights, request.user, request.vmid)
-    if request.values.get("unprivileged", "1") != "1":
-        rights.demand(request.user, "/", "Sys.Modify")
-
-
 @dataclass(frozen=True)
 class ContainerHandlers:
     files: GuestFiles
     host: ContainerHost
     provisioning: ContainerProvisioning
-    checks: ContainerChecks
     catalog: TemplateCatalog
-    rights: Rights
 
     @handles(requests.GuestKind, require.active_user)
     async def kind(self, request: requests.GuestKind) -> str | None:
         kind = self.files.kind(request.vmid)
         return kind.value if kind else None
 
-    @handles(requests.CreateContainer, _may_create)
+    @handles(requests.CreateContainer, permissions.create)
     async def create(self, request: requests.CreateContainer) -> GuestCreated:
         template, fetch = request.template, None
         if template.startswith(CATALOG_PREFIX) and "/" not in template:
             storage, fetch = self.catalog.default_storage(), self.catalog.fetch
-            self.rights.demand(request.user, f"/storage/{storage}", "Datastore.AllocateTemplate")
             template = f"{storage}:vztmpl/{template.removeprefix(CATALOG_PREFIX)}"
         if ":vztmpl/" not in template:
             reason = Message("must be like {example}", example="local:vztmpl/debian.tar.zst")
             raise InvalidInput(Message("The volume is not a container template."), fields={"ostemplate": reason})
-        demand_read(self.rights, request.user, template)
-        values = request.settings()
-        self.checks.values(request.user, request.vmid, values, privileged=not is_true(values.get("unprivileged"), True))
         seed = Seed(template, hashed(request.password.reveal()) if request.password else "", request.ssh_keys)
         upid, guest_id = await self.provisioning.create(
-            values, seed, request.user, request.vmid, request.start, request.limit_kib_s, fetch
+            request.settings(),
+            seed,
+            request.user,
+            request.vmid,
+            request.start,
+            request.limit_kib_s,
+            fetch,
+            request.pool,
         )
         return {"upid": upid, "vmid": guest_id}
 

@@ -11,25 +11,26 @@ from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.node.guest_networks.vlans import VlanBridges
-from cluster.node.guests.disks import Disks, Work
+from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.hooks import Hooks
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import GONE_S, Guard, down_s
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task, Work
 
 
 class ContainerPower:
     def __init__(
         self,
         files: GuestFiles,
-        tasks: Tasks,
+        operations: Operations,
         host: ContainerHost,
         disks: Disks,
         guard: Guard,
         vlans: VlanBridges,
         hooks: Hooks,
     ) -> None:
-        self._files, self._tasks, self.host, self._disks = files, tasks, host, disks
+        self._files, self._operations, self.host, self._disks = files, operations, host, disks
         self._guard, self._vlans, self.hooks = guard, vlans, hooks
         self._starting: set[int] = set()
 
@@ -37,7 +38,7 @@ class ContainerPower:
         self._files.here(guest_id)
         if await self.is_up(guest_id):
             raise Conflict(Message("CT {guest_id} already running", guest_id=guest_id))
-        return self._tasks.start("vzstart", str(guest_id), user, lambda task: self.power_on(task, guest_id))
+        return self._operations.tasks.start("vzstart", str(guest_id), user, lambda task: self.power_on(task, guest_id))
 
     async def end(
         self,
@@ -87,8 +88,11 @@ class ContainerPower:
         try:
             await self.check_host()
             if before is not None:
-                await before()
-            async with self.hooks.starting(task, guest_id):
+                async with self._operations.mutex(guest_id):
+                    await before()
+            async with self.hooks.starting(task, guest_id), self._operations.mutex(guest_id):
+                if before is not None:
+                    snapshots.check_unlocked(self._files.here(guest_id).config)
                 await self._guard(guest_id)  # after the hook script, which may take minutes
                 config = self._files.here(guest_id).config
                 await self._vlans.prepare(config, task.warn)
@@ -149,4 +153,4 @@ class ContainerPower:
             snapshots.check_unlocked(config)
         if guest_id not in await self.host.running():
             raise Conflict(Message("CT {guest_id} not running", guest_id=guest_id))
-        return self._tasks.start(type_, str(guest_id), user, work)
+        return self._operations.tasks.start(type_, str(guest_id), user, work)

@@ -4,27 +4,28 @@ from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 
 from cluster.errors import Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.guests import container, schema, snapshots, ssh_keys, unfinished
-from cluster.guests.changes import check_removable
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import Wish
-from cluster.guests.keys import Kind, is_mount
+from cluster.guests.keys import Kind
 from cluster.guests.migration import storage_of
+from cluster.guests.restrictions import Origin
 from cluster.hypervisor.containers.base import Seed
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
+from cluster.node.guests.admission import Proposal, storages_of
 from cluster.node.guests.capacity import Room
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.power import undo_all
-from cluster.node.guests.provisioning import OtherNode, Provisioning
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.operations import Operations
+from cluster.node.guests.provisioning import Claim, OtherNode, Provisioning
+from cluster.node.guests.tasks import Task
 
 DEFAULTS = {"unprivileged": "1", "memory": str(container.MEMORY_MIB), "swap": str(container.SWAP_MIB)}
 
@@ -34,7 +35,7 @@ class ContainerProvisioning:
     """`bring` copies a missing template from another node."""
 
     files: GuestFiles
-    tasks: Tasks
+    operations: Operations
     power: ContainerPower
     volumes: ContainerVolumes
     disks: Disks
@@ -52,11 +53,25 @@ class ContainerProvisioning:
         start: bool = False,
         limit_kib_s: int | None = None,
         fetch: Callable[[Task, str], Awaitable[None]] | None = None,  # downloads a template that no node has
+        pool: str = "",
     ) -> tuple[str, int]:
         """Returns the UPID and the guest ID. The seed's template is a volume."""
         values = container.checked(DEFAULTS | dict(given), os.urandom, {}, self.files.mac_prefix())
-        self.disks.ownership.check_attachable(wanted_id, values)
         wishes = [container.wish_of(key, values[key]) for key in container.mounted(values)]
+        config = GuestConfig(Kind.CONTAINER, values)
+        proposal = Proposal(
+            user,
+            wanted_id,
+            None,
+            config,
+            requested=given,
+            storages=storages_of(wishes),
+            sources=[seed.template],
+            downloads=[storage_of(seed.template)] if fetch else [],
+            pool=pool,
+            start=start,
+        )
+        self.operations.admission.admit(proposal)
         if not any((each.key, each.wish) == ("rootfs", Wish.NEW) for each in wishes):
             raise InvalidInput("A new container needs a new root volume.", fields={"rootfs": "must be like local:8"})
         try:
@@ -66,13 +81,13 @@ class ContainerProvisioning:
         seed = replace(seed, ssh_keys="\n".join(ssh_keys.keys_of(keys)))
         self.room.check_disks(wishes)
         await self.power.check_host()
-        config = GuestConfig(Kind.CONTAINER, values)
-        guest_id = await self._claim(config, wanted_id, user)
+        claim = await self.guests.reserve(proposal, "create")
+        guest_id = claim.guest_id
 
         async def work(task: Task) -> None:
             for warning in schema.warnings(Kind.CONTAINER, values):
                 task.warn(warning)
-            async with self._making(task, guest_id, config):
+            async with self._making(task, claim, config):
                 try:
                     await self.bring(task, seed.template)
                 except NotFound:
@@ -80,8 +95,7 @@ class ContainerProvisioning:
                         raise
                     await fetch(task, seed.template)
                 template = (await self.disks.source(seed.template)).path
-                new = await self.disks.planned(guest_id, wishes)
-                await self._note(task, guest_id, new.values())
+                new = await self.guests.plan_disks(task, guest_id, wishes)
                 for wish in wishes:
                     config.main[wish.key] = await self.volumes.make(guest_id, config, wish, new.get(wish.key, ""))
                 task.step("unpacking", 0.2)
@@ -93,7 +107,7 @@ class ContainerProvisioning:
             if start:
                 await self.power.power_on(task, guest_id)
 
-        return self.tasks.start("vzcreate", str(guest_id), user, work), guest_id
+        return self.operations.start("vzcreate", guest_id, user, work), guest_id
 
     async def clone(
         self,
@@ -105,16 +119,32 @@ class ContainerProvisioning:
         snapshot: str = "",
         target: OtherNode | None = None,
         limit_kib_s: int | None = None,
+        pool: str = "",
     ) -> tuple[str, int]:
         """Always a full clone. `given` overrides settings of the source."""
 
-        def described() -> GuestConfig:
+        def admitted(new_id: int | None) -> tuple[Proposal, Values]:
             source = self.files.here(source_id).config
             values = container.cloned(
                 snapshots.settings_of(source, snapshot) if snapshot else source.main,
                 os.urandom,
                 self.files.mac_prefix(),
             )
+            values |= container.checked(given, os.urandom, {})
+            volumes = images_of(values)
+            settings = {key: value for key, value in values.items() if key not in volumes}
+            proposal = Proposal(
+                user,
+                new_id,
+                None,
+                GuestConfig(Kind.CONTAINER, settings, raw={"": source.raw.get(snapshot, [])}),
+                Origin.CLONE,
+                storages={storage or storage_of(each) for each in volumes.values()},
+                sources=volumes.values(),
+                source_id=source_id,
+                pool=pool,
+            )
+            self.operations.admission.admit(proposal)
             if keys := container.reaches_host(values):
                 raise Conflict(
                     Message(
@@ -122,31 +152,34 @@ class ContainerProvisioning:
                     )
                 )
             if target is not None:
-                target.check_shares({storage or storage_of(each) for each in images_of(values).values()})
-            values |= container.checked(given, os.urandom, {})
-            return GuestConfig(Kind.CONTAINER, values, raw={"": source.raw.get(snapshot, [])})
+                target.check_shares(set(proposal.storages))
+            return proposal, values
 
-        config = described()
-        guest_id = await self._claim(config, wanted_id, user, source_id)
+        claim = await self.guests.reserve(admitted(wanted_id)[0], "create")
+        guest_id, config = claim.guest_id, GuestConfig(Kind.CONTAINER)
 
         async def work(task: Task) -> None:
-            async with self._making(task, guest_id, config, target.name if target else ""):
-                digest, values = self.files.here(source_id).digest, described().main  # it may have waited
-                copies = await self.volumes.planned(guest_id, images_of(values).values(), storage)
-                await self._note(task, guest_id, copies.values())
-                limit = self.disks.limit(task, "clone", (*copies, *copies.values()), limit_kib_s)
-                with self.tasks.expect(source_id):
-                    async with self.volumes.locked(task, source_id, digest, "disk"):
-                        if snapshot:
-                            await self.volumes.copy(task, copies, limit, snapshot)
-                        else:
-                            await self.volumes.copy_moment(task, source_id, copies, limit)
-                config.main = with_volumes(values, copies)
+            async with self._making(task, claim, config, target.name if target else ""):
+                async with self.volumes.locked(
+                    task, source_id, "", "disk", record={unfinished.FOR_GUEST: str(guest_id)}
+                ):
+                    proposal, values = admitted(guest_id)  # the source may have changed while the task was queued
+                    copies = await self.volumes.planned(guest_id, proposal.sources, storage)
+                    await self.operations.lock(task, guest_id, "create", copies.values(), despite=["create"])
+                    limit = self.disks.limit(task, "clone", (*copies, *copies.values()), limit_kib_s)
+                    if snapshot:
+                        await self.volumes.copy(task, copies, limit, snapshot)
+                    else:
+                        await self.volumes.copy_moment(task, source_id, copies, limit)
+                config.main, config.raw = with_volumes(values, copies), proposal.new.raw
                 root = await self.disks.paths({"rootfs": images_of(config.main)["rootfs"]})
                 await self.power.host.renew_identity(config, root)
+                if target is not None:
+                    await target.check_access(copies.values())
 
-        queued = self.disks.in_turn(source_id, work)
-        return self.tasks.start("vzclone", str(source_id), user, queued, guest_id=guest_id), guest_id
+        return self.operations.start(
+            "vzclone", guest_id, user, work, also=[source_id], subject=str(source_id)
+        ), guest_id
 
     async def make_template(self, guest_id: int, user: str) -> None:
         def edit(config: GuestConfig) -> None:
@@ -155,49 +188,42 @@ class ContainerProvisioning:
                 raise Conflict(Message("unable to create template, because CT contains snapshots"))
             config.main["template"] = "1"
 
-        if await self.power.is_up(guest_id):
-            raise Conflict(Message("you can't convert a CT to template if the CT is running"))
-        await self.files.change(guest_id, edit, user)
+        async with self.operations.mutex(guest_id):
+            if await self.power.is_up(guest_id):
+                raise Conflict(Message("you can't convert a CT to template if the CT is running"))
+            await self.files.change(guest_id, edit, user)
 
-    async def destroy(self, guest_id: int, user: str, *, for_good: bool = False, force: bool = False) -> str:
-        """`force` stops a running container."""
+    async def destroy(
+        self, guest_id: int, user: str, *, for_good: bool = False, force: bool = False, purge: bool = False
+    ) -> str:
+        """`force` stops a running container. `purge` also removes it from backup jobs."""
 
         async def check() -> None:
-            snapshots.check_unlocked(config := self.files.here(guest_id).config)
-            check_removable(config, f"CT {guest_id}")
+            self.deleted.check_deletable(self.files.here(guest_id), for_good=for_good)
             if not force and await self.power.is_up(guest_id):
                 raise Conflict(Message("unable to destroy CT {guest_id} - container is running", guest_id=guest_id))
 
-        async def work(task: Task) -> None:
+        async def stopped() -> None:
             await check()
             await self.power.power_off(guest_id)
-            await self.deleted.discard(task, guest_id, for_good=for_good)
+
+        async def work(task: Task) -> None:
+            await self.deleted.discard(task, guest_id, stopped, for_good=for_good, purge=purge)
 
         await check()
-        return self.tasks.start("vzdestroy", str(guest_id), user, self.disks.in_turn(guest_id, work))
-
-    async def _claim(self, config: GuestConfig, guest_id: int | None, user: str, model_id: int = 0) -> int:
-        begun = GuestConfig(Kind.CONTAINER, {key: value for key, value in config.main.items() if not is_mount(key)})
-        unfinished.begin(begun, "create")
-        return await self.guests.claim(begun, guest_id, user, model_id)
-
-    async def _note(self, task: Task, guest_id: int, images: Iterable[str]) -> None:
-        await self.files.change(guest_id, lambda file: unfinished.begin(file, "create", images, task.upid), task.user)
+        return self.operations.start("vzdestroy", guest_id, user, work)
 
     @contextlib.asynccontextmanager
-    async def _making(self, task: Task, guest_id: int, config: GuestConfig, node: str = "") -> AsyncIterator[None]:
+    async def _making(self, task: Task, claim: Claim, config: GuestConfig, node: str = "") -> AsyncIterator[None]:
         """On success, stores `config` as it is by then. On failure, deletes the guest."""
 
         def finish(file: GuestConfig) -> None:
             file.main, file.raw = dict(config.main), config.raw
             unfinished.end(file)
 
-        try:
+        async with self.guests.building(task, claim):
             yield
-        except BaseException:
-            await undo_all([lambda: self.guests.take_back(task, guest_id)], task.log)
-            raise
-        await self.files.hand_over(guest_id, node or self.files.node, finish, task.user)
+        await self.files.hand_over(claim.guest_id, node or self.files.node, finish, task.user)
 
 
 def _take(config: GuestConfig, found: Values) -> None:

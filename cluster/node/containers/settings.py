@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import os
 from collections.abc import Callable
-from weakref import WeakValueDictionary
 
 from cluster.errors import InvalidInput, QuireError
 from cluster.guests import changes, container, snapshots
 from cluster.guests.config import GuestConfig
+from cluster.guests.ownership import record_of
 from cluster.guests.volume_ids import on_pool
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
@@ -18,33 +17,45 @@ from cluster.node.containers.volumes import ContainerVolumes, images_of
 from cluster.node.guests import removal
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.settings import Wanted, changed_values
-from cluster.node.guests.tasks import Account, Tasks
+from cluster.node.guests.operations import Operations
+from cluster.node.guests.settings import Wanted
+from cluster.node.guests.tasks import Account
 
 
 class ContainerSettings:
     def __init__(
-        self, files: GuestFiles, tasks: Tasks, power: ContainerPower, volumes: ContainerVolumes, disks: Disks
+        self, files: GuestFiles, operations: Operations, power: ContainerPower, volumes: ContainerVolumes, disks: Disks
     ) -> None:
-        self._files, self._tasks, self._power, self._volumes, self._disks = files, tasks, power, volumes, disks
-        self._applying: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
+        self._files, self._operations, self._power, self._volumes, self._disks = (
+            files,
+            operations,
+            power,
+            volumes,
+            disks,
+        )
 
     async def change(self, guest_id: int, wanted: Wanted, user: str, warn: Callable[[str], None]) -> list[str]:
         """Returns the keys that are pending until the next start."""
+        async with self._operations.mutex(guest_id):
+            plan = await self._store(guest_id, wanted, user)
+            return sorted([*plan.pending, *await self._apply_live(guest_id, plan, user, warn)])
+
+    async def _store(self, guest_id: int, wanted: Wanted, user: str) -> changes.Plan:
         found = self._files.here(guest_id)
         now = found.config.main
         values = container.checked(wanted.given, os.urandom, now | found.config.pending, self._files.mac_prefix())
-        _check(found.config, values, wanted.delete)
-        ownership = self._disks.ownership
-        removal.check(ownership, guest_id, found.config, values, wanted.delete)
-        ownership.check_attachable(guest_id, changed_values(values, now))
         wishes = [container.wish_of(key, values[key]) for key in container.mounted(values)]
+        self._operations.admission.admit(wanted.proposal(user, found, values, wishes))
+        _check(found.config, values, wanted.delete)
+        removal.check(self._disks.ownership, guest_id, found.config, values, wanted.delete)
         new, is_running = await self._disks.planned(guest_id, wishes), await self._power.is_up(guest_id)
         gone = removal.unused_volumes(found.config, wanted.delete)
         images = [*new.values(), *gone]
+        record = record_of(each for each in wishes if each.source != images_of(now).get(each.key))
+        is_locked = bool(images or record)
 
         def edit(config: GuestConfig) -> changes.Plan:
-            if not images:
+            if not is_locked:
                 snapshots.check_unlocked(config)
             before = config.copy()
             plan = changes.change(config, values, wanted.delete, wanted.revert, is_running)
@@ -52,14 +63,15 @@ class ContainerSettings:
             return plan
 
         async with contextlib.AsyncExitStack() as afterwards:
-            if images:
-                afterwards.enter_context(self._tasks.expect(guest_id))
-                lock = self._volumes.locked(Account("", user), guest_id, wanted.digest or found.digest, "disk", images)
+            if is_locked:
+                wanted.check_lockable()
+                lock = self._volumes.locked(
+                    Account("", user), guest_id, wanted.digest or found.digest, "disk", images, record=record
+                )
                 await afterwards.enter_async_context(lock)
             for wish in wishes:
                 values[wish.key] = await self._volumes.make(guest_id, found.config, wish, new.get(wish.key, ""))
-            plan = await self._files.change(guest_id, edit, user, "" if images else wanted.digest)
-        return sorted([*plan.pending, *await self._apply_live(guest_id, plan, user, warn)])
+            return await self._files.change(guest_id, edit, user, "" if is_locked else wanted.digest)
 
     async def _apply_live(self, guest_id: int, plan: changes.Plan, user: str, warn: Callable[[str], None]) -> list[str]:
         """Returns the keys that could not be applied, which are now pending."""
@@ -75,19 +87,18 @@ class ContainerSettings:
             await self._files.change(guest_id, edit, user)
             refused.extend(keys)
 
-        async with self._applying.setdefault(guest_id, asyncio.Lock()):
+        try:
+            if limits:
+                await self._power.host.limit(guest_id, self._files.settings(guest_id))
+        except QuireError as error:
+            await postpone(limits, error)
+        for key in sorted(plan.live.keys() - limits):
             try:
-                if limits:
-                    await self._power.host.limit(guest_id, self._files.settings(guest_id))
+                await self._power.update_nic(guest_id, key, warn)
             except QuireError as error:
-                await postpone(limits, error)
-            for key in sorted(plan.live.keys() - limits):
-                try:
+                await postpone([key], error)
+                with contextlib.suppress(QuireError):  # it may have been applied in part
                     await self._power.update_nic(guest_id, key, warn)
-                except QuireError as error:
-                    await postpone([key], error)
-                    with contextlib.suppress(QuireError):  # it may have been applied in part
-                        await self._power.update_nic(guest_id, key, warn)
         return refused
 
 

@@ -15,22 +15,30 @@ from cluster.guests.drives import owner_of
 from cluster.guests.volume_ids import on_pool
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
+from cluster.node.guests.admission import rollback
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.ownership import of_guest
 from cluster.node.guests.snapshot_checks import SnapshotChecks, check_owner
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task
 
 
 class ContainerSnapshots:
     def __init__(
-        self, files: GuestFiles, tasks: Tasks, power: ContainerPower, volumes: ContainerVolumes, disks: Disks
+        self, files: GuestFiles, operations: Operations, power: ContainerPower, volumes: ContainerVolumes, disks: Disks
     ) -> None:
-        self._files, self._tasks, self._power, self._volumes, self._disks = files, tasks, power, volumes, disks
+        self._files, self._operations, self._power, self._volumes, self._disks = (
+            files,
+            operations,
+            power,
+            volumes,
+            disks,
+        )
         self._checks = SnapshotChecks(disks)
 
     def take(self, guest_id: int, name: str, user: str, description: str = "") -> str:
-        snapshots.prepare(self._files.here(guest_id).config, name, 0)  # validate before the task starts
+        snapshots.prepare(self._operations.find(guest_id).config, name, 0)  # validate before the task starts
 
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)
@@ -53,7 +61,7 @@ class ContainerSnapshots:
                     await self._volumes.copy(task, copies)
                 await self._files.change(guest_id, finish, user)
 
-        return self._tasks.start("vzsnapshot", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("vzsnapshot", guest_id, user, work)
 
     def delete(self, guest_id: int, name: str, user: str) -> str:
         self._files.here(guest_id)
@@ -69,15 +77,16 @@ class ContainerSnapshots:
             async with self._volumes.locked(task, guest_id, found.digest, "snapshot-delete", copies, in_pools):
                 await self._files.change(guest_id, finish, user)
 
-        return self._tasks.start("vzdelsnapshot", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("vzdelsnapshot", guest_id, user, work)
 
     def roll_back(self, guest_id: int, name: str, user: str, start: bool = False) -> str:
         """Replaces a root image file. Other volumes are kept as unused ones, because a key may by now name a volume
         that is not in the snapshot."""
-        self._files.here(guest_id)
+        self._operations.admission.admit(rollback(user, self._files.here(guest_id), name, start=start))
 
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)
+            self._operations.admission.admit(rollback(user, found, name, start=start))  # it may have waited
             snapshots.begin_rollback(found.config, name)
             in_pools, files = _by_type(found.config.snapshots[name])
             for _, volume in in_pools:
@@ -108,7 +117,7 @@ class ContainerSnapshots:
             if start:
                 await self._power.power_on(task, guest_id)
 
-        return self._tasks.start("vzrollback", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("vzrollback", guest_id, user, work)
 
 
 def _own(values: Values, guest_id: int) -> dict[str, str]:

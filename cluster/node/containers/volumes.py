@@ -19,23 +19,31 @@ from cluster.guests.volume_ids import format_of, on_pool
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
+from cluster.node.guests.admission import disk_work
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.ownership import only
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task
 
 TEMPORARY = "__copy__"  # the snapshot from which a running container is cloned or backed up
 
 
 class ContainerVolumes:
-    def __init__(self, files: GuestFiles, tasks: Tasks, power: ContainerPower, disks: Disks) -> None:
-        self._files, self._tasks, self._power, self._host, self._disks = files, tasks, power, power.host, disks
+    def __init__(self, files: GuestFiles, operations: Operations, power: ContainerPower, disks: Disks) -> None:
+        self._files, self._operations, self._power, self._host, self._disks = (
+            files,
+            operations,
+            power,
+            power.host,
+            disks,
+        )
 
     def resize(self, guest_id: int, disk: str, size: str, user: str, digest: str = "") -> str:
-        _volume(self._files.here(guest_id), disk)
+        self._admitted(user, self._files.here(guest_id), disk)
 
         async def work(task: Task) -> None:
-            volume = _volume(found := self._files.here(guest_id), disk)
+            volume = self._admitted(user, found := self._files.here(guest_id), disk)
             wanted = grown(await self._disks.size(volume), size)
             async with self.locked(task, guest_id, digest or found.digest, "disk"):
                 await self._disks.act(volume, "resize", size=wanted)
@@ -47,7 +55,7 @@ class ContainerVolumes:
                 except TaskFailed as error:
                     task.warn(f"The file system will be resized at the next start. {error.message}")
 
-        return self._tasks.start("resize", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("resize", guest_id, user, work)
 
     def move(
         self,
@@ -59,11 +67,12 @@ class ContainerVolumes:
         digest: str = "",
         limit_kib_s: int | None = None,
     ) -> str:
-        if storage_of(_volume(self._files.here(guest_id), disk)) == storage:
+        source = self._admitted(user, self._files.here(guest_id), disk, storage)
+        if (storage_of(source), owner_of(source)) == (storage, guest_id):
             raise Conflict(Message("you can't move to the same storage with same format"))
 
         async def work(task: Task) -> None:
-            volume = _volume(found := self._files.here(guest_id), disk)
+            volume = self._admitted(user, found := self._files.here(guest_id), disk, storage)
             copies = await self.planned(guest_id, [volume], storage)
             kept = {} if delete else {snapshots.free_unused(found.config.main): volume}
             if delete and owner_of(volume) == guest_id:
@@ -75,23 +84,28 @@ class ContainerVolumes:
                 await self.copy_moment(task, guest_id, copies, limit)
                 await self.commit(task, guest_id, with_volumes({disk: found.config.main[disk]}, copies) | kept)
 
-        return self._tasks.start("move_volume", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("move_volume", guest_id, user, work)
 
-    @contextlib.asynccontextmanager
-    async def locked(
-        self, task: Task, guest_id: int, digest: str, lock: str, images: Iterable[str] = (), snapshot: str = ""
-    ) -> AsyncIterator[None]:
+    def _admitted(self, user: str, found: Found, disk: str, storage: str = "") -> str:
+        """The volume that grows, or moves to `storage`."""
+        volume = _volume(found, disk)
+        self._operations.admission.admit(disk_work(user, found, [storage or storage_of(volume)], [volume]))
+        return volume
+
+    def locked(
+        self,
+        task: Task,
+        guest_id: int,
+        digest: str,
+        lock: str,
+        images: Iterable[str] = (),
+        snapshot: str = "",
+        record: Values | None = None,
+    ) -> contextlib.AbstractAsyncContextManager[GuestConfig]:
         """Raises Changed unless the config has this digest."""
-
-        def begin(config: GuestConfig) -> None:
-            snapshots.check_unlocked(config)
-            unfinished.begin(config, lock, images, task.upid, snapshot)
-
-        await self._files.change(guest_id, begin, task.user, digest)
-        try:
-            yield
-        finally:
-            await self.settle(task, guest_id)
+        return self._operations.locked(
+            task, guest_id, lock, images, snapshot=snapshot, record=record, digest=digest, settle=self.settle
+        )
 
     async def commit(self, task: Task, guest_id: int, values: Values) -> None:
         await self._files.change(guest_id, lambda config: config.main.update(values), task.user)
@@ -102,9 +116,7 @@ class ContainerVolumes:
         if unfinished.get(self._files.here(guest_id).config, unfinished.PAUSE):
             await self._thaw(guest_id)
         await self._settle_snapshot(task, guest_id)
-        if images := await self._files.change(guest_id, unfinished.close, task.user):
-            await self._disks.free(guest_id, images, task.log)
-        await self._files.change(guest_id, unfinished.end, task.user)
+        await self._operations.settle(task, guest_id)
 
     async def _settle_snapshot(self, task: Task, guest_id: int) -> None:
         """Pool volumes follow the config: they lose a snapshot that it lacks, and return to one that it has."""
@@ -124,7 +136,7 @@ class ContainerVolumes:
 
     async def make(self, guest_id: int, config: GuestConfig, wish: DriveWish, volume: str) -> str:
         """Returns the config value."""
-        value = await self._disks.make(guest_id, wish, [], volume)
+        value = await self._disks.make(guest_id, wish, volume)
         if wish.wish is Wish.NEW:
             await self._host.format(config, (await self._disks.source(volume, device=True)).path)
         return value

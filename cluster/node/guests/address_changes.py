@@ -37,10 +37,10 @@ class AddressChanges:
     def __init__(self, store: Store) -> None:
         self._store, self._turn = store, asyncio.Lock()
 
-    def check_room(self, guest_id: int, config: GuestConfig) -> None:
-        """Raises InvalidInput if a DHCP range is full. `guest_id` is 0 for a guest that does not exist yet."""
+    def check_room(self, guest_id: int, config: GuestConfig, refuse: frozenset[Cause]) -> None:
+        """Raises InvalidInput for these shortages. `guest_id` is 0 for a guest that does not exist yet."""
         if self._is_affected(guest_id, config):
-            self._plan({guest_id or -1: config}, FULL)
+            self._plan({guest_id or -1: config}, refuse)
 
     async def commit(
         self,

@@ -6,32 +6,32 @@ import asyncio
 
 from cluster.control.guest_requests import UnmanagedGuest
 from cluster.errors import Conflict, NotFound, TaskFailed
-from cluster.guests import adoption, snapshots, unfinished
+from cluster.guests import adoption, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish
 from cluster.guests.layout import Layout
 from cluster.guests.migration import rename_volumes
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message, joined
-from cluster.node.guests.disk_moves import LOCK
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import PowerControl, opened_volumes
 from cluster.node.guests.provisioning import Provisioning
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task
 
 
 class Adoption:
     def __init__(
         self,
         files: GuestFiles,
-        tasks: Tasks,
+        operations: Operations,
         hypervisor: Hypervisor,
         disks: Disks,
         power: PowerControl,
         provisioning: Provisioning,
     ) -> None:
-        self._files, self._tasks, self._hypervisor, self._disks = files, tasks, hypervisor, disks
+        self._files, self._operations, self._hypervisor, self._disks = files, operations, hypervisor, disks
         self._power, self._provisioning, self._turn = power, provisioning, asyncio.Lock()
         hypervisor.know(files.adopted)
 
@@ -58,11 +58,11 @@ class Adoption:
             if obstacles := adoption.obstacles(found.xml, found.live_xml):
                 raise Conflict(joined(obstacles))
             config = adoption.config_of(found.xml, found.live_xml, autostart=found.autostart)
-            guest_id = await self._provisioning.claim(config, guest_id, user)
+            guest_id = await self._provisioning.adopt(config, guest_id, user)
             try:
                 await self._hypervisor.migrator.unmark(guest_id)
             except TaskFailed as error:
-                await self._files.remove(guest_id, user)
+                await self._files.remove(guest_id, user, incomplete=True)
                 raise Conflict(f"libvirt did not release the VM: {error.message}") from None
             return guest_id
 
@@ -77,10 +77,10 @@ class Adoption:
             await self._files.remove(guest_id, user)
             task.log(f"libvirt on {self._files.node} manages the VM again. Disks: {', '.join(paths.values())}")
 
-        return self._tasks.start("qmgiveback", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("qmgiveback", guest_id, user, work)
 
     def convert(self, guest_id: int, storage: str, user: str) -> str:
-        """Afterwards the config defines the VM. `recovery.py` cleans up after a failure."""
+        """Afterwards the config defines the VM."""
         _check(self._files.here(guest_id).config)
 
         async def work(task: Task) -> None:
@@ -89,30 +89,24 @@ class Adoption:
             wishes = [self._disks.inheriting(each) for each in wishes]
             copies = await self._disks.planned(guest_id, wishes)
 
-            def begin(config: GuestConfig) -> None:
-                _check(config)
-                unfinished.begin(config, LOCK, copies.values(), task.upid)
-
             def finish(config: GuestConfig) -> None:
                 rename_volumes(config, copies)
                 config.main.pop("vga", None)
                 config.main["meta"] = f"layout={Layout.STANDARD.value}"
                 del config.special[adoption.SECTION]
-                unfinished.end(config)
 
-            await self._files.change(guest_id, begin, user)
-            if await self._power.is_up(guest_id):
-                await self._files.change(guest_id, unfinished.end, user)
-                raise TaskFailed(
-                    Message("VM {guest_id} is running. Shut it down before converting it.", guest_id=guest_id)
-                )
-            for number, (path, volume) in enumerate(copies.items()):
-                task.step(f"copying to {volume}", number / len(copies))
-                await self._disks.copy(guest_id, path, volume, source_format=files[path])
-                task.log(f"{volume} is a copy of {path}, which is not deleted.")
-            await self._files.change(guest_id, finish, user)
+            async with self._operations.locked(task, guest_id, images=copies.values(), prepare=_check):
+                if await self._power.is_up(guest_id):
+                    raise TaskFailed(
+                        Message("VM {guest_id} is running. Shut it down before converting it.", guest_id=guest_id)
+                    )
+                for number, (path, volume) in enumerate(copies.items()):
+                    task.step(f"copying to {volume}", number / len(copies))
+                    await self._disks.copy(guest_id, path, volume, source_format=files[path])
+                    task.log(f"{volume} is a copy of {path}, which is not deleted.")
+                await self._files.change(guest_id, finish, user)
 
-        return self._tasks.start("qmmove", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("qmmove", guest_id, user, work)
 
 
 def _check(config: GuestConfig) -> None:

@@ -18,9 +18,11 @@ from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.hypervisor.simulated import SimulatedHypervisor
+from cluster.node.access.rights import Rights
 from cluster.node.containers.assembly import Containers
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests.addresses import AddressWatch
+from cluster.node.guests.admission import Admission
 from cluster.node.guests.adoption import Adoption
 from cluster.node.guests.agent import GuestAgent
 from cluster.node.guests.ballooning import Ballooning
@@ -34,6 +36,7 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.images import Images
 from cluster.node.guests.live_copies import LiveCopies
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.out_of_space import OutOfSpace
 from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.power import Guard, PowerControl
@@ -68,8 +71,8 @@ def make_hypervisor(kind: str, host_memory: int = 0) -> Hypervisor:
 
 
 class Guests(NodeService):
-    """`folder` holds the sockets of running guests, and `figures` their usage history. `may` takes a privilege, a user
-    and a guest. `others` returns the other nodes. HA, not this node, starts and stops a guest that `is_protected`."""
+    """`folder` holds the sockets of running guests, and `figures` their usage history. `others` returns the other
+    nodes. HA, not this node, starts and stops a guest that `is_protected`."""
 
     def __init__(
         self,
@@ -81,7 +84,7 @@ class Guests(NodeService):
         hypervisor: Hypervisor,
         folder: Path,
         say: Callable[[Machines], None],
-        may: Callable[[str, str, int], bool],
+        rights: Rights,
         open_line: OpenLine,
         figures: Path,
         downloads: Downloads,
@@ -91,7 +94,6 @@ class Guests(NodeService):
         guard: Guard,
         is_protected: Callable[[int], bool],
         endpoint: Endpoint,
-        may_on_path: Callable[[str, str, str], bool],
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         self.hypervisor, self.ids = hypervisor, Identifiers()
@@ -105,10 +107,12 @@ class Guests(NodeService):
         )
         self._publish = say
         self._is_ready = lambda: local_store.is_open and local_store.replica.writable
-        limits = BandwidthLimits(lambda path: store.tree.read(path), may_on_path)
+        limits = BandwidthLimits(lambda path: store.tree.read(path), rights.may)
         self.disks = disks = Disks(
             volumes, storages.one, Ownership(files, store, storages.all), limits, hypervisor.define_secret
         )
+        self.admission = Admission(files, disks.ownership, storages.one, rights)
+        self.operations = operations = Operations(files, guest_tasks, disks, self.admission)
         is_real = isinstance(hypervisor, LibvirtHypervisor)
         room = Room(lambda: int(psutil.virtual_memory().available) if is_real else None, storages.size)
         self.images = Images(
@@ -117,17 +121,19 @@ class Guests(NodeService):
         live_copies = LiveCopies(files, hypervisor, disks)
         self._out_of_space = OutOfSpace(files, hypervisor, storages, self.watcher.states, self._is_ready)
         self.vlans = vlans
-        self.power = PowerControl(files, guest_tasks, hypervisor, disks, folder, room, guard, self.vlans)
-        self.settings = Settings(files, hypervisor, disks, os.urandom, self.power.devices, self.vlans)
-        self.snapshots = GuestSnapshots(files, guest_tasks, self.power, hypervisor, disks)
+        self.power = PowerControl(files, operations, hypervisor, disks, folder, room, guard, self.vlans)
+        self.settings = Settings(
+            files, operations, hypervisor, disks, live_copies, os.urandom, self.power.devices, self.vlans
+        )
+        self.snapshots = GuestSnapshots(files, operations, self.power, hypervisor, disks)
         self.consoles = Consoles(files, tasks, hypervisor, container_host, folder, open_line)
-        self.deleted = DeletedGuests(files, store, guest_tasks, disks)
+        self.deleted = DeletedGuests(files, store, operations, disks, rights)
         self.provisioning = Provisioning(
-            files, guest_tasks, self.power, disks, self.ids, self.deleted, live_copies, room=room, images=self.images
+            files, operations, self.power, disks, self.ids, self.deleted, live_copies, room=room, images=self.images
         )
         self.containers = Containers(
             files,
-            guest_tasks,
+            operations,
             container_host,
             disks,
             self.provisioning,
@@ -150,17 +156,17 @@ class Guests(NodeService):
             self.containers.power,
             Surveyor(files, volumes, host, self.watcher.memory_used),
             Peers(others, open_line, self.images.from_peers, endpoint),
-            partial(may, "VM.Migrate"),
+            lambda user, guest_id: rights.may(user, f"/vms/{guest_id}", "VM.Migrate"),
         )
-        self.adoption = Adoption(files, guest_tasks, hypervisor, disks, self.power, self.provisioning)
+        self.adoption = Adoption(files, operations, hypervisor, disks, self.power, self.provisioning)
         self.agent = GuestAgent(files, hypervisor)
-        self.disk_moves = DiskMoves(files, guest_tasks, hypervisor, disks, live_copies, self.power.firmware)
+        self.disk_moves = DiskMoves(files, operations, hypervisor, disks, live_copies, self.power.firmware)
         power: dict[Kind, Power] = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
         self.together = BulkActions(
             files,
             guest_tasks,
             power,
-            lambda user, guest_id: may("VM.PowerMgmt", user, guest_id) and not is_protected(guest_id),
+            lambda user, guest_id: rights.may(user, f"/vms/{guest_id}", "VM.PowerMgmt") and not is_protected(guest_id),
         )
         self.boot = BootStart(
             files,
@@ -181,6 +187,7 @@ class Guests(NodeService):
             self.snapshots,
             self.disk_moves,
             self.power.hibernation,
+            self.deleted,
             guest_tasks.is_held,
             self._is_ready,
             self.migration.settle,

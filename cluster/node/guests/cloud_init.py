@@ -39,11 +39,11 @@ def changes(files: GuestFiles, guest_id: int) -> list[dict[str, str | int]]:
     ]
 
 
-async def document(files: GuestFiles, disks: Disks, guest_id: int, part: str) -> str:
-    """As it will be on the next drive, with the password masked."""
+def document(files: GuestFiles, guest_id: int, part: str) -> str:
+    """The generated document, with the password masked. Snippets are left out, because they often hold secrets."""
     values = files.here(guest_id).config.main
     shown = values | {PASSWORD: MASK} if part == "user" and PASSWORD in values else values
-    return (await documents(disks, shown, guest_id))[part]
+    return cloud_init.documents(shown, guest_id)[part]
 
 
 async def documents(disks: Disks, values: Mapping[str, str], guest_id: int) -> dict[str, str]:

@@ -6,23 +6,19 @@ from dataclasses import dataclass
 
 from cluster.control import guest_requests as requests
 from cluster.errors import Conflict
-from cluster.guests import creation, schema, snapshots
+from cluster.guests import schema, snapshots
 from cluster.guests.adoption import CHANGEABLE
 from cluster.guests.config import Values
-from cluster.guests.id_maps import id_map
 from cluster.guests.keys import Kind
 from cluster.node.access import require
-from cluster.node.access.guest_settings import demand_for_values
-from cluster.node.access.rights import Rights
-from cluster.node.containers.checks import ContainerChecks
 from cluster.node.containers.settings import ContainerSettings
 from cluster.node.dispatch import handles
 from cluster.node.guests import cloud_init, permissions
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.power import release
-from cluster.node.guests.settings import Settings, Wanted, changed_values
-from cluster.node.guests.tasks import Account, GuestTasks, Task
+from cluster.node.guests.settings import Settings, Wanted
+from cluster.node.guests.tasks import Account, GuestTasks
 
 
 @dataclass(frozen=True)
@@ -32,10 +28,8 @@ class ConfigHandlers:
     disks: Disks
     vms: Settings
     containers: ContainerSettings
-    container_checks: ContainerChecks
-    rights: Rights
 
-    @handles(requests.GuestConfig, require.on_guest("VM.Audit"))
+    @handles(requests.GuestConfig, permissions.read_config)
     async def get(self, request: requests.GuestConfig) -> requests.StoredConfig:
         found = self.files.find(request.vmid)
         config = requests.StoredConfig(
@@ -56,26 +50,17 @@ class ConfigHandlers:
         guest_id, user = request.vmid, request.user
         if not {*request.set, *request.delete} <= CHANGEABLE:
             self.files.check_native(guest_id)
-        config = self.files.here(guest_id).config
-        changed = changed_values(request.set, config.main)
         wanted = Wanted(request.set, tuple(request.delete), tuple(request.revert), request.digest, request.force)
-        if config.kind is Kind.CONTAINER:
-            self.container_checks.values(user, guest_id, changed, privileged=not id_map(config))
-            warnings = schema.warnings(Kind.CONTAINER, request.set)
+        if self.files.is_container(guest_id):
+            warnings: list[str] = []
             pending = await self.containers.change(guest_id, wanted, user, warnings.append)
-            return {"pending": pending, "warnings": warnings}
-        values = creation.checked(Kind.MACHINE, changed, cpu_models=self.files.cpu_models())
-        demand_for_values(self.rights, self.disks.ownership, user, guest_id, values)
-
-        async def work(task: Task) -> None:
-            await self.vms.change(guest_id, wanted, user, task.log)
-
+            return {"pending": pending, "warnings": [*schema.warnings(Kind.CONTAINER, request.set), *warnings]}
         if request.background:
-            return {"upid": self.tasks.start("qmconfig", str(guest_id), user, work)}
+            return {"upid": self.vms.change_later(guest_id, wanted, user)}
         account = Account("", user)
-        return {"pending": await self.vms.change(guest_id, wanted, user, account.log), "warnings": account.warnings()}
+        return {"pending": await self.vms.change(account, guest_id, wanted), "warnings": account.warnings()}
 
-    @handles(requests.UnlockGuest, require.on_guest("VM.PowerMgmt"))
+    @handles(requests.UnlockGuest, require.on_guest("VM.Allocate"))
     async def unlock(self, request: requests.UnlockGuest) -> requests.RemovedLock:
         if self.tasks.is_held(request.vmid):
             owner = next(iter(self.tasks.holders(request.vmid)), "volumes are being created or copied")
@@ -90,7 +75,7 @@ class ConfigHandlers:
     @handles(requests.CloudInitDocument, require.on_guest("VM.Audit"))
     async def cloud_init_document(self, request: requests.CloudInitDocument) -> str:
         self.files.check_vm(request.vmid)
-        return await cloud_init.document(self.files, self.disks, request.vmid, request.part)
+        return cloud_init.document(self.files, request.vmid, request.part)
 
     @handles(requests.RenewCloudInit, require.on_guest("VM.Config.Cloudinit"))
     async def renew_cloud_init(self, request: requests.RenewCloudInit) -> None:

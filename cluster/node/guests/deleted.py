@@ -1,6 +1,7 @@
 """The trash: deleted guests are kept with their disks for a week, and can be restored under their ID.
 
-Deleting is one store change, which renames the config (`trash.py`). The ID is free at once.
+Deleting is one store change, which moves the config and the guest's permissions to the trash (`trash.py`). The ID is
+free at once.
 """
 
 from __future__ import annotations
@@ -9,26 +10,37 @@ import asyncio
 import errno
 import logging
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from cluster.backup import record
+from cluster.access import user_cfg
+from cluster.access.names import ROOT
 from cluster.control.guest_requests import DeletedGuest
-from cluster.errors import Conflict, NotFound, QuireError, StoreRefusal
-from cluster.guests.config import GuestConfig, parse
+from cluster.errors import Conflict, Forbidden, NotFound, QuireError, StoreRefusal
+from cluster.guests import snapshots
+from cluster.guests.changes import check_removable
+from cluster.guests.config import GuestConfig, parse, render
 from cluster.guests.drives import is_base
 from cluster.guests.ownership import own_volumes
+from cluster.guests.restrictions import Origin
 from cluster.message import Message
+from cluster.node.access.rights import Rights
 from cluster.node.guests import trash
-from cluster.node.guests.address_changes import FULL
+from cluster.node.guests.address_changes import FULL, unchanged
+from cluster.node.guests.admission import Proposal
 from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles, Store, firewall_path, path_of
-from cluster.node.guests.tasks import Task, Tasks
-from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename
-from cluster.replication import moves
+from cluster.node.guests.files import Found, GuestFiles, Store, path_of
+from cluster.node.guests.operations import Operations
+from cluster.node.guests.tasks import Account, Task
+from cluster.replica.operations import Write
+from cluster.replica.tree import Tree
+from cluster.store_files import guest_lifecycle
+from cluster.store_files.guest_lifecycle import Change
+from cluster.store_files.guest_rights import TRASH_SUFFIX
 
 KEPT_S = 7 * 86400
 LOOK_EVERY_S = 600.0
+PURGING = "destroyed"  # the lock of a trash entry whose volumes are being deleted
 
 log = logging.getLogger(__name__)
 
@@ -40,37 +52,54 @@ class Deleted:
     path: str
     config: GuestConfig
 
+    @property
+    def is_purging(self) -> bool:
+        return self.config.main.get("lock") == PURGING
+
 
 class DeletedGuests:
     def __init__(
-        self, files: GuestFiles, store: Store, tasks: Tasks, disks: Disks, now_s: Callable[[], float] = time.time
+        self,
+        files: GuestFiles,
+        store: Store,
+        operations: Operations,
+        disks: Disks,
+        rights: Rights,
+        now_s: Callable[[], float] = time.time,
     ) -> None:
-        self._files, self._store, self._tasks, self._disks, self._now_s = files, store, tasks, disks, now_s
-        self._entries = files.cached(self._scan)
+        self._files, self._store, self._operations, self._disks = files, store, operations, disks
+        self._rights, self._now_s = rights, now_s
+        self._entries, self._purging = files.cached(self._scan), files.cached(self._scan_purging)
+        self._users = files.cached(lambda: user_cfg.parse(files.read(user_cfg.PATH) or b""))
 
-    async def delete(self, guest_id: int, user: str) -> Deleted:
-        """For a stopped guest. Raises if its config has changed meanwhile."""
-        found, now_s = self._files.here(guest_id), int(self._now_s())
-        while self._store.tree.find(path := trash.path_of(found.node, found.kind, guest_id, now_s)):
-            now_s += 1  # the rename would replace a guest with this ID that was deleted in the same second
-        await self._files.addresses.commit(
-            [
-                Mkdir(trash.folder_of(found.node), parents=True),
-                Expect(found.path, found.digest),
-                Rename(found.path, path),
-                *self._moved(firewall_path(guest_id), f"{path}.fw"),
-                Remove(record.path_of(guest_id), missing_ok=True),
-                *moves.deleted(self._store.tree, guest_id),
-            ],
-            user,
-            {guest_id: None},
-        )
-        return Deleted(guest_id, now_s, path, found.config)
+    def check_deletable(self, found: Found, *, for_good: bool) -> None:
+        """Raises Conflict."""
+        snapshots.check_unlocked(found.config)
+        check_removable(found.config, f"{found.kind.title} {found.guest_id}")
+        self._check_unneeded(found.guest_id, found.config, for_good=for_good)
 
-    async def discard(self, task: Task, guest_id: int, *, for_good: bool) -> None:
-        gone = await self.delete(guest_id, task.user)
+    async def delete(self, guest_id: int, user: str, *, for_good: bool = False, purge: bool = False) -> Deleted:
+        """For a stopped guest. `for_good` marks the entry for `_free`. `purge` removes the ID from backup jobs."""
+        kind, now_s = self._files.here(guest_id).kind, int(self._now_s())
+        while self._store.tree.find(path := trash.path_of(self._files.node, kind, guest_id, now_s)):
+            now_s += 1  # a guest with this ID was deleted in the same second
+
+        def plan(tree: Tree) -> Change:
+            self.check_deletable(found := self._files.here(guest_id), for_good=for_good)
+            marked = [_marking(path, found.config)] if for_good else []
+            return Change([*guest_lifecycle.deleted(tree, guest_id, trash=path, purge=purge), *marked])
+
+        await self._files.commit(guest_id, None, plan, user)
+        return self._load(trash.Entry(guest_id, kind, now_s, path))
+
+    async def discard(
+        self, task: Task, guest_id: int, ensure_stopped: Callable[[], Awaitable[None]], *, for_good: bool, purge: bool
+    ) -> None:
+        async with self._operations.mutex(guest_id):
+            await ensure_stopped()
+            gone = await self.delete(guest_id, task.user, for_good=for_good, purge=purge)
         if for_good:
-            await self.free(task, gone)
+            await self._free(task, gone)
         else:
             title = gone.config.kind.title
             task.log(f"{title} {guest_id} stays in the trash for seven days. Its disks use storage space until then.")
@@ -83,22 +112,53 @@ class DeletedGuests:
         entries = trash.entries(self._store.tree, self._files.node)
         return sorted(entries, key=lambda each: (-each.deleted_s, each.guest_id))
 
+    def _scan_purging(self) -> list[Deleted]:
+        marked = (each for each in self._entries() if PURGING.encode() in (self._files.read(each.path) or b""))
+        return [each for each in map(self._load, marked) if each.is_purging]
+
     def _load(self, entry: trash.Entry) -> Deleted:
         config = parse(self._store.tree.read(entry.path) or b"", entry.kind)
         return Deleted(entry.guest_id, entry.deleted_s, entry.path, config)
 
-    def one(self, guest_id: int) -> Deleted:
-        """The most recently deleted guest with this ID. Raises NotFound."""
-        found = next((each for each in self.all() if each.guest_id == guest_id), None)
-        if found is None:
-            raise NotFound(
+    def one(self, guest_id: int, user: str) -> Deleted:
+        """The user's most recently deleted guest with this ID. Raises Forbidden, NotFound."""
+        entries = [each for each in self._entries() if each.guest_id == guest_id]
+        if entry := next((each for each in entries if self._may_manage(user, each)), None):
+            return self._load(entry)
+        if user != ROOT:
+            self._rights.demand(user, f"/vms/{guest_id}", "VM.Allocate")
+        if entries:
+            raise Forbidden(
                 Message(
-                    "Guest {guest_id} is not in the trash of node '{node}'", guest_id=guest_id, node=self._files.node
+                    "Your permissions on /vms/{guest_id} do not apply to the deleted guest that had this ID.",
+                    guest_id=guest_id,
                 )
             )
+        raise NotFound(
+            Message("Guest {guest_id} is not in the trash of node '{node}'", guest_id=guest_id, node=self._files.node)
+        )
+
+    def _may_manage(self, user: str, entry: trash.Entry) -> bool:
+        if user == ROOT:
+            return True
+        return "VM.Allocate" in guest_lifecycle.held_in_trash(
+            self._store.tree, self._users(), entry.guest_id, entry.path, user
+        )
+
+    def _admitted(self, guest_id: int, user: str) -> Deleted:
+        """Release 0.3.0 did not record whose guest it was. Permissions on its ID alone count as for a new guest."""
+        found = self.one(guest_id, user)
+        is_theirs = (
+            user == ROOT
+            or self._store.tree.find(found.path + TRASH_SUFFIX)
+            or self._rights.may(user, "/vms", "VM.Allocate")
+        )
+        old = found.config if is_theirs else None
+        self._operations.admission.admit(Proposal(user, guest_id, old, found.config, Origin.TRASH))
         return found
 
-    async def rows(self) -> list[DeletedGuest]:
+    async def rows(self, user: str) -> list[DeletedGuest]:
+        entries = [self._load(each) for each in self._entries() if self._may_manage(user, each)]
         return [
             {
                 "vmid": each.guest_id,
@@ -107,41 +167,42 @@ class DeletedGuests:
                 "until": each.deleted_s + KEPT_S,
                 "used": sum([await self._disks.used(volume) for volume in own_volumes(each.config, each.guest_id)]),
             }
-            for each in self.all()
+            for each in entries
         ]
 
-    async def bring_back(self, guest_id: int, user: str) -> None:
-        """Raises Conflict if the ID is in use."""
-        found = self.one(guest_id)
-        path = path_of(self._files.node, found.config.kind, guest_id)
+    async def bring_back(self, guest_id: int, user: str) -> list[str]:
+        """Returns how its permissions differ from before. Raises Conflict if the ID is in use."""
+        found = self._admitted(guest_id, user)
+        in_use = Conflict(
+            Message("VM {guest_id} already exists. Delete that guest before restoring this one.", guest_id=guest_id)
+        )
+
+        def plan(tree: Tree) -> Change:
+            if guest_id in tree.guests:
+                raise in_use
+            if found.is_purging or self.one(guest_id, user) != found:
+                raise Conflict(Message("Guest {guest_id} is being deleted permanently.", guest_id=guest_id))
+            path = path_of(self._files.node, found.config.kind, guest_id)
+            change = guest_lifecycle.restored(tree, guest_id, found.path, path)
+            change.operations.insert(0, unchanged(tree, found.path))
+            return change
+
         try:
-            await self._files.addresses.commit(
-                [
-                    Mkdir(path.rpartition("/")[0], parents=True),
-                    Expect(path, ""),
-                    Rename(found.path, path),
-                    *self._moved(f"{found.path}.fw", firewall_path(guest_id)),
-                ],
-                user,
-                {guest_id: found.config},
-                refuse=FULL,
-            )
+            change = await self._files.commit(guest_id, found.config, plan, user, FULL)
         except StoreRefusal as error:
-            if error.errno not in (errno.EEXIST, errno.ESTALE):
-                raise
-            raise Conflict(
-                Message("VM {guest_id} already exists. Delete that guest before restoring this one.", guest_id=guest_id)
-            ) from None
+            raise (in_use if error.errno == errno.EEXIST else error) from None
+        return [*change.warnings, *change.notes]
 
     def purge(self, guest_id: int, user: str) -> str:
-        return self._purge(self.one(guest_id), user)
+        return self._purge(self._admitted(guest_id, user), user)
 
-    def _moved(self, rules: str, to: str) -> list[AnyOperation]:
-        """The firewall config moves along, so that the next guest with this ID does not inherit it."""
-        return [Mkdir(to.rpartition("/")[0], parents=True), Rename(rules, to)] if self._store.tree.find(rules) else []
-
-    def check_no_clones(self, guest_id: int, config: GuestConfig, *, for_good: bool) -> None:
-        """Raises Conflict for a template that a linked clone needs. A clone in the trash only prevents a purge."""
+    def _check_unneeded(self, guest_id: int, config: GuestConfig, *, for_good: bool) -> None:
+        """Raises Conflict if a linked clone or a task needs a disk. A clone in the trash only blocks a purge."""
+        for volume in sorted(own_volumes(config, guest_id)):
+            if users := self._disks.ownership.in_progress(volume, guest_id):
+                raise Conflict(
+                    Message("{volume} is in use by {user}. Try again when it has ended.", volume=volume, user=users[0])
+                )
         for volume in filter(is_base, sorted(own_volumes(config, guest_id))):
             for each in self._disks.ownership.references(volume):
                 if each.as_base and (for_good or not each.trash):
@@ -154,14 +215,34 @@ class DeletedGuests:
                     )
 
     def _purge(self, found: Deleted, user: str) -> str:
-        self.check_no_clones(found.guest_id, found.config, for_good=True)
-        return self._tasks.start("qmdestroy", str(found.guest_id), user, lambda task: self.free(task, found))
+        self._check_unneeded(found.guest_id, found.config, for_good=True)
+        expected = unchanged(self._store.tree, found.path)
 
-    async def free(self, task: Task, found: Deleted) -> None:
+        async def work(task: Task) -> None:
+            try:
+                await self._store.propose([expected, _marking(found.path, found.config)], user)
+            except StoreRefusal as error:
+                if error.errno != errno.ESTALE:
+                    raise
+                raise Conflict("The guest was restored or deleted in the meantime.") from None
+            await self._free(task, found)
+
+        return self._operations.tasks.start("qmdestroy", str(found.guest_id), user, work)
+
+    async def finish_purges(self, is_held: Callable[[int], bool]) -> None:
+        """Resume the permanent deletions that were interrupted."""
+        for each in self._purging():
+            try:
+                if not is_held(each.guest_id) and self._store.tree.find(each.path):
+                    await self._free(Account(""), each)
+            except QuireError as error:
+                log.warning("Cannot purge guest %d from the trash yet: %s", each.guest_id, error.message)
+
+    async def _free(self, task: Task, found: Deleted) -> None:
         """Volumes first, so that an interrupted purge can be repeated. A volume in use by another guest is kept."""
         volumes = sorted(own_volumes(found.config, found.guest_id))
         await self._disks.free(found.guest_id, volumes, task.log, ignoring=lambda each: each.trash == found.path)
-        await self._store.propose([Remove(found.path + end, missing_ok=True) for end in ("", ".fw")], task.user)
+        await self._store.propose(guest_lifecycle.purged(found.path), task.user)
 
     async def watch(self) -> None:
         while True:
@@ -175,3 +256,9 @@ class DeletedGuests:
                     self._purge(self._load(each), "root@pam")
                 except QuireError as error:
                     log.warning("Cannot purge guest %d from the trash yet: %s", each.guest_id, error.message)
+
+
+def _marking(path: str, config: GuestConfig) -> Write:
+    marked = config.copy()
+    marked.main["lock"] = PURGING
+    return Write(path, render(marked))

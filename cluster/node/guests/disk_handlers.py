@@ -8,13 +8,11 @@ from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import Conflict, InvalidInput
 from cluster.guests import snapshots
-from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
 from cluster.node.access import require
-from cluster.node.containers.checks import ContainerChecks
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.snapshots import ContainerSnapshots
 from cluster.node.containers.volumes import ContainerVolumes, images_of
@@ -24,27 +22,21 @@ from cluster.node.guests.disk_moves import DiskMoves
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
-from cluster.node.guests.tasks import GuestTasks
 
 
 @dataclass(frozen=True)
 class DiskHandlers:
     files: GuestFiles
-    tasks: GuestTasks
     settings: Settings
     moves: DiskMoves
     container_volumes: ContainerVolumes
     container_power: ContainerPower
-    container_checks: ContainerChecks
 
     @handles(requests.ResizeDisk, require.on_guest("VM.Config.Disk"))
     async def resize(self, request: requests.ResizeDisk) -> TaskStarted:
-        arguments = (request.vmid, request.disk, request.size, request.user, request.digest)
         self.files.check_native(request.vmid)
-        if self.files.here(request.vmid).kind is Kind.CONTAINER:
-            return {"upid": self.container_volumes.resize(*arguments)}
-        upid = self.tasks.start("resize", str(request.vmid), request.user, lambda _: self.settings.resize(*arguments))
-        return {"upid": upid}
+        service = self.container_volumes if self.files.is_container(request.vmid) else self.settings
+        return {"upid": service.resize(request.vmid, request.disk, request.size, request.user, request.digest)}
 
     @handles(requests.MoveDisk, permissions.move_disk)
     async def move(self, request: requests.MoveDisk) -> TaskStarted:
@@ -56,7 +48,6 @@ class DiskHandlers:
                 await self._check_reassignment(guest_id, disk, request.other, request.other_disk or disk)
             upid = self.moves.to_guest(guest_id, disk, request.other, request.other_disk, user, digest)
         elif self.files.is_container(guest_id):
-            self.container_checks.storage(request.storage)
             upid = self.container_volumes.move(
                 guest_id, disk, request.storage, user, request.delete, digest, request.limit_kib_s
             )
@@ -123,8 +114,5 @@ class SnapshotHandlers:
 
     @handles(requests.RollBack, require.on_guest("VM.Snapshot", "VM.Snapshot.Rollback"))
     async def roll_back(self, request: requests.RollBack) -> TaskStarted:
-        config = self.files.here(request.vmid).config
-        restored = GuestConfig(config.kind, config.snapshots.get(request.name, {}))
-        self.files.addresses.check_room(request.vmid, restored)
         service = self.containers if self.files.is_container(request.vmid) else self.vms
         return {"upid": service.roll_back(request.vmid, request.name, request.user, request.start)}

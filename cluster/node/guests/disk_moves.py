@@ -7,6 +7,7 @@ switches to it. So after any interruption, the config names an image that has al
 from __future__ import annotations
 
 import contextlib
+from dataclasses import replace
 
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, QuireError
 from cluster.guests import boot_order, cloud_init, schema, snapshots, unfinished
@@ -19,29 +20,29 @@ from cluster.guests.properties import parse_properties, render_properties, size_
 from cluster.guests.volume_ids import file_of, format_of, on_pool
 from cluster.hypervisor.base import Hypervisor, writes_to
 from cluster.message import Message
+from cluster.node.guests.admission import disk_work
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.firmware import FirmwareState
 from cluster.node.guests.live_copies import LiveCopies
+from cluster.node.guests.operations import DISK_LOCK, Operations
 from cluster.node.guests.ownership import only
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task
 from cluster.storage import names
-
-LOCK = "disk"
 
 
 class DiskMoves:
     def __init__(
         self,
         files: GuestFiles,
-        tasks: Tasks,
+        operations: Operations,
         hypervisor: Hypervisor,
         disks: Disks,
         live_copies: LiveCopies,
         firmware: FirmwareState,
     ) -> None:
         self._live_copies, self._firmware = live_copies, firmware
-        self._files, self._tasks, self._hypervisor, self._disks = files, tasks, hypervisor, disks
+        self._files, self._operations, self._hypervisor, self._disks = files, operations, hypervisor, disks
 
     def to_storage(
         self,
@@ -55,8 +56,9 @@ class DiskMoves:
         limit_kib_s: int | None = None,
     ) -> str:
         found, volume = self._found(guest_id, disk, digest)
+        self._operations.admission.admit(disk_work(user, found, [storage], [volume]))
         format = self._disks.format_on(storage, format)
-        if volume.startswith(f"{storage}:") and format_of(volume) == format:
+        if volume.startswith(f"{storage}:") and (format_of(volume), owner_of(volume)) == (format, guest_id):
             raise Conflict(Message("you can't move to the same storage with same format"))
         if delete and _is_in_snapshots(found.config, volume):
             raise Conflict(Message("you can't move a disk with snapshots and delete the source"))
@@ -65,14 +67,14 @@ class DiskMoves:
 
         async def work(task: Task) -> None:
             copy = await self._disks.free_name(guest_id, storage, format)
-
-            def begin(config: GuestConfig) -> None:
-                snapshots.check_unlocked(config)
-                if _volume_of(config, disk) != volume:
-                    raise Changed(f"{disk} was changed concurrently and was not moved.")
-                unfinished.begin(config, LOCK, [copy], task.upid)
-
-            await self._files.change(guest_id, begin, user)
+            await self._operations.lock(
+                task,
+                guest_id,
+                DISK_LOCK,
+                [copy],
+                record={unfinished.USES: volume},
+                prepare=lambda config: _check_unchanged(config, disk, volume),
+            )
             task.step(f"copying {disk} to {copy}", 0.1)
             limit = self._disks.limit(task, "move", (volume, copy), limit_kib_s)
             try:
@@ -98,7 +100,7 @@ class DiskMoves:
                 await self._disks.free(guest_id, [volume], task.log)
             await self._files.change(guest_id, unfinished.end, user)
 
-        return self._tasks.start("qmmove", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("qmmove", guest_id, user, work)
 
     async def _mirror(
         self, guest_id: int, disk: str, device: str, volume: str, copy: str, user: str, limit_kib_s: int
@@ -128,46 +130,39 @@ class DiskMoves:
         for volume, renamed in unfinished.copies(config).items():
             await self._undo_reassignment(guest_id, volume, renamed)
         copies = unfinished.images(config)
-        await self._live_copies.end_all(guest_id, switch=not copies)
+        is_copy_source = unfinished.get(config, unfinished.FOR_GUEST)  # its mirrors write to the disks of a clone
+        await self._live_copies.end_all(guest_id, switch=not copies and not is_copy_source)
         await self._disks.free(guest_id, copies, task.log)
         await self._files.change(guest_id, unfinished.end, task.user)
 
     def from_file(self, guest_id: int, path: str, storage: str, format: str, user: str) -> str:
-        snapshots.check_unlocked(self._files.here(guest_id).config)
+        self._operations.admission.admit(disk_work(user, self._operations.find(guest_id), [storage], [path]))
 
         async def work(task: Task) -> None:
             copy = await self._disks.free_name(guest_id, storage, self._disks.format_on(storage, format))
 
-            def begin(config: GuestConfig) -> None:
-                snapshots.check_unlocked(config)
-                unfinished.begin(config, LOCK, [copy], task.upid)
-
             def finish(config: GuestConfig) -> str:
                 config.main[key := snapshots.free_unused(config.main)] = copy
-                unfinished.end(config)
                 return key
 
-            await self._files.change(guest_id, begin, user)
-            try:
+            async with self._operations.locked(task, guest_id, images=[copy]):
                 await self._disks.copy(guest_id, path, copy)
-            except BaseException:
-                await self.settle(task, guest_id)
-                raise
-            task.log(f"{await self._files.change(guest_id, finish, user)}: successfully imported disk '{copy}'")
+                task.log(f"{await self._files.change(guest_id, finish, user)}: successfully imported disk '{copy}'")
 
-        return self._tasks.start("qmmove", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("qmmove", guest_id, user, work)
 
     def to_guest(self, guest_id: int, disk: str, other: int, other_disk: str, user: str, digest: str = "") -> str:
         """A disk that a running VM uses cannot be reassigned."""
         found, volume = self._found(guest_id, disk, digest)
-        target = self._files.here(other)
-        snapshots.check_unlocked(target.config)
+        target = self._operations.find(other)
         key = other_disk or disk
         if found.kind is not target.kind or schema.find(target.kind, key) is None or not _is_disk(key):
             raise InvalidInput(
                 "The target is not a disk key.", fields={"target-disk": "must be like scsi1, or unused0"}
             )
-        if key in target.config.main:
+        self._operations.admission.admit(replace(disk_work(user, found, sources=[volume]), requested=[disk]))
+        self._operations.admission.admit(replace(disk_work(user, target), requested=[key]))
+        if key in target.config.main or key in target.config.pending:
             raise Conflict(Message("VM {other} already has {key}.", other=other, key=key))
         if _is_in_snapshots(found.config, volume):
             raise Conflict(Message("A disk with snapshots cannot be reassigned."))
@@ -178,23 +173,18 @@ class DiskMoves:
             )
         self._disks.ownership.check("reassign", guest_id, volume, ignoring=only(guest_id, disk))
 
-        async def work(task: Task) -> None:
+        async def reassign(task: Task) -> None:
             storage, _, name = volume.partition(":")
             place = names.parse(name)
             free = (await self._disks.free_name(other, storage, place.format)).partition(":")[2]
             renamed = f"{storage}:{place.base}/{free}" if place.base else f"{storage}:{free}"
 
-            def begin(config: GuestConfig) -> None:
-                snapshots.check_unlocked(config)
-                if _volume_of(config, disk) != volume:
-                    raise Changed(f"{disk} was changed concurrently and was not moved.")
+            def check(config: GuestConfig) -> None:
+                _check_unchanged(config, disk, volume)
                 self._disks.ownership.check("reassign", guest_id, volume, ignoring=only(guest_id, disk))
-                unfinished.begin(config, LOCK, [volume], task.upid)
-                config.special[unfinished.SECTION][unfinished.COPIES] = renamed
 
             def move(giving: GuestConfig, taking: GuestConfig) -> None:
-                snapshots.check_unlocked(taking)
-                if key in taking.main:
+                if key in taking.main or key in taking.pending:
                     raise Changed(f"{key} of VM {other} was changed concurrently. The disk was not moved.")
                 value = giving.main.pop(disk)
                 boot_order.remove(giving.main, {disk})
@@ -204,7 +194,9 @@ class DiskMoves:
                     (taking.pending if other in running else taking.main)[key] = value.replace(volume, renamed)
                 unfinished.end(giving)
 
-            await self._files.change(guest_id, begin, user)
+            await self._operations.lock(
+                task, guest_id, DISK_LOCK, [volume], record={unfinished.COPIES: renamed}, prepare=check
+            )
             try:
                 running = await self._hypervisor.running()
                 if not disk.startswith("unused") and guest_id in running:
@@ -220,8 +212,12 @@ class DiskMoves:
             if other in running and not key.startswith("unused"):
                 task.log(f"VM {other} is running: {key} is attached at its next start.")
 
-        queued = self._disks.in_turn(guest_id, work)
-        return self._tasks.start("qmmove", f"{guest_id}-{disk}>{other}-{key}", user, queued, guest_id=guest_id)
+        async def work(task: Task) -> None:
+            async with self._operations.locked(task, other, record={unfinished.FOR_GUEST: str(guest_id)}):
+                await reassign(task)
+
+        subject = f"{guest_id}-{disk}>{other}-{key}"
+        return self._operations.start("qmmove", guest_id, user, work, also=[other], subject=subject)
 
     async def _undo_reassignment(self, guest_id: int, volume: str, renamed: str) -> None:
         """The config still has the old name, so a volume that was already renamed gets that name back."""
@@ -234,8 +230,7 @@ class DiskMoves:
 
     def _found(self, guest_id: int, disk: str, digest: str) -> tuple[Found, str]:
         """The guest, and the volume of its disk."""
-        found = self._files.here(guest_id)
-        snapshots.check_unlocked(found.config)
+        found = self._operations.find(guest_id)
         if digest and digest != found.digest:
             raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
         volume = _volume_of(found.config, disk)
@@ -253,6 +248,11 @@ class DiskMoves:
 def _close(config: GuestConfig) -> None:
     if unfinished.close(config) or unfinished.copies(config):
         config.main["lock"] = "cleanup"
+
+
+def _check_unchanged(config: GuestConfig, disk: str, volume: str) -> None:
+    if _volume_of(config, disk) != volume:
+        raise Changed(f"{disk} was changed concurrently and was not moved.")
 
 
 def _is_disk(key: str) -> bool:
@@ -277,19 +277,19 @@ def _exchange(config: GuestConfig, disk: str, old: str, new: str, size: int = 0)
         options["size"] = size_text(size)
     config.main[disk] = render_properties(options | {"file": new}, "file")
     config.main[snapshots.free_unused(config.main)] = old
-    unfinished.begin(config, LOCK)
+    unfinished.begin(config, DISK_LOCK)
 
 
 def _exchange_back(config: GuestConfig, disk: str, old: str, new: str) -> None:
     config.main[disk] = render_properties(parse_properties(config.main[disk], "file") | {"file": old}, "file")
     _forget(config, old)
-    unfinished.begin(config, LOCK, [new])
+    unfinished.begin(config, DISK_LOCK, [new])
 
 
 def _discard(config: GuestConfig, old: str) -> None:
     """Noted for deletion, so that recovery finishes the job if the daemon stops."""
     _forget(config, old)
-    unfinished.begin(config, LOCK, [old])
+    unfinished.begin(config, DISK_LOCK, [old])
 
 
 def _forget(config: GuestConfig, unused: str) -> None:

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Protocol
-from weakref import WeakValueDictionary
 
 import msgspec
 
@@ -18,13 +16,10 @@ from cluster.guests.source import RbdImage, Source
 from cluster.guests.volume_ids import file_of, format_of, on_pool
 from cluster.message import Message
 from cluster.node.guests.ownership import Ignored, Ownership, nothing
-from cluster.node.guests.tasks import Task
+from cluster.node.guests.tasks import Task, Work
 from cluster.storage import names
 from cluster.storage.bandwidth import NO_LIMITS, BandwidthLimits, Operation
 from cluster.storage.definition import Storage
-
-Work = Callable[[Task], Awaitable[None]]
-Undo = Callable[[], Awaitable[Any]]
 
 
 class Volumes(Protocol):
@@ -52,7 +47,6 @@ class Disks:
     ) -> None:
         self._volumes, self.storage, self.ownership, self.limits = volumes, storage, ownership, limits
         self._define_secret = define_secret
-        self._turns: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
 
     def format_on(self, storage: str, requested: str, field: str = "format") -> str:
         """The format of a new disk. Raises InvalidInput for one that a pool cannot hold."""
@@ -95,16 +89,7 @@ class Disks:
             raise InvalidInput(f"{reason}: add that content type, or choose another storage.", fields={field: reason})
 
     def in_turn(self, guest_id: int, work: Work) -> Work:
-        """Serialize disk operations on one guest: each assumes that no other changes the disks."""
-
-        async def queued(task: Task) -> None:
-            turn = self._turns.setdefault(guest_id, asyncio.Lock())
-            if turn.locked():
-                task.log(f"Waiting for another disk operation on guest {guest_id}.")
-            async with turn:
-                await work(task)
-
-        return queued
+        return work
 
     async def planned(self, guest_id: int, wishes: Iterable[DriveWish]) -> dict[str, str]:
         """The unique volume names that `make` will use, by config key, so that they can be recorded beforehand."""
@@ -125,10 +110,8 @@ class Disks:
             found[wish.key] = self.named(guest_id, wish, stem)
         return found
 
-    async def make(
-        self, guest_id: int, wish: DriveWish, undo: list[Undo], volume: str = "", limit_kib_s: int | None = None
-    ) -> str:
-        """Returns the config value. Appends the rollback to `undo`. `volume` is the name from `planned`."""
+    async def make(self, guest_id: int, wish: DriveWish, volume: str, limit_kib_s: int | None = None) -> str:
+        """Returns the config value. `volume` is the name from `planned`."""
         if wish.wish is Wish.THERE:
             if wish.source in ("none", "cdrom") or wish.source.startswith("/"):
                 return wish.value(wish.source)
@@ -137,8 +120,6 @@ class Disks:
             found = await self._volumes.look(wish.storage, "look", name=wish.source.partition(":")[2])
             return wish.value(wish.source, found["size"])
         self._check_holds_disks(wish.storage, wish.key)
-        if wish.wish is Wish.CLOUD_INIT and not volume:
-            volume = self.named(guest_id, wish, f"vm-{guest_id}-cloudinit")
         format_, file = self._format(wish), file_of(volume)
         if wish.wish is Wish.COPY:
             name = await self._copy(guest_id, replace(wish, format=format_), file, limit_kib_s)
@@ -151,7 +132,6 @@ class Disks:
             name = await self._volumes.work(
                 wish.storage, "allocate", guest=guest_id, size=wish.size, format=format_, name=file
             )
-        undo.append(lambda: self.free(guest_id, [f"{wish.storage}:{name}"], lambda line: None))
         size = (await self._volumes.look(wish.storage, "look", name=name))["size"]
         return wish.value(f"{wish.storage}:{name}", size)
 
@@ -236,7 +216,7 @@ class Disks:
     async def _files_of(self, guest_id: int, storage: str) -> set[str]:
         self._check_holds_disks(storage, "storage")
         there = await self._volumes.look(storage, "list", content="images", guest=guest_id)
-        return {each["name"].rpartition("/")[2] for each in there}
+        return {each["name"].rpartition("/")[2] for each in there} | self.ownership.reserved(guest_id, storage)
 
     async def copy(
         self, guest_id: int, volume: str, copy: str, source_format: str = "", limit_kib_s: int | None = None

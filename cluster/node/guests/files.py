@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import errno
+import random
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TypeVar
@@ -14,15 +16,19 @@ from cluster.guests.identifiers import allowed
 from cluster.guests.keys import Kind
 from cluster.membership import roles
 from cluster.message import Message
-from cluster.node.guests.address_changes import ANY, FULL, NOTHING, AddressChanges
+from cluster.network.sdn.address_book import Cause
+from cluster.node.guests.address_changes import ANY, FULL, NOTHING, PAUSE_MAX_S, AddressChanges
 from cluster.node.guests.address_changes import Store as Store
-from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write, digest_of
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Rename, Write, digest_of
 from cluster.replica.tree import Tree
+from cluster.store_files import guest_lifecycle
+from cluster.store_files.guest_lifecycle import Change
 
 T = TypeVar("T")
 KINDS = {kind.value: kind for kind in Kind}
 OPTIONS = "datacenter.cfg"
 TRIES = 8  # of a change that conflicts with concurrent ones
+SHARED_TRIES = 50  # of a change that includes files which all nodes write, such as user.cfg
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,20 +178,21 @@ class GuestFiles:
             raise NotFound(f"Configuration file '{path_of(self._node, found.kind, guest_id)}' does not exist")
         return found
 
-    async def create(self, guest_id: int, config: GuestConfig, user: str, model_id: int = 0) -> None:
+    async def create(self, guest_id: int, config: GuestConfig, user: str, model_id: int = 0, pool: str = "") -> Change:
         """Copies the firewall config of `model_id`. Raises Conflict if the ID is in use.
 
         A clone has the static addresses of its model, so only a full DHCP range refuses it."""
         self.check_role(self._node)
         path = path_of(self._node, config.kind, guest_id)
-        operations: list[AnyOperation] = [
-            Mkdir(path.rpartition("/")[0], parents=True),
-            Write(path, render(config), create=True),
-        ]
-        if model_id and (rules := self._store.tree.read(firewall_path(model_id))):
-            operations.append(Write(firewall_path(guest_id), rules))
+
+        def plan(tree: Tree) -> Change:
+            change = guest_lifecycle.created(tree, guest_id, path, render(config), user=user, pool=pool)
+            if model_id and (rules := tree.read(firewall_path(model_id))):
+                change.operations.append(Write(firewall_path(guest_id), rules))
+            return change
+
         try:
-            await self.addresses.commit(operations, user, {guest_id: config}, refuse=FULL if model_id else ANY)
+            return await self.commit(guest_id, config, plan, user, FULL if model_id else ANY)
         except StoreRefusal as error:
             if error.errno != errno.EEXIST:
                 raise
@@ -247,11 +254,36 @@ class GuestFiles:
         edit(found.config)
         await self.addresses.commit(written(found, node), user, {guest_id: found.config})
 
-    async def remove(self, guest_id: int, user: str) -> None:
-        paths = (self.here(guest_id).path, firewall_path(guest_id))
-        await self.addresses.commit(
-            [Remove(each) for each in paths if self._store.tree.find(each)], user, {guest_id: None}
-        )
+    async def remove(self, guest_id: int, user: str, *, incomplete: bool = False) -> None:
+        """Without the trash. The permissions on the ID of an `incomplete` guest stay for the next attempt."""
+
+        def plan(tree: Tree) -> Change:
+            self.here(guest_id)
+            return Change(
+                guest_lifecycle.rolled_back(tree, guest_id) if incomplete else guest_lifecycle.deleted(tree, guest_id)
+            )
+
+        await self.commit(guest_id, None, plan, user)
+
+    async def commit(
+        self,
+        guest_id: int,
+        config: GuestConfig | None,
+        plan: Callable[[Tree], Change],
+        user: str,
+        refuse: frozenset[Cause] = NOTHING,
+    ) -> Change:
+        """Store `config`, or delete the guest, together with other files. Plans again after a concurrent change."""
+        for _ in range(SHARED_TRIES):
+            change = plan(self._store.tree)
+            try:
+                change.notes.extend(await self.addresses.commit(change.operations, user, {guest_id: config}, refuse))
+                return change
+            except StoreRefusal as error:
+                if error.errno != errno.ESTALE:
+                    raise
+            await asyncio.sleep(random.uniform(0, PAUSE_MAX_S))  # noqa: S311 - only spreads the retries
+        raise Changed(Message("Others keep changing the configuration. Try again."))
 
 
 def path_of(node: str, kind: Kind, guest_id: int) -> str:

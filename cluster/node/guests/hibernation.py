@@ -9,10 +9,13 @@ from __future__ import annotations
 from cluster.errors import InvalidInput, NotFound, TaskFailed
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig
+from cluster.guests.host_resources import check_savable
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
+from cluster.node.guests.admission import disk_work
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.ownership import settings_of
 from cluster.node.guests.tagged_nics import move_to_vlans, restore_paused
 from cluster.node.guests.tasks import Task
@@ -21,25 +24,28 @@ SUSPENDING, SUSPENDED = "suspending", "suspended"
 
 
 class Hibernation:
-    def __init__(self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks) -> None:
-        self._files, self._hypervisor, self._disks = files, hypervisor, disks
+    def __init__(self, files: GuestFiles, operations: Operations, hypervisor: Hypervisor, disks: Disks) -> None:
+        self._files, self._operations, self._hypervisor, self._disks = files, operations, hypervisor, disks
 
     def holds(self, guest_id: int) -> bool:
         return self._files.here(guest_id).config.main.get("lock") == SUSPENDED
 
-    async def enter(self, task: Task, guest_id: int, storage: str) -> None:
+    def start(self, guest_id: int, user: str, storage: str) -> str:
+        """Returns the UPID."""
+        found = self._operations.find(guest_id)
+        check_savable(found.config.main)
+        storage = storage_for_memory(self._disks, found.config, found.node, storage)
+        self._operations.admission.admit(disk_work(user, found, [storage]))
+        return self._operations.start("qmsuspend", guest_id, user, lambda task: self._enter(task, guest_id, storage))
+
+    async def _enter(self, task: Task, guest_id: int, storage: str) -> None:
         if guest_id not in await self._hypervisor.running():
             raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id))
-        storage = storage_for_memory(self._disks, self._files.here(guest_id).config, self._files.node, storage)
         volume = self._disks.state_volume(storage, guest_id, "suspend")
         await self._disks.free(guest_id, [volume], lambda line: None)  # also detects a missing storage before locking
-
-        def begin(config: GuestConfig) -> None:
-            snapshots.check_unlocked(config)
-            config.main["vmstate"] = volume
-            unfinished.begin(config, SUSPENDING, task=task.upid)
-
-        await self._files.change(guest_id, begin, task.user)
+        await self._operations.lock(
+            task, guest_id, SUSPENDING, prepare=lambda config: config.main.update(vmstate=volume)
+        )
         await self._disks.empty(guest_id, volume, 0)
         await self.finish(task, guest_id)
 

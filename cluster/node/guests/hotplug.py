@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests import nics
@@ -22,7 +23,6 @@ from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.host import this_node
-from cluster.node.guests.power import undo_all
 
 
 class Hotplug:
@@ -57,7 +57,7 @@ class Hotplug:
             except QuireError as error:
                 report(f"WARN: {key} is pending until the next start: {error.message}")
                 refused.append(key)
-                await undo_all(undo, report)
+                await _undo_all(undo, report)
         return refused
 
     async def _with_nic_in_place(
@@ -111,3 +111,12 @@ class Hotplug:
         abilities = await self._hypervisor.abilities()
         node = this_node(self._files, abilities, lambda volume: sources.get(volume, Source(volume)))
         return describe(config, guest_id, node)
+
+
+async def _undo_all(undo: list[Callable[[], Awaitable[Any]]], report: Callable[[str], None]) -> None:
+    """In reverse order. A failing step is logged and does not stop the others."""
+    for each in reversed(undo):
+        try:
+            await each()
+        except QuireError as error:
+            report(f"WARN: rollback failed: {error.message}")

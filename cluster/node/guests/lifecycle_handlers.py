@@ -3,34 +3,26 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 
 from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import Conflict, InvalidInput
-from cluster.guests import creation, snapshots
-from cluster.guests.drives import is_address, read_wish
-from cluster.guests.id_maps import id_map
-from cluster.guests.keys import Kind, is_drive
 from cluster.message import Message
 from cluster.node.access import require
-from cluster.node.access.bridges import BridgeAccess
-from cluster.node.access.guest_settings import demand_for_values, demand_host_resources
-from cluster.node.access.rights import Rights
-from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.containers.adoption import PREFIX, ContainerAdoption
-from cluster.node.containers.checks import ContainerChecks
 from cluster.node.containers.provisioning import ContainerProvisioning
 from cluster.node.dispatch import handles
+from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.forwarding import Forwarding
 from cluster.node.guests import permissions
 from cluster.node.guests.adoption import Adoption
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.id_reservations import IdReservations
-from cluster.node.guests.images import Images
-from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.provisioning import OtherNode, Provisioning
-from cluster.node.outgoing.permission import demand_network
+from cluster.node.migration.sharing import check_shared
+from cluster.node.peer_lines import OpenLine
 from cluster.node.storage.watch import StorageWatch
 
 
@@ -40,13 +32,9 @@ class ProvisioningHandlers:
     ids: IdReservations
     vms: Provisioning
     containers: ContainerProvisioning
-    container_checks: ContainerChecks
-    ownership: Ownership
-    images: Images
     storages: StorageWatch
     forwarding: Forwarding
-    backup_jobs: Jobs
-    rights: Rights
+    open_line: OpenLine
 
     @handles(requests.NextGuestId, require.active_user)
     async def next_id(self, request: requests.NextGuestId) -> requests.GuestId:
@@ -58,24 +46,14 @@ class ProvisioningHandlers:
 
     @handles(requests.CreateGuest, permissions.create)
     async def create(self, request: requests.CreateGuest) -> requests.GuestCreated:
-        values = creation.checked(Kind.MACHINE, request.values, cpu_models=self.files.cpu_models())
-        demand_for_values(self.rights, self.ownership, request.user, request.vmid, values)
-        for drive in (read_wish(key, value) for key, value in request.values.items() if is_drive(key)):
-            if is_address(drive.source):  # needs the same permissions as a download by itself
-                demand_network(self.rights, request.user, self.files.node)
-                self.rights.demand(request.user, f"/storage/{self.images.storage(drive)}", "Datastore.AllocateTemplate")
         upid, guest_id = await self.vms.create(
-            request.values, request.user, request.vmid, request.start, limit_kib_s=request.limit_kib_s
+            request.values, request.user, request.vmid, request.start, request.limit_kib_s, request.pool
         )
         return {"upid": upid, "vmid": guest_id}
 
-    @handles(requests.CloneGuest, permissions.clone)
+    @handles(requests.CloneGuest, require.on_guest("VM.Clone"))
     async def clone(self, request: requests.CloneGuest) -> requests.GuestCreated:
         self.files.check_native(request.vmid)
-        source = self.files.here(request.vmid).config
-        values = snapshots.settings_of(source, request.snapshot) if request.snapshot else source.main
-        BridgeAccess(self.rights, self.ownership.store).demand_nics(request.user, values)
-        demand_host_resources(self.rights, request.user, values)
         if self.files.is_container(request.vmid):
             return await self._clone_container(request)
         upid, guest_id = await self.vms.clone(
@@ -90,6 +68,7 @@ class ProvisioningHandlers:
             snapshot=request.snapshot,
             target=self._other_node(request.target),
             limit_kib_s=request.limit_kib_s,
+            pool=request.pool,
         )
         return {"upid": upid, "vmid": guest_id}
 
@@ -106,16 +85,14 @@ class ProvisioningHandlers:
         guest_id, user = request.vmid, request.user
         self.files.check_native(guest_id)
         if self.files.is_container(guest_id):
-            upid = await self.containers.destroy(guest_id, user, for_good=request.for_good, force=request.force)
+            upid = await self.containers.destroy(
+                guest_id, user, for_good=request.for_good, force=request.force, purge=request.purge
+            )
         else:
-            upid = self.vms.destroy(guest_id, user, request.for_good)
-        await self.backup_jobs.forget(guest_id, user, purge=request.purge)
+            upid = self.vms.destroy(guest_id, user, request.for_good, request.purge)
         return {"upid": upid}
 
     async def _clone_container(self, request: requests.CloneGuest) -> requests.GuestCreated:
-        if not id_map(self.files.here(request.vmid).config):
-            self.rights.demand(request.user, "/", "Sys.Modify")
-        self.container_checks.storage(request.storage)
         values = {key: text for key, text in (("hostname", request.name), ("description", request.description)) if text}
         target = self._other_node(request.target)
         upid, guest_id = await self.containers.clone(
@@ -127,6 +104,7 @@ class ProvisioningHandlers:
             request.snapshot,
             target,
             request.limit_kib_s,
+            request.pool,
         )
         return {"upid": upid, "vmid": guest_id}
 
@@ -138,24 +116,26 @@ class ProvisioningHandlers:
         if name not in self.forwarding.others():
             raise Conflict(Message("node '{node}' is offline: choose another target for the clone", node=name))
         shared = (each.name for each in self.storages.all() if each.shared and (not each.nodes or name in each.nodes))
-        return OtherNode(name, frozenset(shared))
+        return OtherNode(name, frozenset(shared), partial(check_shared, self.open_line, name))
 
 
 @dataclass(frozen=True)
 class TrashHandlers:
+    """The permissions on a deleted guest are in the trash with it, so `DeletedGuests` checks them."""
+
     trash: DeletedGuests
-    rights: Rights
+    cluster_log: ClusterLog
 
     @handles(requests.DeletedGuests, require.active_user)
     async def list_deleted(self, request: requests.DeletedGuests) -> list[requests.DeletedGuest]:
-        rows = await self.trash.rows()
-        return [row for row in rows if self.rights.may(request.user, f"/vms/{row['vmid']}", "VM.Allocate")]
+        return await self.trash.rows(request.user)
 
-    @handles(requests.RestoreGuest, require.on_guest("VM.Allocate"))
+    @handles(requests.RestoreGuest, require.active_user)
     async def restore(self, request: requests.RestoreGuest) -> None:
-        await self.trash.bring_back(request.vmid, request.user)
+        for warning in await self.trash.bring_back(request.vmid, request.user):
+            self.cluster_log.write(warning, user=request.user)
 
-    @handles(requests.PurgeGuest, require.on_guest("VM.Allocate"))
+    @handles(requests.PurgeGuest, require.active_user)
     async def purge(self, request: requests.PurgeGuest) -> TaskStarted:
         return {"upid": self.trash.purge(request.vmid, request.user)}
 

@@ -13,10 +13,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from cluster.errors import Conflict, InvalidInput
 from cluster.formats.pool_names import pool_name
 from cluster.guests import ownership, unfinished
-from cluster.guests.config import parse
+from cluster.guests.cloud_init import is_disc
+from cluster.guests.config import GuestConfig, parse
 from cluster.guests.drives import owner_of, volume_in
 from cluster.guests.keys import Kind
 from cluster.guests.ownership import Reference
+from cluster.guests.volume_ids import file_of
 from cluster.message import Message
 from cluster.node.guests import trash
 from cluster.node.guests.files import GuestFiles, Store, path_of
@@ -52,9 +54,20 @@ def of_guest(guest_id: int) -> Ignored:
 class Ownership:
     def __init__(self, files: GuestFiles, store: Store, storages: Callable[[], Iterable[Storage]]) -> None:
         self._files, self.store, self.storages = files, store, storages
+        self._deleting: list[str] = []
 
     def references(self, volume: str, *, everywhere: bool = False) -> list[Reference]:
         """Every use of this node's volume. With `everywhere`, also guests elsewhere that use the same name."""
+        return self._find(volume, ownership.references, everywhere)
+
+    def in_progress(self, volume: str, guest_id: int | None) -> list[Reference]:
+        """The running operations of other guests that need this node's volume."""
+        found = self._find(volume, ownership.in_progress, everywhere=guest_id is None)
+        return [each for each in found if each.guest_id != guest_id]
+
+    def _find(
+        self, volume: str, references: Callable[[GuestConfig, int, str], Iterable[Reference]], everywhere: bool
+    ) -> list[Reference]:
         storages = {each.name: each for each in self.storages()}
         path, is_shared = _locate(volume, storages)
         file = os.path.basename(path).encode(errors="replace")
@@ -64,7 +77,7 @@ class Ownership:
             if file not in data:  # parsing every config of a large cluster would block the daemon
                 continue
             is_here = node == self._files.node or is_shared or (everywhere and not entry)
-            for reference in ownership.references(parse(data, kind), guest_id, entry):
+            for reference in references(parse(data, kind), guest_id, entry):
                 its_path, its_shared = _locate(reference.volume, storages)
                 if its_path == path and (is_here or its_shared):
                     found.append(reference)
@@ -82,6 +95,14 @@ class Ownership:
             used |= {path for (path, is_shared), holder in places if is_shared or holder == self._files.node}
         return {each for each in volumes if _locate(each, storages)[0] not in used}
 
+    def reserved(self, guest_id: int, storage: str) -> set[str]:
+        """The files that deleted guests with this ID name. A resumed purge would delete a new volume of such a name."""
+        tree, volumes = self.store.tree, set[str]()
+        for _, kind, its_id, entry in self._configs():
+            if entry and its_id == guest_id:
+                volumes |= ownership.own_volumes(parse(tree.read(entry) or b"", kind), guest_id)
+        return {file_of(each) for each in volumes if each.startswith(f"{storage}:") and not is_disc(each)}
+
     def distinct(self, volumes: Iterable[str]) -> list[str]:
         """Two storages on one directory list the same volume under two names."""
         storages = {each.name: each for each in self.storages()}
@@ -92,7 +113,7 @@ class Ownership:
 
         `ignoring` selects the references that the caller removes or updates in the same operation.
         """
-        users = self.references(volume, everywhere=guest_id is None)
+        users = self.references(volume, everywhere=guest_id is None) + self.in_progress(volume, guest_id)
         return ownership.obstacle(volume, guest_id, (each for each in users if not ignoring(each)))
 
     def check(self, action: str, guest_id: int | None, volume: str, ignoring: Ignored = nothing) -> None:
@@ -104,21 +125,31 @@ class Ownership:
                 Message("Cannot {action} volume '{volume}': {reason}.", action=verb, volume=volume, reason=reason)
             )
 
+    @contextlib.contextmanager
+    def deleting(self, volume: str) -> Iterator[None]:
+        """For a deletion without a guest to lock. Raises Conflict, and keeps the volume from being attached."""
+        self.check("delete", None, volume)
+        self._deleting.append(volume)
+        try:
+            yield
+        finally:
+            self._deleting.remove(volume)
+
     def check_attachable(self, guest_id: int | None, values: Mapping[str, str]) -> None:
         """Raises InvalidInput by key for a volume that these settings may not use."""
         faults = ownership.attachment_faults(values, guest_id)
         for key, value in values.items():
-            owner = owner_of(volume_in(key, value))
+            owner = owner_of(volume := volume_in(key, value))
+            if volume in self._deleting:
+                faults.setdefault(key, Message("is being deleted"))
             # The owner's running task has already checked that it is the only user of its disks.
             is_foreign = owner != guest_id and owner is not None and self._files.kind(owner) is not None
             if owner and is_foreign and (lock := self._files.settings(owner).get("lock")):
+                if unfinished.get(self._files.find(owner).config, unfinished.FOR_GUEST) == str(guest_id):
+                    continue
                 faults.setdefault(key, f"belongs to guest {owner}, which is locked ({lock})")
         if faults:
             raise InvalidInput("Parameter verification failed.", fields=faults)
-
-    def is_only_in_trash(self, volume: str) -> bool:
-        users = [each for each in self.references(volume) if not each.as_base]
-        return bool(users) and all(each.trash for each in users)
 
     def _configs(self) -> Iterator[tuple[str, Kind, int, str]]:
         """Node, kind, ID and trash path of every guest and trash entry in the cluster."""

@@ -7,19 +7,16 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import logging
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 from cluster.deadline import time_limit
-from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
+from cluster.errors import Conflict, NotFound, TaskFailed
 from cluster.guests import adoption, changes, cloud_init, machine_type, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.domain import domain_xml
 from cluster.guests.firmware import Firmware
-from cluster.guests.host_resources import check_savable
 from cluster.guests.keys import is_drive
 from cluster.guests.layout import record_layout
 from cluster.guests.machine import Node, describe
@@ -38,14 +35,13 @@ from cluster.node.guests.firmware import FirmwareState, ensure_uuid
 from cluster.node.guests.hibernation import SUSPENDED, Hibernation
 from cluster.node.guests.hooks import Hooks
 from cluster.node.guests.host import this_node
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.tagged_nics import restore_paused
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task
 
 SHUTDOWN_S, START_S = 60, 30
 GONE_S = 15.0  # from a hard stop until the guest is gone
 FOLDER_MODE = 0o711
-
-log = logging.getLogger(__name__)
 
 
 Guard = Callable[[int], Awaitable[None]]  # returns when a guest's firewall is in force
@@ -61,7 +57,7 @@ class PowerControl:
     def __init__(
         self,
         files: GuestFiles,
-        tasks: Tasks,
+        operations: Operations,
         hypervisor: Hypervisor,
         disks: Disks,
         folder: Path,
@@ -69,9 +65,9 @@ class PowerControl:
         guard: Guard = unguarded,
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
-        self._files, self._tasks, self._hypervisor, self._disks = files, tasks, hypervisor, disks
+        self._files, self._operations, self._hypervisor, self._disks = files, operations, hypervisor, disks
         self._folder, self._room, self.guard, self.vlans = folder, room, guard, vlans
-        self.hibernation = Hibernation(files, hypervisor, disks)
+        self.hibernation = Hibernation(files, operations, hypervisor, disks)
         self.devices = HostDevices(files, hypervisor, folder)
         self.hooks = Hooks(files, disks, folder.with_suffix(".vm-hooks"), hypervisor.running)
         self._starting: set[int] = set()
@@ -109,6 +105,8 @@ class PowerControl:
         wait_s = timeout_s or down_s(found.config)
 
         async def work(task: Task) -> None:
+            async with self._operations.mutex(guest_id):
+                snapshots.check_unlocked(self._files.here(guest_id).config)  # otherwise it could not start again
             await self.soft_off(task, guest_id, wait_s, force=False)
             await self.power_on(task, guest_id)
 
@@ -121,10 +119,7 @@ class PowerControl:
         return self._simple("qmpause", guest_id, user, self._hypervisor.pause)
 
     def hibernate(self, guest_id: int, user: str, storage: str = "") -> str:
-        snapshots.check_unlocked(self._files.here(guest_id).config)
-        check_savable(self._files.settings(guest_id))
-        work = self._disks.in_turn(guest_id, lambda task: self.hibernation.enter(task, guest_id, storage))
-        return self._begin("qmsuspend", guest_id, user, work)
+        return self.hibernation.start(guest_id, user, storage)
 
     def resume(self, guest_id: int, user: str) -> str:
         if self.hibernation.holds(guest_id):
@@ -139,7 +134,9 @@ class PowerControl:
             raise TaskFailed(Message("VM {guest_id} already running", guest_id=guest_id))
         self._starting.add(guest_id)
         try:
-            await self._power_on(task, guest_id, memory, paused, despite)
+            has_hook = "hookscript" in self._files.settings(guest_id)  # which may change the VM itself
+            async with contextlib.nullcontext() if has_hook else self._operations.mutex(guest_id):
+                await self._power_on(task, guest_id, memory, paused, despite)
         finally:
             self._starting.remove(guest_id)
 
@@ -170,10 +167,12 @@ class PowerControl:
                 ensure_uuid(config.main)
 
         abilities = await self._hypervisor.abilities()
-        await self._files.change(guest_id, begin, task.user)
+        async with self._operations.mutex(guest_id):
+            await self._files.change(guest_id, begin, task.user)
         if abilities.problem:
             raise TaskFailed(abilities.problem)
-        async with self.hooks.starting(task, guest_id):
+        async with self.hooks.starting(task, guest_id), self._operations.mutex(guest_id):
+            snapshots.check_unlocked(self._files.here(guest_id).config, despite)
             await self.guard(guest_id)
             config = self._files.here(guest_id).config  # a replica may have replaced its disks
             async with self.devices.assigning(task, guest_id, config, memory_only=bool(memory)) as assigned:
@@ -270,7 +269,7 @@ class PowerControl:
     ) -> str:
         if not skip_lock and self._files.settings(guest_id).get("lock") == "migrate":
             raise Conflict(Message("VM is locked (migrate)"))
-        return self._tasks.start(type_, str(guest_id), user, work)
+        return self._operations.tasks.start(type_, str(guest_id), user, work)
 
     def _simple(self, type_: str, guest_id: int, user: str, act: Callable[[int], Awaitable[None]]) -> str:
         self._files.here(guest_id)
@@ -321,13 +320,3 @@ def release(config: GuestConfig) -> str:
         raise Conflict(Message("The VM is hibernated. Start it, or stop it to discard its saved RAM."))
     unfinished.end(config)  # otherwise recovery would resume the operation on a guest that is in use
     return lock
-
-
-async def undo_all(undo: list[Callable[[], Awaitable[Any]]], report: Callable[[str], None]) -> None:
-    """In reverse order. A failing step is logged and does not stop the others."""
-    for each in reversed(undo):
-        try:
-            await each()
-        except QuireError as error:
-            log.warning("Rollback failed: %s", error.message)
-            report(f"WARN: rollback failed: {error.message}")

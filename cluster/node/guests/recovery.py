@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable
 from cluster.errors import QuireError
 from cluster.guests import unfinished
 from cluster.guests.keys import Kind
+from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disk_moves import DiskMoves
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.hibernation import SUSPENDING, Hibernation
@@ -26,7 +27,7 @@ LOOK_EVERY_S, LOOK_SOON_S = 5.0, 0.2
 TYPES = (
     "qmclone", "qmcreate", "qmdelsnapshot", "qmdestroy", "qmigrate", "qmmove", "qmrollback", "qmsnapshot", "qmsuspend",
     "qmtemplate", "vzclone", "vzcreate", "vzdelsnapshot", "vzdestroy", "vzmigrate", "vzrollback", "vzsnapshot",
-    "move_volume", "qmrestore", "vzdump", "vzrestore",
+    "move_volume", "qmrestore", "vzdump", "vzrestore", "qmconfig", "resize",
 )  # fmt: skip
 CUT_OFF = "The daemon stopped while this task was running."
 
@@ -44,17 +45,18 @@ class Recovery:
         snapshots: GuestSnapshots,
         moves: DiskMoves,
         hibernation: Hibernation,
+        trash: DeletedGuests,
         is_held: Callable[[int], bool],
         is_ready: Callable[[], bool],
         settle_migration: Callable[[Task, int], Awaitable[str]],
         settle_container: Callable[[Task, int], Awaitable[None]],
     ) -> None:
         self._files, self._runner, self._snapshots, self._moves = files, runner, snapshots, moves
-        self._provisioning, self._hibernation = provisioning, hibernation
+        self._provisioning, self._hibernation, self._trash = provisioning, hibernation, trash
         self._is_held, self._is_ready = is_held, is_ready
         self._settle_migration, self._settle_container = settle_migration, settle_container
         self._registered: dict[str, Callable[[Task, int], Awaitable[str]]] = {}
-        self._unfinished = files.cached(lambda: files.containing(f"special:{unfinished.SECTION}"))
+        self._unfinished = files.cached(self._scan)
         runner.spare(TYPES)
 
     def register(self, key: str, settle: Callable[[Task, int], Awaitable[str]]) -> None:
@@ -81,8 +83,15 @@ class Recovery:
                 log.warning(
                     "The interrupted operation on guest %d cannot be recovered yet: %s", guest_id, error.message
                 )
+        await self._trash.finish_purges(self._is_held)
         if is_whole:
             self._conclude_the_rest()
+
+    def _scan(self) -> list[int]:
+        """A guest that is locked on behalf of another comes last, so that it stays locked during that cleanup."""
+        guest_ids = self._files.containing(f"special:{unfinished.SECTION}")
+        secondary = self._files.containing(unfinished.FOR_GUEST) if guest_ids else []
+        return sorted(guest_ids, key=secondary.__contains__)
 
     async def _settle(self, found: Found) -> None:
         guest_id, note = found.guest_id, unfinished.read(found.config) or {}

@@ -2,30 +2,33 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Callable, Mapping
+import contextlib
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
-from weakref import WeakValueDictionary
 
-from cluster.errors import InvalidInput
+from cluster.errors import InvalidInput, NotFound, wrong_field
 from cluster.guests import changes, creation, schema, snapshots
 from cluster.guests.changes import Plan
 from cluster.guests.config import GuestConfig, Values
-from cluster.guests.drives import Wish, grown, read_wish, volume_in
-from cluster.guests.keys import is_drive, series_of
+from cluster.guests.drives import DriveWish, Wish, grown, owner_of, read_wish
+from cluster.guests.keys import is_drive, series_name
+from cluster.guests.migration import storage_of
+from cluster.guests.ownership import record_of
 from cluster.guests.properties import parse_properties, render_properties, size_bytes, size_text
 from cluster.hypervisor.base import Hypervisor, has_disks_open
 from cluster.message import Message
 from cluster.node.devices.assignment import HostDevices
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
 from cluster.node.guests import removal
+from cluster.node.guests.admission import Proposal, disk_work, storages_of
 from cluster.node.guests.cloud_init import kept
-from cluster.node.guests.disks import Disks, Undo
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.disks import Disks
+from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.hotplug import Hotplug
-from cluster.node.guests.live_copies import grow_running
-from cluster.node.guests.power import undo_all
+from cluster.node.guests.live_copies import LiveCopies, grow_running
+from cluster.node.guests.operations import Operations
+from cluster.node.guests.tasks import Task
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +41,17 @@ class Wanted:
     digest: str = ""
     force: bool = False
 
+    def proposal(self, user: str, found: Found, values: Values, wishes: Iterable[DriveWish]) -> Proposal:
+        """`values` are the given ones, normalized."""
+        new, requested = found.config.copy(), {*values, *self.delete, *self.revert}
+        changes.change(new, values, self.delete, self.revert)
+        return Proposal(user, found.guest_id, found.config, new, requested=requested, storages=storages_of(wishes))
+
+    def check_lockable(self) -> None:
+        """A change of volumes needs the lock for itself, and removes it at the end."""
+        if "lock" in self.given:
+            raise wrong_field("lock", Message("cannot be set together with a change of disks"))
+
 
 def changed_values(given: Mapping[str, str], stored: Mapping[str, str]) -> Values:
     """Clients send unchanged values back. Those were accepted once, and are not checked again."""
@@ -48,48 +62,108 @@ class Settings:
     def __init__(
         self,
         files: GuestFiles,
+        operations: Operations,
         hypervisor: Hypervisor,
         disks: Disks,
+        live_copies: LiveCopies,
         random: Callable[[int], bytes],
         devices: HostDevices,
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         self._files, self._hypervisor, self._disks, self._random = files, hypervisor, disks, random
         self._devices, self._hotplug = devices, Hotplug(files, hypervisor, disks, vlans, devices)
-        self._changing: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
+        self._operations, self._live_copies = operations, live_copies
 
-    async def change(self, guest_id: int, wanted: Wanted, user: str, report: Callable[[str], None]) -> list[str]:
+    def change_later(self, guest_id: int, wanted: Wanted, user: str) -> str:
+        """Returns the UPID."""
+        self._admitted(self._files.here(guest_id), wanted, user)
+
+        async def work(task: Task) -> None:
+            await self.change(task, guest_id, wanted)
+
+        return self._operations.tasks.start("qmconfig", str(guest_id), user, work)
+
+    async def change(self, task: Task, guest_id: int, wanted: Wanted) -> list[str]:
         """Returns the keys that are pending until the next start. Raises InvalidInput, Conflict, Changed."""
-        found = self._files.here(guest_id)
-        snapshots.check_unlocked(found.config)
-        removal.check(self._disks.ownership, guest_id, found.config, wanted.given, wanted.delete)
-        undo: list[Undo] = []
-        try:
-            values = await self._prepared(guest_id, found.config, wanted.given, undo)
-            for warning in schema.warnings(found.kind, values):
-                report(f"WARN: {warning}")
-            # A disk is listed as unused while it is still being unplugged: no other change may delete it meanwhile.
-            async with self._changing.setdefault(guest_id, asyncio.Lock()):
-                return await self._apply(guest_id, values, wanted, user, report)
-        except BaseException:
-            await undo_all(undo, report)  # keeps the new disks that the config names by now
-            raise
+        operations, planned_on = self._operations, self._files.here(guest_id)
+        values, wishes = self._admitted(planned_on, wanted, task.user)
+        sources = operations.sources(wishes, but=guest_id)
+        is_import = any(each.wish is Wish.COPY for each in wishes)
+        async with contextlib.AsyncExitStack() as held:
+            # Other changes wait for a short one, and are refused during an import.
+            await held.enter_async_context(
+                operations.turn(task, guest_id, reads=sources) if is_import else operations.mutex(guest_id)
+            )
+            async with operations.mutex(guest_id):
+                if (found := self._files.here(guest_id)).digest != planned_on.digest:
+                    values, wishes = self._admitted(found, wanted, task.user)
+                await self._check(task, found, values, wanted)
+                planned = await self._disks.planned(guest_id, wishes)
+                images, record = [*planned.values(), *await self._doomed(found, wanted)], record_of(wishes)
+                if is_locked := bool(images or record):
+                    wanted.check_lockable()
+                    await held.enter_async_context(
+                        operations.locked(task, guest_id, images=images, record=record, digest=wanted.digest)
+                    )
+            self._disks.ownership.check_attachable(guest_id, changed_values(values, found.config.main))
+            async with operations.reading(task, guest_id, sources):
+                await self._live_copies.check_importable(wishes)
+                for wish in wishes:
+                    made = await self._disks.make(guest_id, wish, planned.get(wish.key, ""))
+                    values[wish.key] = made if is_drive(wish.key) else wish.source
+            return await self._apply(task, guest_id, values, wanted, is_locked=is_locked)
 
-    async def _apply(
-        self, guest_id: int, values: Values, wanted: Wanted, user: str, report: Callable[[str], None]
-    ) -> list[str]:
-        is_running = guest_id in await self._hypervisor.running()
+    def _admitted(self, found: Found, wanted: Wanted, user: str) -> tuple[Values, list[DriveWish]]:
+        """The normalized values, and the volumes to create or attach."""
+        stored, wishes = found.config.main, []
+        changed = changed_values(wanted.given, stored)
+        values = kept(creation.checked(found.kind, changed, cpu_models=self._files.cpu_models()))
+        for key, value in values.items():
+            if series_name(key) == "net":
+                known = creation.with_known_mac(value, stored.get(key, ""))
+                values[key] = creation.with_mac(known, self._random, self._files.mac_prefix())
+            elif series_name(key) == "unused":
+                wishes.append(DriveWish(key, Wish.THERE, storage_of(value), source=value))
+            elif is_drive(key):
+                wish, old = read_wish(key, value), parse_properties(stored.get(key, ""), "file")
+                if wish.wish is Wish.THERE and wish.source == old.get("file"):
+                    values[key] = wish.value(wish.source, size_bytes(old.get("size", "")) or 0)
+                else:
+                    wishes.append(wish)
+        values |= {key: value for key, value in wanted.given.items() if key not in changed}
+        self._operations.admission.admit(wanted.proposal(user, found, values, wishes))
+        self._disks.check_formats(wishes)
+        return values, wishes
+
+    async def _check(self, task: Task, found: Found, values: Values, wanted: Wanted) -> None:
+        snapshots.check_unlocked(found.config)
+        removal.check(self._disks.ownership, found.guest_id, found.config, values, wanted.delete)
+        await self._devices.resolver.check_settings(changed_values(values, found.config.main))
+        for warning in schema.warnings(found.kind, values):
+            task.log(f"WARN: {warning}")
+
+    async def _doomed(self, found: Found, wanted: Wanted) -> list[str]:
+        """The volumes to delete. Raises Unavailable now, because a failed deletion would leave the VM locked."""
+        volumes = [*removal.unused_volumes(found.config, wanted.delete), *_forced(found.config, wanted)]
+        for volume in (each for each in volumes if owner_of(each) == found.guest_id):
+            with contextlib.suppress(NotFound):
+                await self._disks.on_storage(storage_of(volume), "list", content="images", guest=found.guest_id)
+        return volumes
+
+    async def _apply(self, task: Task, guest_id: int, values: Values, wanted: Wanted, *, is_locked: bool) -> list[str]:
+        user, is_running = task.user, guest_id in await self._hypervisor.running()
 
         def edit(config: GuestConfig) -> tuple[Plan, GuestConfig]:
-            snapshots.check_unlocked(config)
+            if not is_locked:
+                snapshots.check_unlocked(config)
             removal.check(self._disks.ownership, guest_id, config, values, wanted.delete)
             before = config.copy()
             plan = changes.change(config, values, wanted.delete, wanted.revert, is_running)
             changes.keep_disks(before, config)
             return plan, before
 
-        plan, before = await self._files.change(guest_id, edit, user, wanted.digest)
-        refused = await self._hotplug.apply(guest_id, before, plan, report) if plan.live else []
+        plan, before = await self._files.change(guest_id, edit, user, "" if is_locked else wanted.digest)
+        refused = await self._hotplug.apply(guest_id, before, plan, task.log) if plan.live else []
         if refused:
 
             def postpone(config: GuestConfig) -> None:
@@ -97,25 +171,33 @@ class Settings:
                     changes.postpone(config, Plan(dict(plan.live)), key)
 
             await self._files.change(guest_id, postpone, user)
-        gone = removal.unused_volumes(before, wanted.delete)
-        if wanted.force:
-            detached = [volume for key, volume in snapshots.volumes(before, before.main) if key in wanted.delete]
+        if detached := _forced(before, wanted):
             drop = partial(removal.drop_unused, self._disks.ownership, guest_id, detached)
             await self._files.change(guest_id, drop, user)
-            gone += detached
-        await self._disks.free(guest_id, gone, report)
         return sorted([*plan.pending, *refused])
 
-    async def resize(self, guest_id: int, disk: str, size: str, user: str, digest: str = "") -> None:
-        """`size` is the new size, or an increment with `+`. Raises InvalidInput."""
-        found = self._files.here(guest_id)
-        snapshots.check_unlocked(found.config)
-        volume = dict(snapshots.volumes(found.config, found.config.main)).get(disk)
-        if volume is None:
-            raise InvalidInput(
-                Message("The disk does not exist."),
-                fields={"disk": Message("{disk} is not a disk of this guest", disk=disk)},
-            )
+    def resize(self, guest_id: int, disk: str, size: str, user: str, digest: str = "") -> str:
+        """`size` is the new size, or an increment with `+`. Returns the UPID."""
+
+        def admitted() -> str:
+            found = self._files.here(guest_id)
+            volume = dict(snapshots.volumes(found.config, found.config.main)).get(disk)
+            if volume is None:
+                raise InvalidInput(
+                    Message("The disk does not exist."),
+                    fields={"disk": Message("{disk} is not a disk of this guest", disk=disk)},
+                )
+            self._operations.admission.admit(disk_work(user, found, [storage_of(volume)], [volume]))
+            return volume
+
+        async def work(task: Task) -> None:
+            async with self._operations.mutex(guest_id), self._operations.locked(task, guest_id, digest=digest):
+                await self._grow(task, guest_id, disk, admitted(), size)
+
+        admitted()
+        return self._operations.start("resize", guest_id, user, work)
+
+    async def _grow(self, task: Task, guest_id: int, disk: str, volume: str, size: str) -> None:
         wanted = grown(await self._disks.size(volume), size)  # the config may understate it, and QEMU would truncate
         if await has_disks_open(self._hypervisor, guest_id):
             wanted = await grow_running(self._hypervisor, self._disks, guest_id, disk, volume, wanted)
@@ -127,28 +209,9 @@ class Settings:
             value = parse_properties(config.main[disk], "file") | {"size": size_text(wanted)}
             config.main[disk] = render_properties(value, "file")
 
-        await self._files.change(guest_id, note, user, digest)
+        await self._files.change(guest_id, note, task.user)
 
-    async def _prepared(self, guest_id: int, config: GuestConfig, given: Mapping[str, str], undo: list[Undo]) -> Values:
-        """Create the new disks, and return the values to store."""
-        stored = config.main
-        changed = changed_values(given, stored)
-        values = kept(creation.checked(config.kind, changed, cpu_models=self._files.cpu_models()))
-        self._disks.ownership.check_attachable(guest_id, values)
-        await self._devices.resolver.check_settings(values)
-        wishes = [read_wish(key, value) for key, value in values.items() if is_drive(key)]
-        self._disks.check_formats(wishes)
-        for key, value in values.items():
-            series = series_of(key)
-            if series and series[0] == "net":
-                known = creation.with_known_mac(value, stored.get(key, ""))
-                values[key] = creation.with_mac(known, self._random, self._files.mac_prefix())
-            elif key.startswith("unused"):
-                await self._disks.size(volume_in(key, value))  # it must exist
-        for wish in wishes:
-            old = parse_properties(stored.get(wish.key, ""), "file")
-            if wish.wish is Wish.THERE and wish.source == old.get("file"):
-                values[wish.key] = wish.value(wish.source, size_bytes(old.get("size", "")) or 0)
-            else:
-                values[wish.key] = await self._disks.make(guest_id, wish, undo)
-        return {key: value for key, value in given.items() if key not in changed} | values
+
+def _forced(config: GuestConfig, wanted: Wanted) -> list[str]:
+    """The attached disks that are deleted instead of kept as unused disks."""
+    return [volume for key, volume in snapshots.volumes(config, config.main) if wanted.force and key in wanted.delete]

@@ -19,27 +19,29 @@ from cluster.guests.host_resources import check_savable
 from cluster.guests.keys import Kind
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of
+from cluster.node.guests.admission import rollback
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.hibernation import storage_for_memory
 from cluster.node.guests.live_snapshots import snapshot_running
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.snapshot_checks import SnapshotChecks, is_own
 from cluster.node.guests.state_volumes import copy_state
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task
 
 
 class GuestSnapshots:
     def __init__(
         self,
         files: GuestFiles,
-        tasks: Tasks,
+        operations: Operations,
         machines: PowerControl,
         hypervisor: Hypervisor,
         disks: Disks,
         now_s: Callable[[], float] = time.time,
     ) -> None:
-        self._files, self._tasks, self._machines, self._hypervisor = files, tasks, machines, hypervisor
+        self._files, self._operations, self._machines, self._hypervisor = files, operations, machines, hypervisor
         self._disks, self._now_s, self._checks = disks, now_s, SnapshotChecks(disks)
 
     def rows(self, guest_id: int, running: bool) -> list[Snapshot]:
@@ -53,8 +55,9 @@ class GuestSnapshots:
         return [*rows, current]
 
     def take(self, guest_id: int, name: str, user: str, description: str = "", memory: bool = False) -> str:
-        found = self._files.here(guest_id)
-        snapshots.prepare(found.config.copy(), name, 0, description)  # validate before the task starts
+        snapshots.prepare(
+            self._operations.find(guest_id).config, name, 0, description
+        )  # validate before the task starts
 
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)  # it may have changed while the task was queued
@@ -79,9 +82,8 @@ class GuestSnapshots:
                 if snapshots.kept_volumes(config, config.main) != [*disks, *states.items()]:
                     raise Changed(f"The disks of VM {guest_id} were changed concurrently. Try again.")
                 snapshots.prepare(config, name, int(self._now_s()), description, kept)
-                unfinished.begin(config, "snapshot", task=task.upid, snapshot=name)
 
-            await self._files.change(guest_id, begin, task.user)
+            await self._operations.lock(task, guest_id, "snapshot", snapshot=name, prepare=begin)
             try:
                 if "vmstate" in kept:
                     await self._disks.empty(guest_id, kept["vmstate"], 0)
@@ -105,7 +107,7 @@ class GuestSnapshots:
 
             await self._files.change(guest_id, finish, task.user)
 
-        return self._tasks.start("qmsnapshot", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("qmsnapshot", guest_id, user, work)
 
     async def _keep_disks(self, task: Task, guest_id: int, name: str, disks: list[tuple[str, str]]) -> None:
         if not await has_disks_open(self._hypervisor, guest_id):
@@ -123,7 +125,7 @@ class GuestSnapshots:
         async def work(task: Task) -> None:
             await self.forget(task, guest_id, name, force)
 
-        return self._tasks.start("qmdelsnapshot", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        return self._operations.start("qmdelsnapshot", guest_id, user, work)
 
     async def forget(self, task: Task, guest_id: int, name: str, force: bool) -> None:
         """Delete a snapshot, even an incomplete one. `force` skips disks that do not have it."""
@@ -146,10 +148,19 @@ class GuestSnapshots:
             for key, volume in snapshots.state_disks(config, snapshot).items():
                 if snapshots.COPY_KEYS[key] in snapshot:
                     snapshots.volume_deleted(config, name, key, volume)
-            own = [snapshot.pop(key) for key in snapshots.STATE_KEYS if key in snapshot]
-            unfinished.begin(config, "snapshot-delete", [*unfinished.images(config), *own], task.upid, name)
+            for key in snapshots.STATE_KEYS:
+                snapshot.pop(key, None)
 
-        await self._files.change(guest_id, begin, task.user)
+        images = [*unfinished.images(config), *(snapshot[key] for key in snapshots.STATE_KEYS if key in snapshot)]
+        await self._operations.lock(
+            task,
+            guest_id,
+            "snapshot-delete",
+            images,
+            snapshot=name,
+            despite=("snapshot", "snapshot-delete"),
+            prepare=begin,
+        )
         config = self._files.here(guest_id).config
         nodes = await nodes_of(self._hypervisor, guest_id) if await has_disks_open(self._hypervisor, guest_id) else {}
         in_use = {volume: nodes[key] for key, volume in snapshots.kept_volumes(config, config.main) if key in nodes}
@@ -183,12 +194,15 @@ class GuestSnapshots:
             task.log(f"WARN: {error.message}")
 
     def roll_back(self, guest_id: int, name: str, user: str, start: bool = False) -> str:
-        self._files.here(guest_id)
+        def admit() -> None:
+            self._operations.admission.admit(rollback(user, self._files.here(guest_id), name, start=start))
 
         async def work(task: Task) -> None:
+            admit()  # it may have waited
             await self.go_back(task, guest_id, name, start)
 
-        return self._tasks.start("qmrollback", str(guest_id), user, self._disks.in_turn(guest_id, work))
+        admit()
+        return self._operations.start("qmrollback", guest_id, user, work)
 
     async def go_back(self, task: Task, guest_id: int, name: str, start: bool = False) -> None:
         """Idempotent, so recovery runs it again after an interruption."""
@@ -197,12 +211,11 @@ class GuestSnapshots:
             if unfinished.read(config) is not None and config.main.get("lock") == "rollback":
                 del config.main["lock"]
             snapshots.begin_rollback(config, name)
-            unfinished.begin(config, "rollback", task=task.upid, snapshot=name)
 
         config = self._files.here(guest_id).config
         begin(config.copy())
         await self._checks.before_rollback(guest_id, config, name)
-        await self._files.change(guest_id, begin, task.user)
+        await self._operations.lock(task, guest_id, "rollback", snapshot=name, despite=["rollback"], prepare=begin)
         await self._machines.power_off(guest_id)
         await self._machines.firmware.save(guest_id)
         snapshot = config.snapshots[name]

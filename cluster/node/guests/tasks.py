@@ -25,6 +25,9 @@ class Task(Protocol):
     def step(self, name: str, fraction: float) -> None: ...
 
 
+Work = Callable[[Task], Awaitable[None]]
+
+
 @dataclass
 class Account:
     """Collects the log of work that runs outside a task: a recovery, or a request from another node."""

@@ -55,7 +55,7 @@ class Replication(NodeService):
         self._receiver = Receiver(files, api, storages, disks, transfers, self._run_of, is_simulated=is_simulated)
         self._snapshots = Snapshots(api, guests.hypervisor, guests.containers.host, disks, folder)
         source = Source(files, api, disks, self._snapshots, transfers, is_simulated=is_simulated)
-        self.runs = Runs(source, folder, guests.tasks.holders, self.look_soon)
+        self.runs = Runs(source, guests.operations, folder, guests.tasks.holders, self.look_soon)
         self.edits = Edits(files, api, lambda: self._nodes(online=False))
 
     async def take_over(self, guest_id: int, log: Callable[[str], None]) -> None:

@@ -17,6 +17,7 @@ import msgspec
 from cluster.backup.calendar import read_event
 from cluster.errors import Changed, PeerError, QuireError
 from cluster.message import Message
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Account, Task
 from cluster.node.proposals import propose
 from cluster.node.replication.run import Run, Source
@@ -57,9 +58,15 @@ class Runs:
     """`holders` lists the tasks that hold a guest. `ended` is called after each run."""
 
     def __init__(
-        self, source: Source, folder: Path, holders: Callable[[int], list[str]], ended: Callable[[], None]
+        self,
+        source: Source,
+        operations: Operations,
+        folder: Path,
+        holders: Callable[[int], list[str]],
+        ended: Callable[[], None],
     ) -> None:
         self._source, self._files, self._store, self._folder = source, source.files, source.store, folder
+        self._operations = operations
         self._holders, self._ended = holders, ended
         self._running: dict[int, _Running] = {}  # by guest
         self._requested: set[str] = set()
@@ -183,14 +190,15 @@ class Runs:
         """Aborts the run if an urgent task needs the guest, or the job is removed or disabled."""
 
         async def work(task: Task) -> None:
-            run = Run(self._source, job, task.log)
-            await run.copy(lambda: Outcome(int(began_s), round(self._source.now_s() - began_s, 1), sent=run.sent))
+            async with self._operations.turn(task, job.guest_id):
+                run = Run(self._source, job, task.log)
+                await run.copy(lambda: Outcome(int(began_s), round(self._source.now_s() - began_s, 1), sent=run.sent))
             task.log(f"{run.sent / (1 << 20):.1f} MiB sent in total.")
 
         read_event(job.schedule)
         if job.target not in self._online:
             raise PeerError(Message("{target} is offline.", target=job.target))
-        working = asyncio.ensure_future(self._source.disks.in_turn(job.guest_id, work)(run_log))
+        working = asyncio.ensure_future(work(run_log))
         try:
             is_shown = False
             while not (await asyncio.wait([working], timeout=POLL_S))[0]:

@@ -121,7 +121,8 @@ class VolumeHandlers:
             self.disks.ownership.check("delete", None, volid)
 
         async def free(task: TaskContext) -> None:
-            await self.volumes.work(request.storage, "free", name=request.volume)
+            with self.disks.ownership.deleting(volid) if place.content == "images" else contextlib.nullcontext():
+                await self.volumes.work(request.storage, "free", name=request.volume)
             task.log(f"Removed volume '{volid}'")
             if place.content == "backup" and "backup" in self.storages.one(request.storage).content:
                 with self.archives.open(request.storage) as archive:

@@ -30,7 +30,6 @@ from cluster.node.checks.surveyor import NodeSurveyor
 from cluster.node.checks.surveys import Surveys
 from cluster.node.checks.verification import Verification
 from cluster.node.console_offers import Offers
-from cluster.node.containers.checks import ContainerChecks
 from cluster.node.containers.file_system_handlers import FileSystemHandlers
 from cluster.node.containers.handlers import ContainerHandlers
 from cluster.node.devices.handlers import DeviceHandlers
@@ -252,7 +251,6 @@ def _storage(node: Services) -> list[object]:
 def _guests(node: Services) -> list[object]:
     guests, rights, ha = node.guests, node.access.rights, node.availability.report
     files, containers, migration = guests.files, guests.containers, guests.migration
-    checks = ContainerChecks(rights, guests.disks.ownership, node.storages)
     catalog = TemplateCatalog(
         node.options.state_dir / "templates.json", files.read, node.downloads, node.storages, node.tasks
     )
@@ -261,30 +259,24 @@ def _guests(node: Services) -> list[object]:
         GuestStatusHandlers(
             files, inventory, guests.usage, node.publisher, node.board, ha, node.access.directory, rights
         ),
-        ConfigHandlers(files, guests.tasks, guests.disks, guests.settings, containers.settings, checks, rights),
+        ConfigHandlers(files, guests.tasks, guests.disks, guests.settings, containers.settings),
         ProvisioningHandlers(
             files=files,
             ids=node.guest_ids,
             vms=guests.provisioning,
             containers=containers.provisioning,
-            container_checks=checks,
-            ownership=guests.disks.ownership,
-            images=guests.images,
             storages=node.storages,
             forwarding=node.forwarding,
-            backup_jobs=node.jobs,
-            rights=rights,
+            open_line=node.peer_lines.open,
         ),
         DeviceHandlers(guests.power.devices, files, ApiDoor(node.local_store), rights),
-        TrashHandlers(guests.deleted, rights),
+        TrashHandlers(guests.deleted, node.cluster_log),
         AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
         PowerHandlers(files, guests.power, containers.power, guests.together, guests.boot, guests.agent),
-        DiskHandlers(
-            files, guests.tasks, guests.settings, guests.disk_moves, containers.volumes, containers.power, checks
-        ),
+        DiskHandlers(files, guests.settings, guests.disk_moves, containers.volumes, containers.power),
         SnapshotHandlers(files, guests.snapshots, containers.snapshots, guests.hypervisor, containers.power),
-        ContainerHandlers(files, containers.host, containers.provisioning, checks, catalog, rights),
-        FileSystemHandlers(files, guests.tasks, containers.power, containers.volumes, guests.disks),
+        ContainerHandlers(files, containers.host, containers.provisioning, catalog),
+        FileSystemHandlers(files, guests.operations, containers.power, containers.volumes, guests.disks),
         catalog,
         AgentHandlers(guests.agent),
         InspectionHandlers(files, guests.tasks, guests.disks, guests.power, guests.hypervisor, node.storages),

@@ -281,7 +281,7 @@ class Services:
             hypervisor=self.hypervisor,
             folder=options.machines_dir,
             say=self.sender.send,
-            may=lambda privilege, user, guest_id: self.access.rights.may(user, f"/vms/{guest_id}", privilege),
+            rights=self.access.rights,
             open_line=self.peer_lines.open,
             figures=options.state_dir / "machine-archive",
             downloads=self.downloads,
@@ -290,7 +290,6 @@ class Services:
             container_host=make_container_host(options.machines_by),
             guard=self.guest_starting.emit,
             is_protected=lambda guest_id: self.ha_files.is_managed(self.ha_files.sid(guest_id)),
-            may_on_path=self.access.rights.may,
             endpoint=self.endpoint,
             vlans=self.guest_networks.vlans,
         )

@@ -10,13 +10,16 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock
 
+from cluster.access import user_cfg
 from cluster.errors import QuireError, Unavailable
 from cluster.guests.config import parse
 from cluster.guests.identifiers import Identifiers
 from cluster.guests.keys import Kind
 from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
+from cluster.node.access.rights import Rights
 from cluster.node.containers.assembly import Containers
+from cluster.node.guests.admission import Admission
 from cluster.node.guests.agent import GuestAgent
 from cluster.node.guests.bulk_actions import BulkActions
 from cluster.node.guests.capacity import ANY_ROOM
@@ -25,6 +28,7 @@ from cluster.node.guests.disk_moves import DiskMoves
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.live_copies import LiveCopies
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.provisioning import Provisioning
@@ -38,6 +42,7 @@ from cluster.storage.volumes import act
 
 CONFIG = b"memory: 512\nname: web\nscsi0: local:100/vm-100-disk-0.qcow2,size=8G\n"
 STORAGES = {each.name: replace(each, properties={"format": "qcow2"}) for each in storages(b"dir: fast\n\tpath /fast\n")}
+ONLY_ROOT = Rights(lambda: user_cfg.parse(b""), lambda: 0.0)
 
 
 class MemoryStore:
@@ -112,14 +117,20 @@ class Office:
         self.volumes = Volumes()
         self.disks = Disks(self.volumes, STORAGES.__getitem__, Ownership(self.files, self.store, STORAGES.values))
         self.guard = AsyncMock()
-        self.power = PowerControl(self.files, self.tasks, self.hypervisor, self.disks, folder, guard=self.guard)
-        self.settings = Settings(self.files, self.hypervisor, self.disks, bytes, self.power.devices)
-        self.snapshots = GuestSnapshots(self.files, self.tasks, self.power, self.hypervisor, self.disks, lambda: 1000.0)
-        self.deleted = DeletedGuests(self.files, self.store, self.tasks, self.disks, lambda: 1000.0)
+        admission = Admission(self.files, self.disks.ownership, STORAGES.__getitem__, ONLY_ROOT)
+        self.operations = Operations(self.files, self.tasks, self.disks, admission)
+        self.power = PowerControl(self.files, self.operations, self.hypervisor, self.disks, folder, guard=self.guard)
         self.live_copies = LiveCopies(self.files, self.hypervisor, self.disks)
+        self.settings = Settings(
+            self.files, self.operations, self.hypervisor, self.disks, self.live_copies, bytes, self.power.devices
+        )
+        self.snapshots = GuestSnapshots(
+            self.files, self.operations, self.power, self.hypervisor, self.disks, lambda: 1000.0
+        )
+        self.deleted = DeletedGuests(self.files, self.store, self.operations, self.disks, ONLY_ROOT, lambda: 1000.0)
         self.provisioning = Provisioning(
             self.files,
-            self.tasks,
+            self.operations,
             self.power,
             self.disks,
             Identifiers(),
@@ -130,11 +141,11 @@ class Office:
         )
         self.agent = GuestAgent(self.files, self.hypervisor)
         self.disk_moves = DiskMoves(
-            self.files, self.tasks, self.hypervisor, self.disks, self.live_copies, self.power.firmware
+            self.files, self.operations, self.hypervisor, self.disks, self.live_copies, self.power.firmware
         )
         self.containers = Containers(
-            self.files, self.tasks, SimulatedContainers(lambda: 0.0), self.disks, self.provisioning, self.deleted,
-            ANY_ROOM, AsyncMock(), folder, self.guard,
+            self.files, self.operations, SimulatedContainers(lambda: 0.0), self.disks, self.provisioning,
+            self.deleted, ANY_ROOM, AsyncMock(), folder, self.guard,
         )  # fmt: skip
         power = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
         self.together = BulkActions(self.files, self.tasks, power, lambda user, guest_id: user == "root@pam")

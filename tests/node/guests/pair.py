@@ -25,6 +25,7 @@ from cluster.replica.tree import Tree
 from cluster.storage import secrets
 from cluster.storage.drivers import volumes_of
 from cluster.storage.volumes import act
+from tests.node.guests.office import ONLY_ROOT
 
 ROOT = "root@pam"
 
@@ -55,7 +56,7 @@ class Node:
             hypervisor=SimulatedHypervisor(time.time),
             folder=options.machines_dir,
             say=Mock(),
-            may=lambda *_: True,
+            rights=ONLY_ROOT,
             open_line=pair.open_line,
             figures=options.state_dir / "usage",
             downloads=None,
@@ -64,7 +65,6 @@ class Node:
             container_host=SimulatedContainers(time.time),
             guard=AsyncMock(),
             is_protected=lambda _: False,
-            may_on_path=lambda *_: True,
             endpoint=Endpoint(options.address, options.port),
         )
         self.backups = Backups(

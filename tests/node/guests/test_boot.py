@@ -10,6 +10,7 @@ from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.guests.requirements import Requirements, requirements
 from cluster.node.guests import boot
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.tasks import Account, GuestTasks
 from cluster.node.polling import until
@@ -31,7 +32,8 @@ class Host:
     async def start_daemon(self) -> None:
         office, self.runner = self.office, TaskRunner(self.office.folder / "tasks", "alpha", time.time)
         tasks = GuestTasks(self.runner)
-        self.power = PowerControl(office.files, tasks, office.hypervisor, office.disks, office.folder)
+        operations = Operations(office.files, tasks, office.disks, office.operations.admission)
+        self.power = PowerControl(office.files, operations, office.hypervisor, office.disks, office.folder)
         self.boot = boot.BootStart(
             office.files,
             tasks,

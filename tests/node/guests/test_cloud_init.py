@@ -13,6 +13,7 @@ from cluster.guests.cloud_init import FILES, documents
 from cluster.node.guests import cloud_init
 from cluster.node.guests.password_hash import hashed
 from cluster.node.guests.settings import Wanted
+from cluster.node.guests.tasks import Account
 from tests.node.guests.office import Office
 
 DISC = "101/vm-101-cloudinit.raw"
@@ -35,7 +36,7 @@ async def made(office: Office) -> Office:
 
 async def test_a_machine_starts_with_a_disc_of_its_settings(made: Office) -> None:
     assert b"user: alice" in on_disc(made)
-    await made.settings.change(101, Wanted({"ciuser": "bob"}), "root@pam", print)
+    await made.settings.change(Account(""), 101, Wanted({"ciuser": "bob"}))
     assert b"user: alice" in on_disc(made)
     made.power.stop(101, "root@pam")
     assert await made.tasks.outcome() == "OK"
@@ -45,7 +46,7 @@ async def test_a_machine_starts_with_a_disc_of_its_settings(made: Office) -> Non
 
 
 async def test_a_disc_is_made_anew_on_demand_and_nothing_else_is_brought_forward(made: Office) -> None:
-    await made.settings.change(101, Wanted({"ciuser": "bob", "cores": "4"}), "root@pam", print)
+    await made.settings.change(Account(""), 101, Wanted({"ciuser": "bob", "cores": "4"}))
     assert {"key": "ciuser", "value": "alice", "pending": "bob"} in cloud_init.changes(made.files, 101)
     await cloud_init.renew(made.files, made.disks, 101, "root@pam")
     assert b"user: bob" in on_disc(made)
@@ -58,7 +59,7 @@ async def test_a_password_is_kept_and_told_as_nobody_can_read_it(made: Office) -
     stored = made.files.here(101).config.main["cipassword"]
     assert stored.startswith("$6$") and hashed(stored) == stored
     assert stored.encode() in on_disc(made)
-    assert stored not in await cloud_init.document(made.files, made.disks, 101, "user")
+    assert stored not in cloud_init.document(made.files, 101, "user")
     assert stored not in str(cloud_init.changes(made.files, 101))
 
 
@@ -66,7 +67,7 @@ async def test_a_snippet_takes_the_place_of_a_document(made: Office) -> None:
     local = made.volumes.storages["local"]
     local.kept["snippets/user.yaml"] = local.kept[DISC]
     local.texts["snippets/user.yaml"] = "#cloud-config\nhostname: mine\n"
-    await made.settings.change(101, Wanted({"cicustom": "user=local:snippets/user.yaml"}), "root@pam", print)
+    await made.settings.change(Account(""), 101, Wanted({"cicustom": "user=local:snippets/user.yaml"}))
     await cloud_init.renew(made.files, made.disks, 101, "root@pam")
     assert b"hostname: mine" in on_disc(made)
 

@@ -7,7 +7,7 @@ import pytest
 from cluster.errors import Conflict, NotFound
 from cluster.guests.config import parse
 from cluster.node.guests.deleted import KEPT_S, DeletedGuests
-from tests.node.guests.office import Office
+from tests.node.guests.office import ONLY_ROOT, Office
 
 
 async def test_a_deleted_guest_comes_back_as_it_was(office: Office) -> None:
@@ -15,10 +15,10 @@ async def test_a_deleted_guest_comes_back_as_it_was(office: Office) -> None:
     office.provisioning.destroy(100, "root@pam")
     assert await office.tasks.outcome() == "OK"
     assert list(office.files.ids()) == []
-    (row,) = await office.deleted.rows()
+    (row,) = await office.deleted.rows("root@pam")
     assert (row["vmid"], row["name"], row["until"] - row["deleted"]) == (100, "web", 7 * 86400)
     await office.deleted.bring_back(100, "root@pam")
-    assert office.files.here(100) == before and await office.deleted.rows() == []
+    assert office.files.here(100) == before and await office.deleted.rows("root@pam") == []
 
 
 async def test_its_id_is_free_at_once_and_whoever_has_it_stays(office: Office) -> None:
@@ -47,7 +47,7 @@ async def test_a_disk_that_another_guest_took_over_outlives_it(office: Office) -
 
 async def test_of_two_that_had_one_id_only_the_older_expires_and_the_newer_starts_again(office: Office) -> None:
     now_s = 0
-    deleted = DeletedGuests(office.files, office.store, office.tasks, office.disks, lambda: now_s)
+    deleted = DeletedGuests(office.files, office.store, office.operations, office.disks, ONLY_ROOT, lambda: now_s)
     for name in ("older", "newer"):
         now_s += KEPT_S
         await office.provisioning.create({"name": name, "scsi0": "local:1", "ide2": "local:cloudinit"}, "root@pam", 101)

@@ -18,7 +18,9 @@ from tests.node.guests.office import Office
 
 def recovery_of(office: Office) -> Recovery:
     services = (office.provisioning, office.snapshots, office.disk_moves, office.power.hibernation)
-    return Recovery(office.files, Mock(interrupted=()), *services, lambda _: False, lambda: True, None, None)
+    return Recovery(
+        office.files, Mock(interrupted=()), *services, office.deleted, lambda _: False, lambda: True, None, None
+    )
 
 
 async def idle_work(folder: Path, guests: int) -> int:

@@ -17,6 +17,7 @@ from cluster.node.availability import survey
 from cluster.node.devices.assignment import HostDevices
 from cluster.node.devices.claims import Claims
 from cluster.node.guests.settings import Wanted
+from cluster.node.guests.tasks import Account
 from cluster.replica.operations import Mkdir, Write
 from cluster.store import syntax
 from tests.node.guests.office import Office
@@ -90,7 +91,7 @@ async def test_a_mapping_hands_out_its_free_devices_with_their_whole_group(offic
 async def test_the_hosts_network_and_a_replaced_card_are_refused(office, sys):
     assert "holds eno1" in await start(office, 100, "hostpci0: 03:00.0")
     with pytest.raises(InvalidInput, match="holds eno1"):
-        await office.settings.change(100, Wanted({"hostpci1": "03:00"}), ROOT, print)
+        await office.settings.change(Account(""), 100, Wanted({"hostpci1": "03:00"}))
     write(sys / "bus/pci/devices/0000:01:00.0", device="0x9999")
     (sys / "bus/pci/devices/0000:02:00.0/iommu_group").unlink()
     refusal = await start(office, 101, "hostpci0: mapping=nic")
@@ -117,7 +118,7 @@ async def test_identical_usb_devices_stay_with_their_vms_when_one_is_plugged_in_
         plug(sys, "1-1", number)
         await office.power.devices.poll()
         assert [assigned(office, each).usb for each in (100, 101)] == [{"usb0": (1, 4)}, {"usb0": (1, number)}]
-    assert await office.settings.change(100, Wanted({}, ("usb0",)), ROOT, print) == []
+    assert await office.settings.change(Account(""), 100, Wanted({}, ("usb0",))) == []
     assert assigned(office, 100).usb == {}
 
 

@@ -19,6 +19,7 @@ from cluster.node.guests import cloud_init
 from cluster.node.guests.ballooning import Ballooning
 from cluster.node.guests.settings import Wanted
 from cluster.node.guests.tagged_nics import restore_paused
+from cluster.node.guests.tasks import Account
 from cluster.replica.operations import Mkdir, Write
 from cluster.storage import fstab
 from cluster.storage.definition import storages
@@ -51,7 +52,7 @@ class Host:
         return "\n".join(line for line in self.office.tasks.lines if line.startswith("WARN"))
 
     async def set(self, *delete: str, **given: str) -> list[str]:
-        return await self.office.settings.change(100, Wanted(given, delete), "root@pam", print)
+        return await self.office.settings.change(Account(""), 100, Wanted(given, delete))
 
     async def qmp(self, command: str, **arguments):
         return await self.hypervisor.monitor(100, command, arguments)

@@ -6,6 +6,7 @@ import pytest
 
 from cluster.errors import Unavailable
 from cluster.node.guests.settings import Wanted
+from cluster.node.guests.tasks import Account
 from tests.node.guests.pair import ROOT, Pair
 
 DISK = "local:100/vm-100-disk-1.raw"
@@ -17,7 +18,7 @@ async def node(tmp_path):
     node = Pair(tmp_path).nodes["alpha"]
     for guest_id, values in ((100, {"scsi0": "local:0.001", "scsi1": "local:0.001"}), (101, {})):
         assert await node.outcome((await node.guests.provisioning.create(values, ROOT, guest_id))[0]) == "OK"
-    await node.guests.settings.change(100, Wanted({}, ("scsi0",), force=True), ROOT, print)
+    await node.guests.settings.change(Account(""), 100, Wanted({}, ("scsi0",), force=True))
     (node.images["local"] / "100/vm-100-disk-1.raw").write_bytes(b"data")
     return node
 

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from cluster.node.guests.recovery import Recovery
+from cluster.node.guests.settings import Wanted
 from tests.node.guests.office import Office
 
 WISHED = {"memory": "64", "scsi0": "local:8", "scsi1": "fast:1"}
@@ -53,7 +54,7 @@ def dies_at(office: Office, step: int) -> Callable[[], int]:
 async def recovered(office: Office) -> dict[str, str]:
     """→ what is told of each task."""
     runner, parts = Runner(), (office.provisioning, office.snapshots, office.disk_moves, office.power.hibernation)
-    await Recovery(office.files, runner, *parts, lambda _: False, lambda: True, None, None).look()
+    await Recovery(office.files, runner, *parts, office.deleted, lambda _: False, lambda: True, None, None).look()
     return runner.told
 
 
@@ -73,6 +74,15 @@ async def begin(office: Office, what: str) -> None:
         office.disk_moves.to_storage(100, "scsi0", "fast", "raw", "root@pam")
     elif what == "destroy":
         office.provisioning.destroy(100, "root@pam")
+    elif what == "purge":
+        office.provisioning.destroy(100, "root@pam", for_good=True)
+    elif what == "import":
+        disks = {"scsi1": "local:0,import-from=local:100/vm-100-disk-0.qcow2", "scsi2": "fast:1"}
+        office.settings.change_later(100, Wanted(disks), "root@pam")
+    elif what == "delete disk":
+        office.settings.change_later(100, Wanted({}, ("scsi0",), force=True), "root@pam")
+    elif what == "resize":
+        office.settings.resize(100, "scsi0", "+1G", "root@pam")
     elif what == "template":
         office.provisioning.make_template(100, "root@pam")
     elif what == "hibernate":
@@ -81,14 +91,29 @@ async def begin(office: Office, what: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "what", ["create", "clone", "snapshot", "delete", "rollback", "move", "destroy", "template", "hibernate"]
+    "what",
+    [
+        "create",
+        "clone",
+        "snapshot",
+        "delete",
+        "rollback",
+        "move",
+        "destroy",
+        "template",
+        "hibernate",
+        "purge",
+        "import",
+        "delete disk",
+        "resize",
+    ],
 )
 async def test_whatever_step_a_daemon_is_killed_at_nothing_stays_locked_or_half_made(what: str, office: Office) -> None:
     for step in range(30):
         office = await office.anew()
         if what == "hibernate":
             await office.hypervisor.start(100, "<domain/>")
-        elif what != "template":
+        elif what not in ("template", "delete disk"):
             office.snapshots.take(100, "before", "root@pam")
             assert await office.tasks.outcome() == "OK"
         plain = (office.store.propose, office.volumes.work)

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import replace
 
 import pytest
 
-from cluster.guests import ownership
+from cluster.guests import ownership, unfinished
 from cluster.guests.drives import owner_of
 from tests.ceph import running_ceph
 from tests.node.guests.pool_readers import RbdReader
@@ -54,7 +55,8 @@ def without_snapshots(volume, guest_id, users):
     ],
 )
 async def test_the_sequences_find_a_missing_ownership_check(tmp_path, monkeypatch, defect, loss):
-    obstacle = ownership.obstacle
+    obstacle, images = ownership.obstacle, unfinished.images
+    monkeypatch.setattr(unfinished, "images", lambda config: images(replace(config, snapshots={})))  # a second guard
     monkeypatch.setattr(ownership, "obstacle", lambda *given: obstacle(*defect(*given)))
     with pytest.raises(DataLost, match=loss):
         await run_all(tmp_path)

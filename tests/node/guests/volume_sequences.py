@@ -19,6 +19,7 @@ from typing import NamedTuple
 from cluster.control.backup_requests import RestoreBackup
 from cluster.errors import QuireError
 from cluster.node.guests.settings import Wanted
+from cluster.node.guests.tasks import Account
 from cluster.node.migration.planning import Wish
 from tests.node.guests.pair import ROOT, Pair
 from tests.node.guests.pool_readers import ThinReader, ZfsReader
@@ -125,7 +126,7 @@ class Sequence:
         self.expected |= {Slot(holder, "", key): disk.content for key, disk in disks.items()}
 
     async def _set(self, given=None, delete=(), force=False):
-        await self.guests.settings.change(self.id, Wanted(given or {}, delete, force=force), ROOT, lambda line: None)
+        await self.guests.settings.change(Account(""), self.id, Wanted(given or {}, delete, force=force))
 
     # --- operations -------------------------------------------------------------------------------------------------
 
@@ -209,7 +210,7 @@ class Sequence:
         return self.guests.deleted.purge(self._choose(each.guest_id for each in self.guests.deleted.all()), ROOT)
 
     async def untrash(self):
-        self._expect(self.id, self._slots(self.guests.deleted.one(self.id).path))
+        self._expect(self.id, self._slots(self.guests.deleted.one(self.id, ROOT).path))
         await self.guests.deleted.bring_back(self.id, ROOT)
 
     async def back_up(self):

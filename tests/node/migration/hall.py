@@ -23,11 +23,13 @@ from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node import peer_lines
 from cluster.node.containers.assembly import Containers
+from cluster.node.guests.admission import Admission
 from cluster.node.guests.capacity import ANY_ROOM
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.live_copies import LiveCopies
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.provisioning import Provisioning
@@ -42,7 +44,7 @@ from cluster.storage.bandwidth import BandwidthLimits
 from cluster.storage.definition import Storage, storages
 from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.volumes import act
-from tests.node.guests.office import MemoryStore
+from tests.node.guests.office import ONLY_ROOT, MemoryStore
 
 ROOT, MEMORY = "root@pam", 1000 << 20
 CONTENT = b"first" + bytes(1 << 20) + b"last"
@@ -76,12 +78,25 @@ class Node:
         self.files = GuestFiles(name, own)
         self.ownership = Ownership(self.files, own, lambda: map(self.storage, ("local", "fast")))
         disks = Disks(own, self.storage, self.ownership, BandwidthLimits(self.tree.read, lambda user, *_: user == ROOT))
-        self.power = PowerControl(self.files, tasks, hypervisor, disks, self.folder)
-        self.lxc, self.deleted = SimulatedContainers(time.time), DeletedGuests(self.files, own, tasks, disks)
+        admission = Admission(self.files, self.ownership, self.storage, ONLY_ROOT)
+        self.operations = operations = Operations(self.files, tasks, disks, admission)
+        self.power = PowerControl(self.files, operations, hypervisor, disks, self.folder)
+        self.lxc, self.deleted = (
+            SimulatedContainers(time.time),
+            DeletedGuests(self.files, own, operations, disks, ONLY_ROOT),
+        )
         copies = LiveCopies(self.files, hypervisor, disks)
-        guests = Provisioning(self.files, tasks, self.power, disks, Identifiers(), self.deleted, copies)
+        guests = Provisioning(self.files, operations, self.power, disks, Identifiers(), self.deleted, copies)
         self.containers = Containers(
-            self.files, tasks, Door(self, self.lxc), disks, guests, self.deleted, ANY_ROOM, AsyncMock(), self.folder
+            self.files,
+            operations,
+            Door(self, self.lxc),
+            disks,
+            guests,
+            self.deleted,
+            ANY_ROOM,
+            AsyncMock(),
+            self.folder,
         )
         self.migration = Migration(
             self.files, own, tasks, self.runner, hypervisor, disks, self.power, self.containers.power,
@@ -90,7 +105,7 @@ class Node:
             lambda user, _: user == ROOT,
         )  # fmt: skip
         self.recovery = Recovery(
-            self.files, self.runner, guests, *[None] * 3, tasks.is_held, None, self.migration.settle,
+            self.files, self.runner, guests, *[None] * 3, self.deleted, tasks.is_held, None, self.migration.settle,
             self.containers.volumes.settle,
         )  # fmt: skip
 

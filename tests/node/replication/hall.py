@@ -42,7 +42,7 @@ class Copier:
         self.snapshots = Snapshots(own, node.hypervisor, Door(node, node.lxc), self.disks, folder)
         self.snapshots.find_left()
         source = Source(node.files, own, self.disks, self.snapshots, self.transfers, lambda: self.hall.now_s)
-        self.runs = Runs(source, folder, lambda guest_id: self.holders, lambda: None)
+        self.runs = Runs(source, node.operations, folder, lambda guest_id: self.holders, lambda: None)
 
     def here(self, name: str) -> Storage:
         return storages(b"", str(self.node.folder / name))[0]

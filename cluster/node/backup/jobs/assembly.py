@@ -8,7 +8,6 @@ import time
 from collections.abc import Callable
 
 from cluster.alerts.condition import Condition
-from cluster.backup import job_file
 from cluster.backup.job_file import STORE, Job
 from cluster.backup.options import PARAMETERS
 from cluster.control.backup_requests import RunRestoreTest
@@ -103,18 +102,6 @@ class Jobs(NodeService):
     def line_for(self, wanted: JobWanted) -> Line:
         """For an authenticated member that has already checked the user's permissions."""
         return Answer(self._run_here(wanted.job_id, wanted.user))
-
-    async def forget(self, guest_id: int, user: str, *, purge: bool) -> None:
-        """Drops a deleted guest's exclusion, so that its ID does not inherit it. `purge` also removes it from all
-        jobs."""
-
-        def edit(data: bytes) -> bytes:
-            if guest_id in job_file.read(data).excuses:
-                data = job_file.with_excuse(data, guest_id, None)
-            return job_file.without_guest(data, guest_id) if purge else data
-
-        await self.files.change(edit, user)
-        self.look_soon()
 
     async def _run_here(self, job_id: str, user: str) -> str:
         if not self._is_writable():

@@ -62,5 +62,6 @@ async def test_an_excuse_goes_with_its_guest(node: Alone) -> None:
     await node.write("nodes/alpha/qemu-server/100.conf", "name: scratch\n")
     await node.ask(ExcludeGuest(100, "nothing on it"))
     assert [each["standing"] for each in await node.ask(BackupCoverage())] == ["excused"]
-    await node.daemon.jobs.forget(100, "root@pam", purge=False)
+    await node.daemon.guests.deleted.delete(100, "root@pam")
+    await node.write("nodes/alpha/qemu-server/100.conf", "name: next\n")
     assert [each["jobs"] for each in await node.ask(BackupCoverage())] == [["nightly"]]

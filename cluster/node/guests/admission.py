@@ -1,0 +1,221 @@
+"""The admission check that every change of a guest passes before anything is written.
+
+A route describes its result as a `Proposal`, and has no rules of its own. The rules for settings are in
+`cluster/guests/privileges.py` and `restrictions.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass
+
+from cluster.access.names import ROOT
+from cluster.errors import Forbidden, InvalidInput
+from cluster.guests import restrictions
+from cluster.guests.config import GuestConfig
+from cluster.guests.drives import DriveWish, Wish, owner_of
+from cluster.guests.keys import Kind, series_name
+from cluster.guests.migration import storage_of
+from cluster.guests.ownership import own_volumes
+from cluster.guests.privileges import NETWORK, privileges_for
+from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.restrictions import Download, Origin, Privilege, Requirement, Restriction, Root, Volume, effective
+from cluster.guests.snapshots import settings_of
+from cluster.message import Message
+from cluster.node.access.bridges import BridgeAccess
+from cluster.node.access.rights import Rights
+from cluster.node.access.volumes import demand_read
+from cluster.node.guests.address_changes import ANY, FULL
+from cluster.node.guests.files import Found, GuestFiles
+from cluster.node.guests.ownership import Ownership
+from cluster.node.outgoing.permission import demand_network
+from cluster.storage.definition import Storage
+
+
+@dataclass(frozen=True, slots=True)
+class Proposal:
+    """A change of one guest. `new` must be normalized, or an alias such as `cdrom` would escape the checks."""
+
+    user: str
+    guest_id: int | None  # None until the next free ID is chosen
+    old: GuestConfig | None  # None for a new guest
+    new: GuestConfig
+    origin: Origin = Origin.REQUEST
+    requested: Collection[str] = ()  # the keys that the request sets, deletes or reverts
+    storages: Collection[str] = ()  # on which volumes are created or grown
+    sources: Collection[str] = ()  # the volumes or paths that are copied, moved or grown
+    downloads: Collection[str] = ()  # the storages that receive a download
+    source_id: int | None = None  # the guest that is cloned
+    pool: str = ""
+    start: bool = False
+
+
+def disk_work(user: str, found: Found, storages: Collection[str] = (), sources: Collection[str] = ()) -> Proposal:
+    """For an operation that changes volumes and leaves the settings as they are."""
+    return Proposal(user, found.guest_id, found.config, found.config, storages=storages, sources=sources)
+
+
+def rollback(user: str, found: Found, name: str, *, start: bool) -> Proposal:
+    """An unknown snapshot changes nothing. Its task reports it."""
+    old = new = found.config
+    if name in old.snapshots:
+        lock = {key: old.main[key] for key in ("lock", "vmstate") if key in old.main}  # the task refuses these
+        new = GuestConfig(old.kind, settings_of(old, name) | lock, raw={"": old.raw.get(name, [])})
+    return Proposal(user, found.guest_id, old, new, Origin.SNAPSHOT, start=start)
+
+
+def storages_of(wishes: Iterable[DriveWish]) -> set[str]:
+    return {each.storage for each in wishes if each.wish is not Wish.THERE}
+
+
+class Admission:
+    """`storage` returns a storage's definition."""
+
+    def __init__(
+        self, files: GuestFiles, ownership: Ownership, storage: Callable[[str], Storage], rights: Rights
+    ) -> None:
+        self._files, self._ownership, self._storage, self._rights = files, ownership, storage, rights
+        self._bridges = BridgeAccess(rights, ownership.store)
+
+    def admit(self, proposal: Proposal) -> None:
+        """Raises Forbidden, InvalidInput, and NotFound for an unknown storage."""
+        if proposal.user != ROOT:
+            self._authorize_guest(proposal)
+            self._authorize_networks(proposal)
+            for each in self._restrictions(proposal):
+                self._demand(proposal, each.requirement)
+            for source in proposal.sources:
+                self._demand(proposal, restrictions.of_source(source))
+            for storage in sorted(proposal.storages):
+                self._rights.demand(proposal.user, f"/storage/{storage}", "Datastore.AllocateSpace")
+            for storage in sorted(proposal.downloads):
+                self._rights.demand(proposal.user, f"/storage/{storage}", "Datastore.AllocateTemplate")
+        self._validate(proposal)
+
+    def trim(self, proposal: Proposal) -> list[str]:
+        """Reset the settings of a backup that `admit` would refuse to their current values. Returns their keys."""
+        if proposal.user == ROOT:
+            return []
+        new, current = proposal.new, effective(proposal.old)
+        # First the lxc.* lines, because they decide whether a container is privileged.
+        lines = [(each.key, each.part) for each in self._refused(proposal) if each.key.startswith("lxc.")]
+        new.raw[""] = [line for line in new.raw.get("", ()) if line not in lines]
+        keys = {each.key for each in self._refused(proposal)} - {*proposal.requested, "unprivileged"}
+        for key in keys:
+            new.main.pop(key, None)
+        new.main |= {key: current[key] for key in keys & current.keys()}
+        return [*(key for key, _ in lines), *sorted(keys)]
+
+    def may_replace_firewall(self, proposal: Proposal) -> bool:
+        return proposal.old is None or self._rights.may(proposal.user, _path(proposal), NETWORK)
+
+    def _authorize_guest(self, proposal: Proposal) -> None:
+        if proposal.source_id is not None:
+            self._rights.demand(proposal.user, f"/vms/{proposal.source_id}", "VM.Clone")
+        if proposal.old is None or proposal.pool:
+            self._demand_on_guest(proposal, "VM.Allocate")
+        if proposal.pool:
+            self._demand(proposal, Privilege(f"/pool/{proposal.pool}", ("VM.Allocate", "Pool.Allocate")))
+        if proposal.start:
+            self._demand_on_guest(proposal, "VM.PowerMgmt")
+        configs = [each for each in (proposal.old, proposal.new) if each]
+        sections = [values for config in configs for values in (config.main, config.pending)]
+        for key in sorted(proposal.requested):
+            for value in [values[key] for values in sections if key in values] or [""]:
+                for privileges in privileges_for(key, value):
+                    self._demand_on_guest(proposal, *privileges)
+
+    def _demand_on_guest(self, proposal: Proposal, *privileges: str) -> None:
+        """One of the privileges is enough. A new guest also has those of its future pool."""
+        user, pool = proposal.user, proposal.pool if proposal.old is None else ""
+        if not (pool and self._rights.held(user, f"/pool/{pool}").keys() & privileges):
+            self._rights.demand(user, _path(proposal), *privileges, one_is_enough=True)
+
+    def _authorize_networks(self, proposal: Proposal) -> None:
+        self._bridges.demand_nics(proposal.user, _requested_values(proposal))
+        self._bridges.demand_nics(proposal.user, effective(proposal.new), had=effective(proposal.old))
+
+    def _restrictions(self, proposal: Proposal) -> list[Restriction]:
+        found = restrictions.between(proposal.old, proposal.new, proposal.origin)
+        before, after = _filtering(proposal.old), _filtering(proposal.new)
+        if any(before.values()):  # an older config must not bypass the guest's firewall
+            unfiltered = (key for key, is_filtered in after.items() if not is_filtered and before.get(key, True))
+            found += [Restriction(key, "", Privilege(_path(proposal), (NETWORK,))) for key in unfiltered]
+        return found
+
+    def _refused(self, proposal: Proposal) -> list[Restriction]:
+        refused = []
+        for each in self._restrictions(proposal):
+            try:
+                self._demand(proposal, each.requirement)
+            except (Forbidden, InvalidInput):
+                refused.append(each)
+        return refused
+
+    def _demand(self, proposal: Proposal, requirement: Requirement) -> None:
+        match requirement:
+            case Root(reason):
+                raise Forbidden(reason)
+            case Privilege(path, names):
+                self._rights.demand(proposal.user, path, *names, one_is_enough=True)
+            case Download():
+                demand_network(self._rights, proposal.user, self._files.node)
+            case Volume(volume, copied):
+                self._demand_volume(proposal, volume, copied=copied)
+
+    def _demand_volume(self, proposal: Proposal, volume: str, *, copied: bool) -> None:
+        user, owner, storage = proposal.user, owner_of(volume), f"/storage/{storage_of(volume)}"
+        if owner is None:
+            demand_read(self._rights, user, volume)
+            return
+        if proposal.old and owner == proposal.guest_id and volume in own_volumes(proposal.old, owner):
+            return
+        references = [each for each in self._ownership.references(volume) if not each.as_base]
+        users, in_trash = (
+            {each.guest_id for each in references if not each.trash},
+            any(each.trash for each in references),
+        )
+        if copied and users == {proposal.source_id or proposal.guest_id} and not in_trash:
+            return  # the guest's own disk, even if it was renumbered
+        # Permissions on an ID do not extend to the data of a deleted or renumbered guest that had it before.
+        if owner not in users and (in_trash or not self._on_all(user, users, "VM.Config.Disk")):
+            self._rights.demand(user, storage, "Datastore.Allocate")
+        if owner == proposal.guest_id and self._rights.may(user, storage, "Datastore.AllocateSpace"):
+            return
+        if not (copied and owner in users and self._rights.may(user, f"/vms/{owner}", "VM.Clone")):
+            demand_read(self._rights, user, volume)
+
+    def _on_all(self, user: str, guest_ids: Iterable[int], privilege: str) -> bool:
+        return all(self._rights.may(user, f"/vms/{each}", privilege) for each in guest_ids)
+
+    def _validate(self, proposal: Proposal) -> None:
+        old, new = proposal.old, proposal.new
+        self._ownership.check_attachable(proposal.guest_id, _requested_values(proposal))
+        for name in sorted({*proposal.storages} - {storage_of(each) for each in proposal.sources if owner_of(each)}):
+            _check_content(proposal, self._storage(name))
+        if new is not old:
+            refuse = ANY if proposal.origin is Origin.REQUEST else FULL
+            self._files.addresses.check_room(proposal.guest_id or 0, new, refuse)
+
+
+def _path(proposal: Proposal) -> str:
+    return "/vms" if proposal.guest_id is None else f"/vms/{proposal.guest_id}"
+
+
+def _requested_values(proposal: Proposal) -> dict[str, str]:
+    """Clients send unchanged values back. Those were accepted once, and are left out."""
+    stored, values = proposal.old.main if proposal.old else {}, effective(proposal.new)
+    return {key: values[key] for key in proposal.requested if key in values and values[key] != stored.get(key)}
+
+
+def _filtering(config: GuestConfig | None) -> dict[str, bool]:
+    """Whether the firewall applies to each NIC."""
+    nics = {key: value for key, value in effective(config).items() if series_name(key) == "net"}
+    return {key: is_true(parse_properties(value).get("firewall")) for key, value in nics.items()}
+
+
+def _check_content(proposal: Proposal, storage: Storage) -> None:
+    if proposal.new.kind is Kind.CONTAINER and "rootdir" not in storage.content:
+        reason = Message("Storage {storage} does not allow container volumes.", storage=storage.name)
+        keys = [key for key, value in _requested_values(proposal).items() if value.startswith(f"{storage.name}:")]
+        raise InvalidInput(reason, fields=dict.fromkeys(keys or ["storage"], reason))

@@ -1,0 +1,203 @@
+"""What restricted users can and cannot do with guests, from the request to the result."""
+
+import pytest
+
+from cluster.control import guest_requests as guests
+from cluster.control.access_requests import AclChange
+from cluster.control.backup_requests import RestoreBackup
+from cluster.control.container_requests import CreateContainer
+from cluster.control.storage_requests import PoolAdd, PoolChange
+from cluster.errors import Forbidden, NotFound
+from cluster.replica.operations import Mkdir, Rename
+from tests.node.backup.office import ROOT
+from tests.node.guests.tenants import BOB, FOREIGN_DISK, TEMPLATE, tenants
+
+EVE = "eve@pve"
+OWN_DISK = {"scsi0": "mine:0.004,format=qcow2"}
+
+
+@pytest.fixture
+async def office(tmp_path):
+    async with tenants(tmp_path) as office:
+        yield office
+
+
+async def refused(office, request, match):
+    before = office.daemon.guests.files.ids(), office.volumes()
+    with pytest.raises(Forbidden, match=match):
+        await office.ask(request)
+    assert (office.daemon.guests.files.ids(), office.volumes()) == before
+
+
+def members(office):
+    return sorted(office.daemon.access.directory.users().pools["lab"].guests)
+
+
+async def test_a_restore_cannot_attach_the_disk_of_another_guest(office):
+    await office.machine(201)
+    await office.done(guests.CreateGuest(OWN_DISK, 100))
+    archive = await office.back_up(storage="mine")
+    await refused(office, RestoreBackup(archive, "qemu", 101, {"unused0": FOREIGN_DISK}, user=BOB), "/storage/local")
+
+
+async def test_the_disk_of_another_guest_cannot_be_copied_by_moving_it(office):
+    await office.machine(201)
+    await office.done(guests.CreateGuest({"unused0": FOREIGN_DISK}, 100))
+    await refused(office, guests.MoveDisk(100, "unused0", "mine", user=BOB), "/storage/local")
+
+
+async def test_a_restore_cannot_bring_in_a_snippet_that_the_user_may_not_read(office):
+    snippet = {"cicustom": "user=local:snippets/user.yaml"}
+    await office.done(guests.CreateGuest(OWN_DISK | snippet, 100))
+    archive = await office.back_up(storage="mine")
+    await refused(office, RestoreBackup(archive, "qemu", 101, snippet, user=BOB), "/storage/local")
+    assert await office.outcome(RestoreBackup(archive, "qemu", 101, user=BOB)) == "WARNINGS: 1"
+    assert "cicustom" not in office.values(101) and "cicustom is skipped" in office.log()
+
+
+async def test_a_file_of_the_host_cannot_be_cloned(office, tmp_path):
+    (tmp_path / "marker.raw").write_bytes(bytes(4096))
+    await office.done(guests.CreateGuest({"scsi0": str(tmp_path / "marker.raw")}, 100))
+    await refused(office, guests.CloneGuest(100, 101, storage="mine", user=BOB), "root@pam")
+    await office.done(guests.CloneGuest(100, 101, storage="mine"))
+
+
+async def test_the_cdrom_shorthand_needs_the_permission_to_download(office):
+    await refused(office, guests.CreateGuest({"cdrom": "http://127.0.0.1:9/a.iso"}, 100, user=BOB), "Sys.")
+
+
+async def test_a_restore_keeps_the_firewall_unless_the_user_may_change_it(office):
+    await office.grant(EVE, {"/vms/100": "PVEVMUser", "/storage/mine": "PVEDatastoreUser"})
+    await office.done(guests.CreateGuest(OWN_DISK | {"net0": "virtio,bridge=vmbr0"}, 100))
+    archive, rules = await office.back_up(storage="mine"), "[OPTIONS]\nenable: 1\npolicy_out: DROP\n"
+    await office.put("firewall/100.fw", rules)
+    await office.ask(guests.ChangeGuest(100, {"net0": "virtio,bridge=vmbr0,firewall=1"}))
+    outcome = await office.outcome(RestoreBackup(archive, "qemu", 100, force=True, user=EVE))
+    assert office.read("firewall/100.fw") == rules.encode() and "firewall=1" in office.values(100)["net0"]
+    assert outcome == "WARNINGS: 2"
+    await office.done(RestoreBackup(archive, "qemu", 100, force=True, user=BOB))
+    assert office.read("firewall/100.fw") is None
+
+
+async def test_a_new_guest_needs_the_privilege_of_each_setting_and_of_its_start(office):
+    user = await office.user_with("VM.Allocate", "VM.Audit")
+    for key, value, privilege in (("cores", "2", "CPU"), ("memory", "64", "Memory"), ("net0", "virtio", "Network")):
+        await refused(office, guests.CreateGuest({key: value}, 100, user=user), f"VM.Config.{privilege}")
+    await refused(office, guests.CreateGuest({}, 100, start=True, user=user), "VM.PowerMgmt")
+    await office.done(guests.CreateGuest({}, 100, user=user))
+
+
+async def test_a_start_after_a_rollback_needs_its_privilege(office):
+    user = await office.user_with("VM.Snapshot.Rollback", "VM.Audit")
+    await office.machine()
+    await office.done(guests.TakeSnapshot(100, "before"))
+    await refused(office, guests.RollBack(100, "before", start=True, user=user), "VM.PowerMgmt")
+    await office.done(guests.RollBack(100, "before", user=user))
+
+
+async def test_a_setting_that_root_made_stays_and_blocks_no_other_change(office):
+    await office.done(CreateContainer(TEMPLATE, {"rootfs": "0.01", "features": "fuse=1"}, 100, "mine"))
+    await refused(office, guests.ChangeGuest(100, delete=["features"], user=BOB), "root@pam")
+    await refused(office, guests.ChangeGuest(100, {"startup": "order=1,up=600"}, user=BOB), "Sys.Modify")
+    await office.ask(guests.ChangeGuest(100, {"features": "fuse=1,nesting=1", "startup": "order=1"}, user=BOB))
+    assert office.values(100)["features"] == "fuse=1,nesting=1"
+
+
+async def test_only_an_administrator_of_the_guest_can_unlock_it(office):
+    await office.grant(EVE, {"/vms/100": "PVEVMUser"})
+    await office.put("nodes/alpha/qemu-server/100.conf", "lock: backup\n")
+    await refused(office, guests.UnlockGuest(100, EVE), "VM.Allocate")
+    assert await office.ask(guests.UnlockGuest(100, BOB)) == {"lock": "backup"}
+
+
+async def test_the_cloud_init_dump_has_no_snippet(office):
+    await office.done(guests.CreateGuest({"name": "web", "cicustom": "user=mine:snippets/user.yaml"}, 100))
+    document = await office.ask(guests.CloudInitDocument(100, "user", BOB))
+    assert "web" in document and "secret" not in document
+
+
+@pytest.mark.parametrize(
+    "request_",
+    [
+        guests.ResizeDisk(100, "scsi0", "+1G", user=BOB),
+        guests.CloneGuest(100, 101, full=True, user=BOB),
+        guests.SuspendGuest(100, to_disk=True, user=BOB),
+    ],
+    ids=["resize", "clone", "hibernate"],
+)
+async def test_a_storage_is_checked_although_the_request_does_not_name_it(office, request_):
+    await office.machine(start=True)
+    await refused(office, request_, "/storage/local, Datastore.AllocateSpace")
+
+
+async def test_a_vm_user_changes_media_but_no_disk(office):
+    await office.grant(EVE, {"/vms/100": "PVEVMUser", "/storage/mine": "PVEDatastoreUser"})
+    await office.machine()
+    for medium in ("mine:iso/a.iso", "none"):
+        await office.ask(guests.ChangeGuest(100, {"ide1": f"{medium},media=cdrom"}, user=EVE))
+        assert office.values(100)["ide1"].startswith(medium)
+    for values in ({"scsi0": "none,media=cdrom"}, {"ide1": "mine:1"}, {"ide1": "mine:1,media=cdrom"}):
+        await refused(office, guests.ChangeGuest(100, values, user=EVE), "VM.Config.Disk")
+
+
+async def test_the_administrator_of_a_pool_creates_guests_in_it(office):
+    await office.ask(PoolAdd(ROOT, "lab"))
+    await office.grant(EVE, {"/pool/lab": "PVEVMAdmin", "/storage/mine": "PVEDatastoreUser"})
+    await refused(office, guests.CreateGuest({}, 300, user=EVE), "/vms/300")
+    await office.done(guests.CreateGuest(OWN_DISK | {"memory": "64"}, 300, start=True, user=EVE, pool="lab"))
+    await office.done(CreateContainer(TEMPLATE, {"rootfs": "0.01"}, 301, "mine", user=EVE, pool="lab"))
+    await office.done(guests.CloneGuest(300, 302, user=EVE, pool="lab"))
+    await office.done(guests.CloneGuest(301, 303, user=EVE, pool="lab"))
+    archive = await office.back_up(302, storage="mine")
+    await office.done(RestoreBackup(archive, "qemu", 304, user=EVE, pool="lab"))
+    assert members(office) == ["300", "301", "302", "303", "304"]
+    await office.machine(201)
+    await refused(office, RestoreBackup(archive, "qemu", 201, force=True, user=EVE, pool="lab"), "/vms/201")
+    await office.done(RestoreBackup(archive, "qemu", 201, force=True, pool="lab"))
+    assert "201" in members(office)
+
+
+async def test_a_guest_is_created_in_its_pool_or_not_at_all(office):
+    with pytest.raises(NotFound):
+        await office.ask(guests.CreateGuest({}, 100, pool="lab"))
+    await office.ask(PoolAdd(ROOT, "lab"))
+    await refused(office, guests.CreateGuest({}, 100, user=BOB, pool="lab"), "/pool/lab")
+    assert await office.outcome(guests.CreateGuest({"cdrom": "mine:iso/missing.iso"}, 100, pool="lab")) != "OK"
+    assert not office.daemon.guests.files.ids() and members(office) == []
+    await office.done(guests.CreateGuest({}, 100, user=BOB))
+
+
+@pytest.mark.parametrize("user", [BOB, EVE], ids=["acl", "pool"])
+async def test_permissions_go_to_the_trash_with_their_guest(office, user):
+    await office.machine()
+    await office.ask(PoolAdd(ROOT, "lab"))
+    await office.ask(PoolChange(ROOT, "lab", vms=["100"]))
+    await office.grant(EVE, {"/pool/lab": "PVEVMAdmin"})
+    await office.done(guests.DestroyGuest(100, user=user))
+    await office.done(guests.CreateGuest({"name": "next"}, 100))
+    await refused(office, guests.GuestConfig(100, user=user), "VM.Audit")
+    await office.done(guests.DestroyGuest(100))
+    assert [each["name"] for each in await office.ask(guests.DeletedGuests(user))] == ["web"]
+    await office.ask(guests.RestoreGuest(100, user))
+    assert (await office.ask(guests.GuestConfig(100, user=user)))["values"]["name"] == "web"
+    await office.done(guests.DestroyGuest(100, for_good=True))
+    await office.done(guests.CreateGuest({}, 100))
+    await refused(office, guests.GuestConfig(100, user=user), "VM.Audit")
+
+
+async def test_permissions_on_an_id_do_not_apply_to_the_deleted_guest_that_had_it(office):
+    await office.machine(201)
+    await office.done(guests.DestroyGuest(201))
+    await office.ask(AclChange(ROOT, "/vms/201", ["PVEVMAdmin"], users=[BOB]))
+    for request in (guests.RestoreGuest(201, BOB), guests.PurgeGuest(201, BOB)):
+        await refused(office, request, "deleted guest")
+    assert await office.ask(guests.DeletedGuests(BOB)) == []
+
+
+async def test_permissions_that_an_earlier_release_left_on_an_id_are_reported_and_reach_no_disk(office):
+    await office.machine(201)
+    await office.ask(AclChange(ROOT, "/vms/201", ["PVEVMAdmin"], users=[BOB]))
+    trash = "nodes/alpha/deleted-guests"
+    await office.node.change(Mkdir(trash), Rename("nodes/alpha/qemu-server/201.conf", f"{trash}/201-4000000000.conf"))
+    await refused(office, guests.RestoreGuest(201, BOB), "/storage/local")
+    assert await office.outcome(guests.CreateGuest({}, 201)) == "WARNINGS: 1" and BOB in office.log()
