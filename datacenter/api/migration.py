@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from cluster.control import migration_requests as requests
+from cluster.control.guest_requests import Guests
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow
@@ -139,9 +140,17 @@ async def migrate_all(call: Call, params: MigrateAllParameters) -> str:
 
 
 async def emptying(call: Call, params: EmptyingParameters) -> list[requests.PlannedMigration]:
-    return await gateway.call(
-        requests.PlanMaintenance(params.stopped, params.restart, call.user), timeout_s=TASK_TIMEOUT_S
-    )
+    rows = await gateway.call(requests.PlanMaintenance(params.stopped, params.restart, call.user), TASK_TIMEOUT_S)
+    await hide_names(call, rows)
+    return rows
+
+
+async def hide_names(call: Call, rows: list[requests.PlannedMigration]) -> None:
+    """A plan includes the guests that the caller may not see."""
+    visible = {each["vmid"] for each in await gateway.call(Guests(call.user))}
+    for row in rows:
+        if row["vmid"] not in visible:
+            row["name"] = ""
 
 
 async def begin(call: Call, params: BeginParameters) -> str:

@@ -9,6 +9,7 @@ from cluster.errors import wrong_field
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters
+from datacenter.api.migration import hide_names
 from datacenter.api.nodes import NodeParameters
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import AUDIT, both, perm
@@ -52,6 +53,12 @@ async def refresh(call: Call, params: RefreshParameters) -> str:
     return await gateway.call(requests.RefreshPackages(call.user))
 
 
+async def plan(call: Call, params: Parameters) -> list[requests.NodePlan]:
+    nodes: list[requests.NodePlan] = await asks(requests.PlanUpdate, TIMEOUT_S)(call, params)
+    await hide_names(call, [guest for node in nodes for guest in node["guests"]])
+    return nodes
+
+
 ENDPOINTS = (
     Endpoint(
         "POST",
@@ -85,7 +92,7 @@ ENDPOINTS = (
         "GET",
         PLAN,
         "Preview a rolling update.",
-        asks(requests.PlanUpdate, TIMEOUT_S),
+        plan,
         UPDATE_CLUSTER,
         UpdatePlanParameters,
         list[requests.NodePlan],

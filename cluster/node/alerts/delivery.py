@@ -23,6 +23,7 @@ from cluster.alerts.settings import TEMPLATE, fill, recipients
 from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.node.outgoing.connection import TIMEOUT_S, Resolve, open_line
+from cluster.store_files.masks import MASK
 
 ANSWER_BYTES_MAX = 300
 NTFY_BYTES_MAX = 4096  # of a message; ntfy makes an attachment of a longer one, or refuses it
@@ -116,6 +117,8 @@ def _http(target: Section, secret: str, values: Mapping[str, str], resolve: Reso
         line.request("POST", path, body, {"Host": parts.netloc, "Content-Type": "application/json", **headers})
         answer = line.getresponse()
         text = _plain(answer.read(ANSWER_BYTES_MAX).decode(errors="replace"))
+        for hidden in filter(None, (secret, parts.path.strip("/"), *parts.query.split("&"))):
+            text = text.replace(hidden, MASK)  # error pages repeat the request, and auditors read the event log
         return Delivery(200 <= answer.status < 300, f"{answer.status} {_plain(answer.reason)} {text}".strip())
     finally:
         line.close()

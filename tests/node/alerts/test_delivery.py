@@ -28,7 +28,7 @@ VALUES = {"title": "[demo] Node gone", "text": 'gamma is "gone" – ü.', "kind"
 class Target:
     def __init__(self) -> None:
         self.asked: list[tuple[str, dict[str, str], bytes]] = []
-        self.status, self.location = 200, ""
+        self.status, self.location, self.body = 200, "", b"heard\x1b[31m"
         outer = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -39,7 +39,7 @@ class Target:
                 if outer.location:
                     self.send_header("Location", outer.location)
                 self.end_headers()
-                self.wfile.write(b"heard\x1b[31m")
+                self.wfile.write(outer.body)
 
             def log_message(self, *_arguments: Any) -> None:
                 pass
@@ -81,6 +81,12 @@ def test_a_refusal_is_told_in_the_target_s_words_and_a_redirect_is_not_followed(
     target.status, target.location = 302, f"{target.url}/elsewhere"
     told = deliver(section("webhook", url=f"{target.url}/hook"), "", VALUES)
     assert (told.arrived, told.answer, len(target.asked)) == (False, "302 Found heard [31m", 1)
+
+
+def test_an_error_page_that_repeats_the_url_or_the_token_does_not_reach_the_event_log(target: Target) -> None:
+    target.status, target.body = 404, b"Cannot POST /hooks/T0KEN with key=s3cret and hush"
+    result = deliver(section("webhook", url=f"{target.url}/hooks/T0KEN?key=s3cret"), "hush", VALUES)
+    assert result.answer == "404 Not Found Cannot POST /********** with ********** and **********"
 
 
 def names(**known: list[str]) -> Any:
