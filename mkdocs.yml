@@ -76,6 +76,7 @@ nav:
           - reference/api.md
           - reference/api-endpoints.md
           - reference/permissions.md
+          - reference/guest-permissions.md
       - Configuration:
           - reference/guest-settings.md
           - reference/node-options.md

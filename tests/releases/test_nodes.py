@@ -11,7 +11,7 @@ from demo.visitor import eventually
 from tests.forked_demo import forked_visit
 from tests.places import own_network
 from tests.releases import before
-from tests.releases.sample_node import NODE, PASSWORD, PLANNED, POOL, RESPONSES, TRASHED, USER, VM
+from tests.releases.sample_node import DELETED, NODE, PASSWORD, PLANNED, POOL, RESPONSES, TRASHED, USER, VM
 
 pytestmark = pytest.mark.slow
 
@@ -62,6 +62,13 @@ def test_a_trashed_guest_is_restored_with_its_disk_pool_and_permissions(node, al
 def test_permissions_granted_in_advance_let_a_user_create_the_guest(alice):
     assert alice.task_end(alice.post(f"{NODE}/qemu", vmid=PLANNED, name="planned")).startswith(("OK", "WARNINGS"))
     assert alice.get(f"{NODE}/qemu/{PLANNED}/config")["name"] == "planned"
+
+
+def test_permissions_of_a_deleted_guest_do_not_reach_a_new_one_unnoticed(node):
+    upid = node.post(f"{NODE}/qemu", vmid=DELETED)
+    assert node.task_end(upid) == "WARNINGS: 1"
+    assert any(USER in line["t"] for line in node.get(f"{NODE}/tasks/{upid}/log"))
+    assert DELETED not in [member["vmid"] for member in node.get(f"/pools/{POOL}")["members"]]
 
 
 def test_ipam_does_not_reassign_an_address(node):

@@ -39,7 +39,7 @@ ALLOCATORS, READERS = holders("Datastore.AllocateSpace"), holders("Datastore.Aud
 
 @dataclass
 class Case:
-    """`inherited` are the routes that keep the setting for any user, as docs/reference/permissions.md lists them."""
+    """`inherited` are the routes that keep the setting for any user: docs/reference/guest-permissions.md."""
 
     kind: Kind
     key: str
