@@ -1,0 +1,60 @@
+"""Overlapping operations and killed daemons change no referenced volume, and leave no stray volume or lock."""
+
+import pytest
+
+from tests.node.guests.races.nodes import two_nodes
+from tests.node.guests.races.operations import FREE_ID_WEIGHTS, WEIGHTS
+from tests.node.guests.races.rounds import Rounds
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    with two_nodes(tmp_path_factory.mktemp("races")) as started:
+        yield started
+
+
+@pytest.fixture
+def rounds(nodes, tmp_path):
+    return Rounds(nodes, tmp_path, seed=1)
+
+
+@pytest.mark.parametrize(
+    ("first", "step", "second"),
+    [
+        ("import_disk", "after copy", "kill"),
+        ("import_disk", "after copy", "delete_volume"),
+        ("import_disk", "after copy", "destroy_for_good"),
+        ("clone", "after copy", "destroy_for_good"),
+        ("move", "after copy", "delete_volume"),
+        ("migrate", "after allocate", "delete_volume"),
+        ("resize", "before resize", "destroy_for_good"),
+        ("destroy", "before commit", "migrate"),
+        ("delete_disk", "before free", "kill"),
+        ("destroy_for_good", "after free", "kill"),
+        ("purge", "before free", "untrash"),
+    ],
+)
+def test_an_operation_is_interrupted_at_a_critical_step(rounds, first, step, second):
+    for name in ("create", "destroy") if first == "purge" else ("create",):
+        with rounds.round():
+            rounds.start(rounds.build(100, name))
+    with rounds.round():
+        rounds.start(operation := rounds.build(100, first), pause_at=step)
+        assert not operation.status
+        if second == "kill":
+            rounds.kill(operation.node)
+        else:
+            rounds.start(rounds.build(100, second))
+
+
+def test_random_operations_overlap_and_daemons_are_killed(rounds):
+    rounds.run(30)
+    assert rounds.counts["overlaps"] and rounds.counts["kills"]
+
+
+@pytest.mark.exhaustive
+def test_a_long_run_completes_every_kind_of_operation(rounds):
+    rounds.run(400)
+    assert (+rounds.counts).keys() >= {*WEIGHTS, *FREE_ID_WEIGHTS}
