@@ -201,7 +201,8 @@ def finish_rollback(config: GuestConfig, name: str) -> None:
     now["parent"] = name
     unused = [value for key, value in before.items() if (series_of(key) or ("", 0))[0] == "unused"]
     attached = {volume for _, volume in volumes(config, now)}
-    for volume in dict.fromkeys([*unused, *(volume for _, volume in volumes(config, before))]):
+    replaced = (volume for values in (before, config.pending) for _, volume in volumes(config, values))
+    for volume in dict.fromkeys([*unused, *replaced]):
         if volume not in attached:
             now[free_unused(now)] = volume
     config.main, config.pending = now, {}

@@ -101,8 +101,6 @@ class ContainerSnapshots:
             def finish(config: GuestConfig) -> None:
                 if not on_pool(volume_of(config.main.get("rootfs", ""))):
                     config.main.pop("rootfs", None)
-                for volume in images_of(config.pending).values():
-                    config.main[snapshots.free_unused(config.main)] = volume
                 snapshots.finish_rollback(config, name)
                 config.main = with_volumes(config.main, copies) | {"lock": "rollback"}
                 config.raw[""] = config.raw.get(name, [])
