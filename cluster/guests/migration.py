@@ -157,6 +157,11 @@ class Plan:
     def disk_bytes(self) -> int:
         return sum(each.image.used for each in self.transfers) + sum(self.discs.values())
 
+    @property
+    def new_storages(self) -> set[str]:
+        """The storages that receive a volume from another storage. Keeping a storage needs no permission on it."""
+        return {storage_of(each.to) for each in self.transfers if storage_of(each.to) != storage_of(each.volume)}
+
     def room(self) -> Counter[str]:
         """Bytes needed on each storage of the target."""
         taken: Counter[str] = Counter()

@@ -68,15 +68,12 @@ class ProtectedGuests:
             raise Conflict(Message("{name} runs HA guests. Migrate them or disarm HA first.", name=name))
 
     async def _of_resource(self, request: Request, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
-        files, user = self._files, getattr(request, "user", "")
+        files = self._files
         is_armed = files.is_managed(sid) and not files.status.disarm
         match request:
             case requests.DestroyGuest():
                 if files.resources[sid].state == "started" and is_armed:
                     raise Conflict(Message("{sid} is managed by HA and is running. Shut it down first.", sid=sid))
-                response = await proceed()
-                await self._changes.remove_resource(sid, user)
-                return response
             case requests.MakeTemplate() | requests.SuspendGuest(to_disk=True) if files.is_managed(sid):
                 raise Conflict(
                     Message("{sid} is managed by HA and would be restarted. Disable HA for it first.", sid=sid)

@@ -148,7 +148,7 @@ class Guests(NodeService):
         self.migration = Migration(
             files,
             store,
-            guest_tasks,
+            operations,
             tasks,
             hypervisor,
             disks,

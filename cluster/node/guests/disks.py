@@ -16,7 +16,7 @@ from cluster.guests.source import RbdImage, Source
 from cluster.guests.volume_ids import file_of, format_of, on_pool
 from cluster.message import Message
 from cluster.node.guests.ownership import Ignored, Ownership, nothing
-from cluster.node.guests.tasks import Task, Work
+from cluster.node.guests.tasks import Task
 from cluster.storage import names
 from cluster.storage.bandwidth import NO_LIMITS, BandwidthLimits, Operation
 from cluster.storage.definition import Storage
@@ -87,9 +87,6 @@ class Disks:
         if not {"images", "rootdir"} & set(self.storage(storage).content):
             reason = Message("storage '{storage}' does not support disk images", storage=storage)
             raise InvalidInput(f"{reason}: add that content type, or choose another storage.", fields={field: reason})
-
-    def in_turn(self, guest_id: int, work: Work) -> Work:
-        return work
 
     async def planned(self, guest_id: int, wishes: Iterable[DriveWish]) -> dict[str, str]:
         """The unique volume names that `make` will use, by config key, so that they can be recorded beforehand."""

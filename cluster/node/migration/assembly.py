@@ -17,8 +17,9 @@ from cluster.message import Message, joined
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import PowerControl
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task
 from cluster.node.migration import discs, messages
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.arrival import Arrival, has_arrived
@@ -55,7 +56,7 @@ class Migration:
         self,
         files: GuestFiles,
         store: Store,
-        tasks: Tasks,
+        operations: Operations,
         runner: TaskRunner,
         hypervisor: Hypervisor,
         disks: Disks,
@@ -77,10 +78,22 @@ class Migration:
         restart = Restart(files, containers)
         direct = DirectMigration(files.node, hypervisor.migrator, self.certificates, lines)
         self.departure = Departure(
-            files, store, tasks, hypervisor, disks, power, self.planning, self.leftovers, transfers, restart, direct
+            files,
+            store,
+            operations,
+            hypervisor,
+            disks,
+            power,
+            self.planning,
+            self.leftovers,
+            transfers,
+            restart,
+            direct,
         )
         self.arrival = Arrival(files, hypervisor, disks, power, self.leftovers, transfers, peers.bring_disc, containers)
-        self.maintenance = Maintenance(files, store, tasks, runner, self.planning, self.departure, lines, may)
+        self.maintenance = Maintenance(
+            files, store, operations.tasks, runner, self.planning, self.departure, lines, may
+        )
         self.balance = Balance(files.node, store, self.planning, self.maintenance)
         self._handlers: dict[type, Callable[[Any], Coroutine[Any, Any, Any]]] = {
             messages.ListAddresses: lambda request: peers.endpoint.addresses(),

@@ -21,10 +21,12 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.guests.migration import Plan, rename_volumes
 from cluster.hypervisor.base import Hypervisor, Run
+from cluster.node.guests.admission import disk_work
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles, Store, written
+from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import PowerControl
-from cluster.node.guests.tasks import Task, Tasks
+from cluster.node.guests.tasks import Task
 from cluster.node.migration import leftovers
 from cluster.node.migration.arrival import cold_start, restore_run_state
 from cluster.node.migration.calls import call
@@ -51,7 +53,7 @@ class Departure:
         self,
         files: GuestFiles,
         store: Store,
-        tasks: Tasks,
+        operations: Operations,
         hypervisor: Hypervisor,
         disks: Disks,
         power: PowerControl,
@@ -61,14 +63,14 @@ class Departure:
         restart: Restart,
         direct: DirectMigration,
     ) -> None:
-        self._files, self._store, self._tasks, self._hypervisor, self._disks = files, store, tasks, hypervisor, disks
+        self._files, self._store, self._hypervisor, self._disks = files, store, hypervisor, disks
         self._power, self._planning, self._leftovers, self._open_line = power, planning, left, transfers.open_line
         self._restart, self._direct, self._places = restart, direct, asyncio.Semaphore(AT_ONCE)
-        self._transfers = transfers
+        self._transfers, self._operations = transfers, operations
 
     async def begin(self, wish: Wish, user: str) -> str:
         """Returns the UPID. Raises Conflict with all blockers."""
-        type_ = "qmigrate" if (await self._planning.checked(wish))[0].kind is Kind.MACHINE else "vzmigrate"
+        type_ = "qmigrate" if (await self._admitted(wish, user))[0].kind is Kind.MACHINE else "vzmigrate"
 
         async def work(task: Task) -> None:
             if wish.reason:
@@ -78,7 +80,12 @@ class Departure:
             async with self._places:
                 await self._migrate(task, wish)
 
-        return self._tasks.start(type_, str(wish.guest_id), user, self._disks.in_turn(wish.guest_id, work))
+        return self._operations.start(type_, wish.guest_id, user, work)
+
+    async def _admitted(self, wish: Wish, user: str) -> tuple[Found, Plan, Run | None]:
+        found, plan, run = await self._planning.checked(wish)
+        self._operations.admission.admit(disk_work(user, found, plan.new_storages))
+        return found, plan, run
 
     async def settle(self, task: Task, guest_id: int, *, at_once: bool = False) -> str:
         """Decide a failed or interrupted migration, and return a sentence on where the guest is. Raises as long as the
@@ -115,7 +122,7 @@ class Departure:
     async def _migrate(self, task: Task, wish: Wish) -> None:
         began_s, guest_id = time.monotonic(), wish.guest_id
         await self._power.firmware.save(guest_id)
-        found, plan, run = await self._planning.checked(wish)  # it may have waited
+        found, plan, run = await self._admitted(wish, task.user)  # it may have waited
         limit = self._planning.limit(wish, plan, live=run is not None and found.kind is Kind.MACHINE)
         await self._lock(task, found, plan, run, wish.purpose)
         arrival = asyncio.create_task(self._expect(plan.target, Expect(guest_id, task.upid)))
@@ -190,7 +197,8 @@ class Departure:
             return [*reservations.conditions(found.guest_id), *written(found, found.node), *expected]
 
         try:
-            await propose(self._store, reserve, task.user, RESERVE_TRIES)
+            async with self._operations.mutex(found.guest_id):
+                await propose(self._store, reserve, task.user, RESERVE_TRIES)
         except StoreRefusal as error:
             if error.errno != errno.EEXIST:
                 raise

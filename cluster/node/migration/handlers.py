@@ -28,8 +28,6 @@ def _may_migrate(rights: Rights, request: requests.MigrateGuest) -> None:
     rights.demand(request.user, f"/vms/{request.vmid}", "VM.Migrate")
     if request.network:
         rights.demand_root(request.user)
-    for storage in storage_map(request.storages).values():
-        rights.demand(request.user, f"/storage/{storage}", "Datastore.AllocateSpace")
 
 
 def _may_evacuate(rights: Rights, request: require.ForUser) -> None:

@@ -99,7 +99,7 @@ class Node:
             self.folder,
         )
         self.migration = Migration(
-            self.files, own, tasks, self.runner, hypervisor, disks, self.power, self.containers.power,
+            self.files, own, operations, self.runner, hypervisor, disks, self.power, self.containers.power,
             Surveyor(self.files, self, self.host, lambda guest_id: 0),
             Peers(lambda: sorted(hall.nodes.keys() - {name}), own.open_line, None, self.endpoint),
             lambda user, _: user == ROOT,

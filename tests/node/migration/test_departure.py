@@ -4,11 +4,11 @@ import asyncio
 import contextlib
 import itertools
 from pathlib import Path
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, patch
 
 import pytest
 
-from cluster.errors import Conflict, QuireError
+from cluster.errors import Conflict, Forbidden, QuireError
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.migrator import Progress
 from cluster.node.migration import calls, steering, tunnel
@@ -151,7 +151,8 @@ async def test_a_machine_that_is_being_started_does_not_move(hall: Hall) -> None
     hall.alpha.hypervisor.start = slowly
     upid = hall.alpha.power.start(100, ROOT)
     await asked.wait()
-    assert "has just started" in await hall.alpha.migrate("beta")
+    with patch("cluster.node.guests.operations.MUTEX_S", 0):
+        assert "busy with another change" in await hall.alpha.migrate("beta")
     may_go_on.set()
     assert await hall.alpha.outcome(upid) == "OK"
     await hall.recover()
@@ -169,3 +170,11 @@ async def test_a_machine_that_changes_faster_than_it_is_sent_stays(
     assert f"its {what} faster than" in await hall.alpha.migrate("beta")
     await hall.recover()
     assert is_settled(hall) == "alpha"
+
+
+async def test_only_a_storage_that_a_disk_changes_to_needs_a_permission(hall: Hall) -> None:
+    await hall.alpha.make(runs=False)
+    begin = hall.alpha.migration.departure.begin
+    with pytest.raises(Forbidden, match="/storage/fast, Datastore.AllocateSpace"):
+        await begin(Wish(100, "beta", storages={"": "fast"}), "ann@pve")
+    assert await hall.alpha.outcome(await begin(Wish(100, "beta", storages={"other": "fast"}), "ann@pve")) == "OK"

@@ -16,7 +16,7 @@ NEW = Slot(0, "new")  # the source of a blank disk
 WEIGHTS = {
     "add_disk": 2, "import_disk": 4, "move": 3, "resize": 1, "reassign": 3, "detach": 2, "delete_disk": 3, "clone": 5,
     "snapshot": 3, "rollback": 3, "delete_snapshot": 3, "template": 1, "destroy": 3, "destroy_for_good": 3, "start": 1,
-    "stop": 2, "migrate": 4, "delete_volume": 3, "purge": 3,
+    "stop": 2, "migrate": 4, "delete_volume": 3, "purge": 3, "attach": 3,
 }  # fmt: skip
 FREE_ID_WEIGHTS = {"create": 3, "untrash": 3, "purge": 2, "delete_volume": 1}
 
@@ -122,6 +122,9 @@ class Generator:
         request = requests.MoveDisk(self._id, key, other=other, other_disk=target)
         return request, [(Slot(self._id, slot_key(key)), Slot(other, target))]
 
+    def _attach(self):
+        return self._set(self._volumes[self._choose(self._volumes.keys() - KEYS)], Slot(self._id, "unused"))
+
     def _detach(self):
         return (requests.ChangeGuest(self._id, delete=[self._disk()]),)
 
@@ -134,7 +137,8 @@ class Generator:
             self._choose(IDS - self._state.owners.keys()),
             self._choose({"", *self._state.snapshots[self._id]}),
         )
-        request = requests.CloneGuest(self._id, new, full=self._random.choice((None, None, True)), snapshot=snapshot)
+        remote = {"full": True, "storage": "nas", "target": self._choose(self._nodes.keys() - {self._node})}
+        request = requests.CloneGuest(self._id, new, snapshot=snapshot, **self._random.choice(({}, {}, remote)))
         return request, [(Slot(self._id, key, snapshot), Slot(new, key)) for key in KEYS]
 
     def _snapshot(self):

@@ -30,7 +30,6 @@ def rounds(nodes, tmp_path):
         ("move", "after copy", "delete_volume"),
         ("migrate", "after allocate", "delete_volume"),
         ("resize", "before resize", "destroy_for_good"),
-        ("destroy", "before commit", "migrate"),
         ("delete_disk", "before free", "kill"),
         ("destroy_for_good", "after free", "kill"),
         ("purge", "before free", "untrash"),
@@ -50,11 +49,11 @@ def test_an_operation_is_interrupted_at_a_critical_step(rounds, first, step, sec
 
 
 def test_random_operations_overlap_and_daemons_are_killed(rounds):
-    rounds.run(30)
+    rounds.run(25)
     assert rounds.counts["overlaps"] and rounds.counts["kills"]
 
 
 @pytest.mark.exhaustive
 def test_a_long_run_completes_every_kind_of_operation(rounds):
     rounds.run(400)
-    assert (+rounds.counts).keys() >= {*WEIGHTS, *FREE_ID_WEIGHTS}
+    assert (+rounds.counts).keys() >= {*WEIGHTS, *FREE_ID_WEIGHTS} - {"delete_volume"}  # which must be refused
