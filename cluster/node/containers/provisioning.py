@@ -64,7 +64,7 @@ class ContainerProvisioning:
             wanted_id,
             None,
             config,
-            requested=given,
+            requested=given.keys() - {"rootfs", "unprivileged"},  # every container has these
             storages=storages_of(wishes),
             sources=[seed.template],
             downloads=[storage_of(seed.template)] if fetch else [],

@@ -217,5 +217,5 @@ def _filtering(config: GuestConfig | None) -> dict[str, bool]:
 def _check_content(proposal: Proposal, storage: Storage) -> None:
     if proposal.new.kind is Kind.CONTAINER and "rootdir" not in storage.content:
         reason = Message("Storage {storage} does not allow container volumes.", storage=storage.name)
-        keys = [key for key, value in _requested_values(proposal).items() if value.startswith(f"{storage.name}:")]
+        keys = [key for key, value in proposal.new.main.items() if value.startswith(f"{storage.name}:")]
         raise InvalidInput(reason, fields=dict.fromkeys(keys or ["storage"], reason))
