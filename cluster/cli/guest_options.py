@@ -17,6 +17,7 @@ TARGET = argument("target", "Target node")
 TIMEOUT = number("timeout", "Seconds to wait for the shutdown", minimum=1)
 SKIP_LOCK = flag("skiplock", "Ignore the VM's lock")
 PURGE = flag("purge", "Also remove the guest from backup jobs")
+POOL = option("pool", "Add the guest to this pool")
 BANDWIDTH = number("bwlimit", "Bandwidth limit in KiB/s")
 TRANSPORT = (
     option("migration_network", "Network for this migration, such as 10.1.2.0/24"),

@@ -53,6 +53,7 @@ def list_(values: Values, daemon: BlockingClient) -> None:
     argument("ostemplate", "Template, such as local:vztmpl/debian.tar.zst"),
     option("storage", "Default storage for the container's volumes (default: local)"),
     flag("start", "Start the container after creating it"),
+    guest_options.POOL,
     option("password", "Root password, or - to prompt for it"),
     option("ssh-public-keys", "File with public SSH keys for root"),
     settings=SETTINGS,
@@ -63,6 +64,7 @@ def create(values: Values, daemon: BlockingClient) -> int:
         "template": values["ostemplate"],
         "values": dict(values["given"]),
         "storage": values.get("storage", "local"),
+        "pool": values.get("pool", ""),
         "ssh_keys": "" if key_file is None else qm.read_key_file("ssh-public-keys", key_file),
         "password": getpass.getpass("Root password: ") if password == "-" else password,
     }
@@ -115,6 +117,7 @@ COMMANDS.add(
     flag("full", "Ignored: a container clone is always a full clone"),
     option("snapname", "Clone from this snapshot"),
     option("target", "Target node"),
+    guest_options.POOL,
     guest_options.BANDWIDTH,
 )
 def clone(values: Values, daemon: BlockingClient) -> int | None:

@@ -32,6 +32,7 @@ from cluster.cli.guest_options import (
     BANDWIDTH,
     DISK_FORMAT,
     NEW_ID,
+    POOL,
     PURGE,
     SETTINGS,
     SKIP_LOCK,
@@ -182,10 +183,12 @@ def _warn(warnings: Iterable[str]) -> None:
     "Create a VM, for example with --name web --memory 2048 --scsi0 local:32.",
     VMID,
     flag("start", "Start the VM after creating it"),
+    POOL,
     settings=SETTINGS,
 )
 def create(values: Values, daemon: BlockingClient) -> int:
-    return guest_task(values, daemon, "guest.create", values=_given_settings(values), **flags(values, "start"))
+    fields = pick(values, "pool") | flags(values, "start")
+    return guest_task(values, daemon, "guest.create", values=_given_settings(values), **fields)
 
 
 @COMMANDS.add(
@@ -330,10 +333,11 @@ def terminal(values: Values, daemon: BlockingClient) -> None:
     DISK_FORMAT,
     option("snapname", "Clone from this snapshot"),
     option("target", "Target node; another node requires shared storage"),
+    POOL,
     BANDWIDTH,
 )
 def clone(values: Values, daemon: BlockingClient) -> int:
-    fields = pick(values, "newid", "name", "description", "storage", "format", "full", "target")
+    fields = pick(values, "newid", "name", "description", "storage", "format", "full", "target", "pool")
     fields["limit_kib_s"] = values.get("bwlimit")
     return guest_task(values, daemon, "guest.clone", snapshot=values.get("snapname", ""), **fields)
 

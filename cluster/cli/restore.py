@@ -34,12 +34,10 @@ def restore(type_: str, values: Values, daemon: BlockingClient) -> int:
         "values": dict(values.get("given", ())),
         "volume": archive if re.match(r"[\w.-]+:", archive) else os.path.abspath(archive),
         "storage": values.get("storage", ""),
+        "pool": values.get("pool", ""),
         "limit_kib_s": values.get("bwlimit"),
         "live": bool(values.get("live-restore")),
         "ignore_errors": bool(values.get("ignore-unpack-errors")),
     }
     started: RestoreStarted = daemon.call(request | flags(values, "force", "unique", "start"), timeout_s=30)
-    if "pool" in values:
-        pool = {"poolid": values["pool"], "vms": [str(started["vmid"])]}
-        daemon.call({"method": "pool.change", "user": "root@pam", **pool})
     return follow(values, daemon, started["upid"], math.inf)

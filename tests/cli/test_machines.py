@@ -63,6 +63,15 @@ async def test_a_machine_lives_by_the_words_people_type(node: Alone) -> None:
     assert [line.split()[:3] for line in listed[1:]] == [["100", "web", "stopped"], ["101", "copy", "stopped"]]
 
 
+async def test_new_guests_join_the_given_pool(simulated: Alone) -> None:
+    await simulated.write("user.cfg", "pool:lab::::\n")
+    for line in ("qm create 300", "qm clone 300 301", f"pct create 302 {TEMPLATE} --rootfs 1", "pct clone 302 303"):
+        program, *words = line.split()
+        ran = await qm(simulated, *words, "--pool", "lab", program=program)
+        assert ran.code == 0, f"{line}: {ran.err or ran.out}"
+    assert b"pool:lab::300,301,302,303:" in simulated.daemon.local_store.tree.read("user.cfg")
+
+
 async def test_what_cannot_be_done_says_why_and_exits_with_a_number(node: Alone) -> None:
     gone = await qm(node, "start", "777")
     assert gone.code and "does not exist" in gone.err
