@@ -95,9 +95,10 @@ class Pool(TypedDict):
 
 
 class Pools(Request[list[Pool]], tag="pool.list"):
-    """The pools on which `user` has Pool.Audit."""
+    """The pools on which `user` has Pool.Audit, or with `for_new_guest`, VM.Allocate or Pool.Allocate."""
 
     user: str
+    for_new_guest: bool = False
 
 
 class PoolAdd(Request[None], tag="pool.add"):

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+from dataclasses import replace
 from typing import Any
 
 from django.urls import reverse
@@ -20,6 +21,7 @@ from datacenter.api.internal_call import NODES_AT_ONCE
 from datacenter.backups import guests
 from datacenter.backups.fields import storage_choices, storages
 from datacenter.cells import guest_cell
+from datacenter.guest_forms.pools import POOL, pool_choices
 from datacenter.pages import load_picture
 from datacenter.sheets.forms import mark_of
 from datacenter.sheets.own import Own
@@ -155,7 +157,7 @@ async def _targets(request: Any, row: Values) -> Values:
     content = "rootdir" if row["type"] == "lxc" else "images"
     places = (_NEW, _OVER) if row["is_here"] else (_NEW,) if row["is_there"] or not row["vmid"] else (_FORMER, _NEW)
     targets = (("", _("From backup configuration")), *await storage_choices(request, content, row["node"]))
-    return {"targets": targets, "places": places, "vmid": ""}
+    return {"targets": targets, "places": places, "pools": await pool_choices(request), "vmid": ""}
 
 
 async def _disks(request: Any, row: Values) -> Values:
@@ -170,6 +172,7 @@ async def _disks(request: Any, row: Values) -> Values:
 _TARGET = Field("storage", _("Storage"), "choice", choices="targets", optional=True)
 _RESTORE = (
     Field("where", _("Restore as"), "choice", choices="places"),
+    replace(POOL, when=("where", "new", "former")),
     _TARGET,
     Field("start", _("Start after restore"), "check"),
     Field(

@@ -15,6 +15,7 @@ from cluster import codec
 from cluster.errors import Forbidden, QuireError
 from datacenter.api import internal_call
 from datacenter.guest_forms import create_container, create_vm, import_vm, lookups
+from datacenter.guest_forms.pools import pool_choices
 from datacenter.pages import fragment
 from datacenter.session.page import page
 from datacenter.sheets import views
@@ -24,7 +25,7 @@ from datacenter.storage.library import files
 
 
 def may_create(own: Own) -> bool:
-    return own.somewhere("VM.Allocate", "/vms")
+    return own.somewhere("VM.Allocate", "/vms") or own.somewhere("VM.Allocate", "/pool")
 
 
 @require_http_methods(["GET", "POST"])
@@ -92,14 +93,20 @@ async def _choices(request: Any) -> dict[str, Choices]:
             }.items()
         )
 
+    for_vm = create_vm.choices(_storages(resources, "images"), bridges, of_content("iso"), of_content("import"))
     return {
         "nodes": tuple((each["node"], _node_label(each)) for each in nodes),
         "appliances": tuple(
             (f"{each['node']}/{each['volume']}", each["label"]) for each in library if each["is_appliance"]
         ),
-        **create_vm.choices(_storages(resources, "images"), bridges, of_content("iso"), of_content("import")),
+        "pools": await pool_choices(request),
+        **(for_vm if _may_download(await Own.of(request)) else create_vm.without_downloads(for_vm)),
         **create_container.choices(_storages(resources, "rootdir"), bridges, templates),
     }
+
+
+def _may_download(own: Own) -> bool:
+    return own.somewhere("Sys.AccessNetwork", "/nodes") or (own.holds("Sys.Audit") and own.holds("Sys.Modify"))
 
 
 def _storages(resources: list[Values], content: str) -> Choices:
@@ -115,5 +122,7 @@ def _free_memory(node: Values) -> int:
 
 
 def _node_label(node: Values) -> str:
+    if not node.get("maxmem"):  # hidden without Sys.Audit
+        return str(node["node"])
     free = round(_free_memory(node) / lookups.GIB, 1)
     return gettext("%(node)s (%(free)s GiB RAM free)") % {"node": node["node"], "free": free}

@@ -11,6 +11,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.control.storage_requests import CATALOG_PREFIX
 from cluster.errors import InvalidInput
 from datacenter.guest_forms.create_vm import GUEST_ID, NODE, START, chosen_storage
+from datacenter.guest_forms.pools import POOL
 from datacenter.guest_forms.volumes import gib
 from datacenter.sheets.sheet import Act, Choices, Field, Values
 
@@ -62,6 +63,7 @@ CREATE = Act(
     (
         Field("hostname", _("Hostname"), beside=True, optional=True),
         NODE,
+        POOL,
         Field(
             "ostemplate",
             _("Template"),

@@ -11,6 +11,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import InvalidInput
 from datacenter.guest_forms.labels import VM_OS_TYPES
+from datacenter.guest_forms.pools import POOL
 from datacenter.guest_forms.vm_devices import CPU_HINT, CPU_TYPES
 from datacenter.guest_forms.volumes import gib
 from datacenter.sheets.sheet import Act, Choices, Field, Values
@@ -50,6 +51,10 @@ def choices(storages: Choices, bridges: Choices, iso_images: Choices, disk_image
         "installers": (*installers, *disk_images, *others),
         "drivers": (*drivers, (VIRTIO_DRIVERS, _("Download virtio-win")), ("", _("None (SATA and E1000E)"))),
     }
+
+
+def without_downloads(offered: dict[str, Choices]) -> dict[str, Choices]:
+    return {name: tuple(each for each in found if "://" not in each[0]) for name, found in offered.items()}
 
 
 def settings(values: dict[str, Any], pools: Container[str] = ()) -> dict[str, Any]:
@@ -136,6 +141,7 @@ CREATE = Act(
     (
         Field("name", _("Name"), beside=True, optional=True),
         NODE,
+        POOL,
         Field(
             "ostype",
             _("OS type"),

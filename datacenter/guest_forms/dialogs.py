@@ -63,7 +63,7 @@ def editing(form: Form, parent: Form | None = None) -> Act:
         keys=KEYS,
         prepare=prepare,
         applies=lambda row: row["form"] == owner.name and row["exists"],
-        **permission(form.first_key, form.root_only),
+        **_form_permission(form),
     )
 
 
@@ -85,7 +85,7 @@ def adding(addition: Addition, menu: str = _("Add")) -> Act:
         menu=menu,
         prepare=prepare,
         offered=lambda rows: not (addition.single and any(row["form"] == addition.form.name for row in rows)),
-        **permission(addition.form.first_key, addition.form.root_only),
+        **_form_permission(addition.form),
     )
 
 
@@ -143,25 +143,34 @@ def removing(name: str, label: str, lead: str, *forms: str, dangerous: bool = Fa
         lead=lead,
         dangerous=dangerous,
         applies=lambda row: row["form"] in forms and row["exists"] and row["is_set"],
-        may=_may_change_row,
+        may=lambda own, row: _holds(own, row, row["remove_requires"]),
         why=_("You do not have permission to change this setting."),
     )
     return operating(act, remove, subject)
 
 
-def permission(key: str, root_only: bool = False) -> dict[str, Any]:
-    """The arguments `may` and `why` of an act that changes this key."""
-    if root_only:
-        return {"may": lambda own, row: own.is_root, "why": _("Only root@pam can do this.")}
-    privilege = privileges_for(key)[0][0]
+def permission(key: str, value: str = "") -> dict[str, Any]:
+    """The arguments `may` and `why` of an act that changes this setting."""
+    return requiring(privileges_for(key, value))
+
+
+def requiring(groups: Sequence[Sequence[str]]) -> dict[str, Any]:
+    """The arguments `may` and `why` of an act that requires one privilege out of each group."""
+    privilege = ", ".join(dict.fromkeys(group[0] for group in groups))
     return {
-        "may": lambda own, row: own.holds(privilege, f"/vms/{row['vmid']}"),
+        "may": lambda own, row: _holds(own, row, groups),
         "why": lazy(lambda: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str)(),
     }
 
 
-def _may_change_row(own: Own, row: Values) -> bool:
-    return own.holds(privileges_for(row["key"])[0][0], f"/vms/{row['vmid']}")
+def _form_permission(form: Form) -> dict[str, Any]:
+    if form.root_only:
+        return {"may": lambda own, row: own.is_root, "why": _("Only root@pam can do this.")}
+    return permission(form.first_key, form.example)
+
+
+def _holds(own: Own, row: Values, groups: Sequence[Sequence[str]]) -> bool:
+    return all(any(own.holds(each, f"/vms/{row['vmid']}") for each in group) for group in groups)
 
 
 async def _revert(request: Any, values: dict[str, Any]) -> None:
@@ -180,7 +189,7 @@ REVERT = Act(
     prominent=True,
     run=_revert,
     applies=lambda row: bool(row["revert"]),
-    may=_may_change_row,
+    may=lambda own, row: _holds(own, row, row["revert_requires"]),
     why=_("You do not have permission to change this setting."),
 )
 

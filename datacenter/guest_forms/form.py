@@ -44,6 +44,7 @@ class Form:
     empty: str = _("None")  # the headline if there is nothing to list
     optional: bool = False  # its numbered keys can be edited before they exist
     root_only: bool = False
+    example: str = ""  # a value of this kind of device, if the required privileges depend on it
     related: tuple[Form, ...] = ()  # further dialogs for the same device
 
     @property

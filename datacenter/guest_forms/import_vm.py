@@ -15,6 +15,7 @@ from datacenter.api.appliances import METADATA
 from datacenter.guest_forms import lookups
 from datacenter.guest_forms.create_vm import GUEST_ID, NAT, NODE, START, chosen_storage
 from datacenter.guest_forms.labels import VM_OS_TYPES
+from datacenter.guest_forms.pools import POOL, pool_choices
 from datacenter.guest_forms.vm_devices import CPU_TYPES
 from datacenter.guest_forms.volumes import in_units
 from datacenter.sheets.sheet import Act, Choices, Field, Values
@@ -31,7 +32,7 @@ _HARDWARE = Field(
         (plan.ORIGINAL, _("As in the original VM")),
     ),
 )
-_PASSED_ON = ("name", "ostype", "sockets", "cores", "memory", "cpu", "vmid", "start")
+_PASSED_ON = ("name", "ostype", "sockets", "cores", "memory", "cpu", "vmid", "pool", "start")
 
 
 async def _metadata(request: Any, source: str) -> plan.Metadata:
@@ -67,6 +68,7 @@ async def _prepare(request: Any, act: Act, keys: Values) -> Act:
     fields = (
         Field("name", _("Name"), beside=True, optional=True),
         Field("ostype", _("OS type"), "choice", choices=tuple(VM_OS_TYPES.items()), beside=True),
+        replace(POOL, choices=await pool_choices(request)),
         _HARDWARE,
         Field("cores", _("Cores"), "number", beside=True, required=True),
         Field(

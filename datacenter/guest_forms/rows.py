@@ -9,6 +9,7 @@ from django.utils.translation import gettext
 
 from cluster.guests import schema
 from cluster.guests.keys import series_of
+from cluster.guests.privileges import privileges_for
 from datacenter.guest_forms import volumes
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.form import Form, Summary
@@ -51,6 +52,12 @@ def _row_keys(guest: Guest, form: Form) -> list[str]:
     return [form.name] if not form.inputs or form.bind(guest.kind, form.name, both) else []
 
 
+def _privileges(guest: Guest, keys: Iterable[str]) -> list[tuple[str, ...]]:
+    """Both the current and the pending value count."""
+    settings = [(key, values[key]) for key in keys for values in (guest.current, guest.config) if key in values]
+    return [group for key, value in settings for group in privileges_for(key, value)]
+
+
 def _row(guest: Guest, form: Form, key: str, is_device: bool = False) -> Row:
     is_device = is_device or bool(form.series and not form.optional)
     keys = form.keys_for(key)
@@ -69,6 +76,8 @@ def _row(guest: Guest, form: Form, key: str, is_device: bool = False) -> Row:
         "is_set": key in guest.config,
         "is_on_storage": ":" in volumes.volume_of(guest.current.get(key, "")).partition("/")[0],
         "revert": ",".join(pending),
+        "remove_requires": _privileges(guest, [key]),
+        "revert_requires": _privileges(guest, pending),
         "name": {
             "template": "guest_forms/_name.html",
             "icon": form.icon,

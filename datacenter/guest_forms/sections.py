@@ -148,7 +148,7 @@ _REGENERATE = Act(
     lead=_("Writes the current settings to the Cloud-Init drive. The guest applies them at its next boot."),
     run=_regenerate,
     offered=lambda found: any(row["form"] == vm_drives.CLOUD_INIT_DRIVE.name for row in found),
-    **dialogs.permission("ciuser"),
+    **dialogs.requiring([("VM.Config.Cloudinit",)]),
 )
 _VM_VOLUMES = ("disk", "efidisk", "tpmstate")
 

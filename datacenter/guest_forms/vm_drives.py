@@ -147,6 +147,7 @@ CD_DRIVE = Form(
     BUSES,
     accepts=lambda value: _is_cd(value) and not is_cloud_init(value),
     headline=_cd_summary,
+    example="none,media=cdrom",
     implies=lambda before, changed: {"size": "", "format": ""},  # those described the previous image
 )
 CLOUD_INIT_DRIVE = Form(
@@ -156,6 +157,7 @@ CLOUD_INIT_DRIVE = Form(
     "disc",
     BUSES,
     accepts=is_cloud_init,
+    example="local:cloudinit",
     headline=lambda key, config: Summary(volumes.volume_of(config[key])),
 )
 _STATE_DISK = (BACKUP, replace(REPLICATE, advanced=False), SHARED)

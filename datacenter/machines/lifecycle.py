@@ -6,6 +6,7 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
+from datacenter.guest_forms.pools import POOL, pool_choices
 from datacenter.machines.dialogs import action, may
 from datacenter.machines.migration import nodes, storage_choices
 from datacenter.sheets.sheet import Field, Values
@@ -20,6 +21,8 @@ async def _clone_defaults(request: Any, row: Values) -> Values:
         "name": f"{row['name'][:61]}-2".replace(" ", "-"),
         "modes": (*modes, ("1", _("Full clone"))),
         "storages": await storage_choices(request, row, row["node"]),
+        "pool": None,  # the source's pool would give its users access to the clone
+        "pools": await pool_choices(request, row["vmid"]),
         "targets": (("", row["node"]), *((name, name) for name in others)),
     }
 
@@ -31,6 +34,7 @@ CLONE = action(
     (
         Field("name", _("Name"), optional=True, beside=True),
         Field("newid", _("ID"), "number", placeholder=_("auto"), optional=True, beside=True),
+        POOL,
         Field("full", _("Mode"), "choice", choices="modes", optional=True),
         Field("storage", _("Target storage"), "choice", choices="storages", optional=True, when=("full", "1")),
         Field(

@@ -50,6 +50,7 @@ class Field:
     parameter: str = ""  # the API parameters whose errors appear here: `net0`, or `net0.tag` for one of its options
     presets: Mapping[str, Values] | None = None  # by choice, the values of other fields that the user has not edited
     reload: tuple[str, ...] = ()  # the label of a button that replaces the choices, and the name of its view
+    needs_choices: bool = False  # left out of the dialog if there are none
 
     @property
     def row(self) -> str:

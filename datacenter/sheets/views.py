@@ -171,8 +171,10 @@ async def _row(request: Any, sheet: Sheet, keys: dict[str, str]) -> Values:
 def field_contexts(act: Act, values: Values, offered: Values) -> list[dict[str, Any]]:
     """The context of sheets/_field.html for each field."""
     found = {field.name: _field(field, values, offered) for field in act.fields}
-    visible = forms.shown_values(act.fields, lambda field: _as_submitted(**found[field.name]))
-    editable = (one for one in act.fields if one.kind not in ("hidden", "asked", "info") and not one.advanced)
+    fields = [field for field in act.fields if found[field.name]["choices"] or not field.needs_choices]
+    found = {field.name: found[field.name] for field in fields}
+    visible = forms.shown_values(fields, lambda field: _as_submitted(**found[field.name]))
+    editable = (one for one in fields if one.kind not in ("hidden", "asked", "info") and not one.advanced)
     first = next((one.name for one in editable if one.name in visible), None)
     return [one | {"first": name == first, "hidden": name not in visible} for name, one in found.items()]
 

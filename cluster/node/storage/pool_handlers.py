@@ -37,6 +37,7 @@ class PoolHandlers:
 
     @handles(Pools, require.active_user)
     async def list_pools(self, request: Pools) -> list[Pool]:
+        privileges = {"VM.Allocate", "Pool.Allocate"} if request.for_new_guest else {"Pool.Audit"}
         guests = self.store.tree.guests
         return [
             Pool(
@@ -50,7 +51,7 @@ class PoolHandlers:
                 storages=list(pool.storages),
             )
             for name, pool in sorted(self.directory.users().pools.items())
-            if self.rights.may(request.user, f"/pool/{name}", "Pool.Audit")
+            if self.rights.held(request.user, f"/pool/{name}").keys() & privileges
         ]
 
     @handles(PoolAdd, _may_allocate)

@@ -1,0 +1,121 @@
+"""Users with a role on one pool or one guest, in the API and the pages, over a real daemon."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlencode
+
+import pytest
+
+from datacenter import gateway
+from datacenter.access import tickets
+from tests.datacenter.dialog_form import open_form, save
+from tests.datacenter.reader import Reader, cookie_of
+from tests.datacenter.test_machine_settings import FILE, HARDWARE, config, created, shows
+from tests.node.alone import Alone, alone
+
+POOL_ADMIN = "/pool/lab:bob@pve:PVEVMAdmin"
+TRASH = "/datacenter/machines/removed"
+
+
+@pytest.fixture
+async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
+    tickets.forget_all()
+    async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
+        settings.QUIRE_SOCKET = str(started.daemon.options.socket)
+        await started.write("storage.cfg", f"dir: vm\n\tpath {tmp_path / 'vz'}\n\tcontent images,iso,backup\n")
+        yield started
+        await gateway.client().close()
+
+
+async def bob_with(node: Alone, *entries: str) -> Reader:
+    acl = "".join(f"acl:1:{each}:\n" for each in (*entries, "/storage/vm:bob@pve:PVEDatastoreUser"))
+    await node.write("user.cfg", f"user:bob@pve:1:0::::::\npool:lab::::\npool:other::::\n{acl}")
+    bob = Reader(node, "bob@pve")
+    bob.client.cookies["PVEAuthCookie"] = bob.client.cookies[cookie_of(node)].value
+    return bob
+
+
+async def post(user: Reader, path: str, **params: object) -> int:
+    url, form = f"/api2/json/nodes/alpha/{path}", "application/x-www-form-urlencoded"
+    return (await user.client.post(url, urlencode(params), form, headers=user.headers, secure=True)).status_code
+
+
+async def button(user: Reader, page: str, action: str) -> str:
+    """The URL of an action's dialog, once its button is enabled."""
+    await shows(user, page, f"/{action}?")
+    return re.findall(rf'hx-get="([^"]+/{action}\?[^"]+)"', await user.page(page))[0]
+
+
+def members(node: Alone) -> str:
+    return re.findall(r"pool:lab::([^:]*):", node.daemon.local_store.tree.read("user.cfg").decode())[0]
+
+
+async def test_the_api_creates_a_vm_for_a_pools_administrator(node: Alone) -> None:
+    bob = await bob_with(node, POOL_ADMIN)
+    assert await post(bob, "qemu", vmid=100) == 403
+    assert await post(bob, "qemu", vmid=100, name="mine", pool="lab") == 200
+    assert (await created(node, 100))["name"] == "mine" and members(node) == "100"
+
+
+@pytest.mark.parametrize(("pool", "status"), [("other", 403), ("lab/missing", 404)])
+async def test_the_api_creates_nothing_if_the_pool_is_refused(node: Alone, pool: str, status: int) -> None:
+    bob = await bob_with(node, "/vms:bob@pve:PVEVMAdmin", "/pool/lab:bob@pve:PVEPoolAdmin")
+    assert await post(bob, "qemu", vmid=100, pool=pool) == status
+    assert node.daemon.local_store.tree.read(FILE) is None
+
+
+async def test_the_pool_field_offers_only_what_is_accepted(node: Alone) -> None:
+    any_id, one_id = "/vms:bob@pve:PVEVMAdmin", "/vms/400:bob@pve:PVEVMAdmin"
+    other = "/pool/other:bob@pve:PVEPoolAdmin"
+    for entries, expected in (
+        ([any_id], []),
+        ([any_id, other], ["", "other"]),
+        ([POOL_ADMIN, other], ["lab"]),
+        ([POOL_ADMIN, other, one_id], ["lab", "", "other"]),
+        (["/pool:bob@pve:PVEVMAdmin"], ["lab", "other"]),
+    ):
+        bob = await bob_with(node, *entries)
+        for url in ("/create/vm", "/create/container"):
+            select = "".join(re.findall(r'(?s)name="pool".*?</select>', await bob.page(url)))
+            assert re.findall(r'<option value="([^"]*)"', select) == expected, entries
+
+
+async def test_a_pools_administrator_creates_clones_and_restores(node: Alone) -> None:
+    bob = await bob_with(node, POOL_ADMIN)
+    await shows(bob, "/create/vm", '<option value="vm"')
+    dialog = await bob.page("/create/vm")
+    assert "(cloud image)" not in dialog and "RAM free" not in dialog
+    await save(bob, "/create/vm", system="", size="0.01", start=[])
+    await created(node, 100)
+    assert (await open_form(Reader(node, "root@pam"), "/machines/100/life/clone"))["pool"] == [""]
+    await save(bob, "/machines/100/life/clone")
+    await created(node, 101)
+    assert await post(bob, "vzdump", vmid=101, storage="vm") == 200
+    await save(bob, await button(bob, "/machines/101/backup", "restore"))
+    assert "scsi0" in await created(node, 102) and members(node) == "100,101,102"
+
+
+async def test_a_vm_user_changes_media_but_not_disks(node: Alone) -> None:
+    await node.write(FILE, "ide2: vm:iso/a.iso,media=cdrom\nscsi0: vm:100/vm-100-disk-0.raw,size=1G\n")
+    bob = await bob_with(node, "/vms/100:bob@pve:PVEVMUser")
+    offered = set(re.findall(rf'hx-get="{HARDWARE}/([^"]+?)\??"', await bob.page(HARDWARE)))
+    assert offered == {"add-cd-drive", "add-cloud-init", "edit-cd-drive?key=ide2", "remove?key=ide2"}
+    await save(bob, f"{HARDWARE}/edit-cd-drive?key=ide2", file="")
+    assert config(node)["ide2"] == "none,media=cdrom"
+
+
+async def test_the_former_administrator_of_a_guest_uses_the_trash(node: Alone) -> None:
+    await node.write(FILE, "name: mine\n")
+    bob = await bob_with(node, "/vms/100:bob@pve:PVEVMAdmin")
+    for action in ("restore", "purge"):
+        await save(bob, "/machines/100/life/remove")
+        url = await button(bob, TRASH, action)
+        assert (await bob.get("/machines/100", mark="open")).headers["HX-Redirect"] == "/datacenter/machines"
+        assert f'href="{TRASH}"' in await bob.page("/datacenter/machines")
+        await save(bob, url)
+        await shows(bob, TRASH, "The trash is empty")
+        assert bool(config(node)) == (action == "restore")
