@@ -21,8 +21,7 @@ from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.id_reservations import IdReservations
 from cluster.node.guests.provisioning import OtherNode, Provisioning
-from cluster.node.migration.sharing import check_shared
-from cluster.node.peer_lines import OpenLine
+from cluster.node.migration.sharing import SharedAccess
 from cluster.node.storage.watch import StorageWatch
 
 
@@ -34,7 +33,7 @@ class ProvisioningHandlers:
     containers: ContainerProvisioning
     storages: StorageWatch
     forwarding: Forwarding
-    open_line: OpenLine
+    shared_access: SharedAccess
 
     @handles(requests.NextGuestId, require.active_user)
     async def next_id(self, request: requests.NextGuestId) -> requests.GuestId:
@@ -116,7 +115,7 @@ class ProvisioningHandlers:
         if name not in self.forwarding.others():
             raise Conflict(Message("node '{node}' is offline: choose another target for the clone", node=name))
         shared = (each.name for each in self.storages.all() if each.shared and (not each.nodes or name in each.nodes))
-        return OtherNode(name, frozenset(shared), partial(check_shared, self.open_line, name))
+        return OtherNode(name, frozenset(shared), partial(self.shared_access.check, name))
 
 
 @dataclass(frozen=True)

@@ -58,6 +58,7 @@ from cluster.node.membership.status_handlers import MembershipStatusHandlers
 from cluster.node.membership.vote_handlers import VoteHandlers
 from cluster.node.metrics.handlers import MetricsHandlers
 from cluster.node.migration.handlers import MigrationHandlers
+from cluster.node.migration.sharing import SharedAccess
 from cluster.node.network_rollout.handlers import RolloutHandlers
 from cluster.node.network_rollout.member import Member
 from cluster.node.network_test.handlers import NetworkTestHandlers
@@ -267,7 +268,9 @@ def _guests(node: Services) -> list[object]:
             containers=containers.provisioning,
             storages=node.storages,
             forwarding=node.forwarding,
-            open_line=node.peer_lines.open,
+            shared_access=SharedAccess(
+                node.peer_lines.open, lambda name: node.volumes.simulated(node.storages.one(name)) is not None
+            ),
         ),
         DeviceHandlers(guests.power.devices, files, ApiDoor(node.local_store), rights),
         TrashHandlers(guests.deleted, node.cluster_log),

@@ -86,7 +86,9 @@ class Node:
             DeletedGuests(self.files, own, operations, disks, ONLY_ROOT),
         )
         copies = LiveCopies(self.files, hypervisor, disks)
-        guests = Provisioning(self.files, operations, self.power, disks, Identifiers(), self.deleted, copies)
+        self.provisioning = guests = Provisioning(
+            self.files, operations, self.power, disks, Identifiers(), self.deleted, copies
+        )
         self.containers = Containers(
             self.files,
             operations,
