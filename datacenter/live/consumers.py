@@ -194,7 +194,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
 
     async def _messages(self, item: Item) -> tuple[str, ...]:
         if not self.may_look and not isinstance(item, LogLines):
-            return self._little(item)
+            return self._little(item) + self._task_window()
         if isinstance(item, Fragments):
             return item.messages + self._news(item)
         if isinstance(item, Everything):

@@ -194,6 +194,16 @@ async def test_a_user_without_sys_audit_gets_only_their_own_tasks(daemon: FakeDa
     assert "Start VM 101" not in await hear(socket, "Start VM 102")
 
 
+async def test_a_user_without_sys_audit_sees_a_watched_task_end(daemon: FakeDaemon, opened: Open) -> None:
+    daemon.hold_nothing()
+    upid = daemon.begin("qmcreate", ("first step",), lambda: None)
+    socket = await opened()
+    await socket.send_json_to({"watch": upid})
+    await hear(socket, "<ol")
+    daemon.go_on()
+    assert f"task-status-{mark(upid)}" in await hear(socket, ">Done<")
+
+
 async def test_a_watched_log_comes_whole_and_then_line_by_line(daemon: FakeDaemon, opened: Open) -> None:
     upid = daemon.begin("clustercreate", ("first step", "second step"), lambda: None)
     socket = await opened()
