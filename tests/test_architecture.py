@@ -37,6 +37,7 @@ SITE_MAY_SEE = {
     "cluster.health.advice",
     "cluster.health.findings",
     "cluster.formats.addresses",
+    "cluster.formats.bounds",
     "cluster.formats.sections",  # pure: the grammars of files
     "cluster.formats.key_values",
     "cluster.formats.text",
