@@ -61,7 +61,7 @@ def checked(
 def _check_item_count(kind: Kind, given: Mapping[str, str]) -> None:
     """Each option and list item takes time whenever the config is used."""
     counts = {
-        key: sum(map(text.count, ",; "))
+        key: sum(map(text.count, ",; \t\n"))
         for key, text in given.items()
         if key in _LISTS or ((setting := schema.find(kind, key)) and isinstance(setting.format, _COMPOUND))
     }

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from cluster.access.names import ROOT, split_token
 from cluster.access.permissions import Held, Permissions, is_active
@@ -49,6 +49,13 @@ class Rights:
         """Whether this is an API token with privilege separation."""
         token = self._users().token(auth_id) if "!" in auth_id else None
         return token is not None and token.privsep
+
+    def demand_on_each(self, auth_id: str, paths: Iterable[str], privilege: str) -> None:
+        """Like `demand` for each path, but fast enough for thousands."""
+        rules, active = self._rules(), self.is_active(auth_id)
+        for path in paths:
+            if not active or privilege not in rules.held(auth_id, path):
+                self.demand(auth_id, path, privilege)
 
     def demand(self, auth_id: str, path: str, *privileges: str, one_is_enough: bool = False) -> None:
         held = self.held(auth_id, path)

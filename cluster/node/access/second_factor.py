@@ -177,7 +177,7 @@ def totp_is_right(entry: Entry, code: str, now_s: float) -> bool:
     if not code.isascii() or not code.isdecimal():
         return False
     for offset in STEPS:
-        step = int(now_s) // authenticator.step_s + offset
+        step = max(int(now_s) // authenticator.step_s + offset, 0)
         right = hmac.compare_digest(authenticator.code(step), code)
         if right and step > int(entry.get("last-step") or 0):
             entry["last-step"] = step

@@ -124,8 +124,7 @@ class Backups(NodeService):
         """A named guest that does not exist stays selected, so that the task reports it."""
         here, every, rights = self._files.node, self._files.ids(), self._rights
         if named := options.ids_of(values.get("vmid", "")):
-            for guest_id in named:
-                rights.demand(user, f"/vms/{guest_id}", "VM.Backup")
+            rights.demand_on_each(user, (f"/vms/{each}" for each in named), "VM.Backup")
         elif values.get("all") == "1" or values.get("exclude") or "pool" in values:
             chosen = (pool if "pool" in values else every.keys()) - set(options.ids_of(values.get("exclude", "")))
             named = sorted(each for each in chosen if each in every and rights.may(user, f"/vms/{each}", "VM.Backup"))

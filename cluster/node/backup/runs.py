@@ -36,6 +36,7 @@ from cluster.storage.definition import REPOSITORY
 from cluster.storage.names import BACKUP_TIME, folder_of, place_of
 from cluster.storage.subprocesses import Subprocesses
 
+FAILURES_NAMED = 100  # in the task's status; its log has the others
 HOOK_S = 6 * 3600.0
 ENDINGS = {"": "tar", "gzip": "tar.gz", "lzo": "tar.lzo", "zstd": "tar.zst"}
 
@@ -101,6 +102,7 @@ class Runs:
                     part = _GuestTask(task, number / len(guest_ids), 1 / len(guest_ids))
                     if reason := await self._attempt(part, guest_id, options):
                         failures[guest_id] = reason
+                    await asyncio.sleep(0)  # an ID without a guest fails without waiting for anything
                 guest_ids = ()
                 await self._hook(whole, options, "job-end")
         except QuireError as error:
@@ -112,7 +114,7 @@ class Runs:
             raise TaskFailed(
                 joined(
                     Message("Backup of VM {guest_id} failed - {reason}", guest_id=each, reason=reason)
-                    for each, reason in failures.items()
+                    for each, reason in list(failures.items())[:FAILURES_NAMED]
                 )
             )
 

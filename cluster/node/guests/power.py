@@ -13,6 +13,7 @@ from pathlib import Path
 
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, NotFound, TaskFailed
+from cluster.formats.bounds import is_whole
 from cluster.guests import adoption, changes, cloud_init, machine_type, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.domain import domain_xml
@@ -308,7 +309,7 @@ def opened_volumes(config: GuestConfig) -> list[str]:
 
 def down_s(config: GuestConfig) -> int:
     down = parse_properties(config.main.get("startup", "")).get("down", "")
-    return int(down) if down.isdecimal() else SHUTDOWN_S
+    return int(down) if is_whole(down) else SHUTDOWN_S
 
 
 def release(config: GuestConfig) -> str:
