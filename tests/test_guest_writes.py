@@ -92,7 +92,7 @@ def test_a_guests_config_is_written_only_after_the_admission_check():
     for name, module in calls().items():
         for function in (each for each in module if not each.startswith(("_", "self._"))):
             names = reachable(module, function)
-            if any(map(WRITES.search, names)) and not any(each.endswith("admission.admit") for each in names):
+            if any(map(WRITES.search, names)) and not any("admission.admit" in each for each in names):
                 unchecked.add(f"{name}.{function.removeprefix('self.')}")
     assert sorted(unchecked) == sorted(" ".join(EXEMPT.values()).split())
 

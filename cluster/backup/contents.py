@@ -8,11 +8,12 @@ from dataclasses import dataclass, replace
 from cluster.errors import InvalidInput
 from cluster.guests import cloud_init, container, creation, schema
 from cluster.guests.config import GuestConfig, Values, render
-from cluster.guests.drives import DriveWish, Wish, read_wish
+from cluster.guests.drives import DriveWish, Wish, is_address, read_wish, volume_in
 from cluster.guests.firmware import STATE_DISKS, TPM_DISK
 from cluster.guests.keys import Kind, is_drive, is_mount, series_of
 from cluster.guests.properties import is_true, parse_properties, render_properties, size_bytes
 from cluster.guests.restrictions import HARMLESS_LINES
+from cluster.guests.volume_ids import is_new
 from cluster.message import Message
 
 _OF_ITS_STATE = ("lock", "parent", "vmstate", "runningmachine", "runningcpu", "migration_target")
@@ -116,7 +117,8 @@ def _of_machine(
     before: Values,
     notes: list[str],
 ) -> list[DriveWish]:
-    if drives := [key for key in given if is_drive(key)]:
+    medium = volume_in("ide2", given.get("cdrom", ""))
+    if drives := [key for key in given if is_drive(key) or (key == "cdrom" and (is_new(medium) or is_address(medium)))]:
         raise InvalidInput(
             "The disks of a VM are restored from the backup.", fields={drives[0]: "cannot be given with archive"}
         )

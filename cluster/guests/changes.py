@@ -57,6 +57,8 @@ def change(
     both = set(given) & set(delete)
     if both:
         raise InvalidInput("A setting cannot be set and deleted.", fields=dict.fromkeys(both, "is in both lists"))
+    if running and given.get("template") == "1":
+        raise Conflict(Message("A running guest cannot be converted to a template. Shut it down first."))
     _forget_derived_boot_order(config)
     for key in revert:
         _forget(config, key)

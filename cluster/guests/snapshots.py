@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from cluster.errors import Conflict, InvalidInput, NotFound
-from cluster.guests import cloud_init
+from cluster.guests import cloud_init, unfinished
 from cluster.guests.config import GuestConfig, Values, is_snapshot_name
 from cluster.guests.firmware import EFI_DISK, STATE_DISKS, TPM_DISK
 from cluster.guests.keys import DRIVES, Kind, series_name, series_of
@@ -198,6 +198,8 @@ def finish_rollback(config: GuestConfig, name: str) -> None:
         now["description"] = before["description"]
     if "runningmachine" not in snapshot and "vmstate" in snapshot and "machine" not in before:
         now.pop("machine", None)  # it was noted for the memory's sake alone
+    kept = unfinished.get(config, unfinished.KEPT).split(",")
+    now |= {key: value for key, value in (before | config.pending).items() if key in kept}
     now["parent"] = name
     unused = [value for key, value in before.items() if (series_of(key) or ("", 0))[0] == "unused"]
     attached = {volume for _, volume in volumes(config, now)}

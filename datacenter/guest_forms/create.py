@@ -93,15 +93,16 @@ async def _choices(request: Any) -> dict[str, Choices]:
             }.items()
         )
 
-    for_vm = create_vm.choices(_storages(resources, "images"), bridges, of_content("iso"), of_content("import"))
+    own = await Own.of(request)
+    for_vm = create_vm.choices(_storages(own, resources, "images"), bridges, of_content("iso"), of_content("import"))
     return {
         "nodes": tuple((each["node"], _node_label(each)) for each in nodes),
         "appliances": tuple(
             (f"{each['node']}/{each['volume']}", each["label"]) for each in library if each["is_appliance"]
         ),
         "pools": await pool_choices(request),
-        **(for_vm if _may_download(await Own.of(request)) else create_vm.without_downloads(for_vm)),
-        **create_container.choices(_storages(resources, "rootdir"), bridges, templates),
+        **(for_vm if _may_download(own) else create_vm.without_downloads(for_vm)),
+        **create_container.choices(_storages(own, resources, "rootdir"), bridges, templates),
     }
 
 
@@ -109,12 +110,14 @@ def _may_download(own: Own) -> bool:
     return own.somewhere("Sys.AccessNetwork", "/nodes") or (own.holds("Sys.Audit") and own.holds("Sys.Modify"))
 
 
-def _storages(resources: list[Values], content: str) -> Choices:
+def _storages(own: Own, resources: list[Values], content: str) -> Choices:
     free: dict[str, int] = {}
     for each in resources:
         if each["type"] == "storage" and each["status"] == "available" and content in each["content"].split(","):
             free[each["storage"]] = max(free.get(each["storage"], 0), each["maxdisk"] - each["disk"])
-    return lookups.storage_choices(free)
+    return lookups.storage_choices(
+        {name: free[name] for name in free if own.holds("Datastore.AllocateSpace", f"/storage/{name}")}
+    )
 
 
 def _free_memory(node: Values) -> int:

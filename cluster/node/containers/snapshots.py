@@ -15,12 +15,12 @@ from cluster.guests.drives import owner_of
 from cluster.guests.volume_ids import on_pool
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
-from cluster.node.guests.admission import rollback
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.ownership import of_guest
 from cluster.node.guests.snapshot_checks import SnapshotChecks, check_owner
+from cluster.node.guests.snapshots import record_kept
 from cluster.node.guests.tasks import Task
 
 
@@ -82,11 +82,11 @@ class ContainerSnapshots:
     def roll_back(self, guest_id: int, name: str, user: str, start: bool = False) -> str:
         """Replaces a root image file. Other volumes are kept as unused ones, because a key may by now name a volume
         that is not in the snapshot."""
-        self._operations.admission.admit(rollback(user, self._files.here(guest_id), name, start=start))
+        self._operations.admission.admit_rollback(user, self._files.here(guest_id), name, start=start)
 
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)
-            self._operations.admission.admit(rollback(user, found, name, start=start))  # it may have waited
+            kept = self._operations.admission.admit_rollback(user, found, name, start=start)  # it may have waited
             snapshots.begin_rollback(found.config, name)
             in_pools, files = _by_type(found.config.snapshots[name])
             for _, volume in in_pools:
@@ -108,7 +108,9 @@ class ContainerSnapshots:
                     config.special[unfinished.SECTION][unfinished.ROLLBACK] = "1"
 
             noted = [*replaced, *copies.values()]
-            async with self._volumes.locked(task, guest_id, found.digest, "rollback", noted, name if in_pools else ""):
+            async with self._volumes.locked(
+                task, guest_id, found.digest, "rollback", noted, name if in_pools else "", record_kept(task, kept)
+            ):
                 await self._volumes.copy(task, copies)
                 await self._power.power_off(guest_id)
                 await self._files.change(guest_id, finish, user)

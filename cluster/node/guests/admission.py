@@ -6,11 +6,11 @@ A route describes its result as a `Proposal`, and has no rules of its own. The r
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
 from cluster.access.names import ROOT
-from cluster.errors import Forbidden, InvalidInput
+from cluster.errors import Conflict, Forbidden, InvalidInput
 from cluster.guests import restrictions
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish, owner_of
@@ -26,8 +26,9 @@ from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.node.guests.address_changes import ANY, FULL
+from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
-from cluster.node.guests.ownership import Ownership
+from cluster.node.guests.foreign_ids import ForeignIds
 from cluster.node.outgoing.permission import demand_network
 from cluster.storage.definition import Storage
 
@@ -55,27 +56,14 @@ def disk_work(user: str, found: Found, storages: Collection[str] = (), sources: 
     return Proposal(user, found.guest_id, found.config, found.config, storages=storages, sources=sources)
 
 
-def rollback(user: str, found: Found, name: str, *, start: bool) -> Proposal:
-    """An unknown snapshot changes nothing. Its task reports it."""
-    old = new = found.config
-    if name in old.snapshots:
-        lock = {key: old.main[key] for key in ("lock", "vmstate") if key in old.main}  # the task refuses these
-        new = GuestConfig(old.kind, settings_of(old, name) | lock, raw={"": old.raw.get(name, [])})
-    return Proposal(user, found.guest_id, old, new, Origin.SNAPSHOT, start=start)
-
-
 def storages_of(wishes: Iterable[DriveWish]) -> set[str]:
     return {each.storage for each in wishes if each.wish is not Wish.THERE}
 
 
 class Admission:
-    """`storage` returns a storage's definition."""
-
-    def __init__(
-        self, files: GuestFiles, ownership: Ownership, storage: Callable[[str], Storage], rights: Rights
-    ) -> None:
-        self._files, self._ownership, self._storage, self._rights = files, ownership, storage, rights
-        self._bridges = BridgeAccess(rights, ownership.store)
+    def __init__(self, files: GuestFiles, disks: Disks, rights: Rights) -> None:
+        self._files, self._ownership, self._storage, self._rights = files, disks.ownership, disks.storage, rights
+        self._bridges, self.foreign_ids = BridgeAccess(rights, disks.ownership.store), ForeignIds(files, disks, rights)
 
     def admit(self, proposal: Proposal) -> None:
         """Raises Forbidden, InvalidInput, and NotFound for an unknown storage."""
@@ -105,6 +93,18 @@ class Admission:
             new.main.pop(key, None)
         new.main |= {key: current[key] for key in keys & current.keys()}
         return [*(key for key, _ in lines), *sorted(keys)]
+
+    def admit_rollback(self, user: str, found: Found, name: str, *, start: bool) -> list[str]:
+        """Returns the keys to keep: settings that were added since the snapshot, and that the user may not remove."""
+        old = new = found.config
+        if name in old.snapshots:  # otherwise the task fails
+            new = GuestConfig(old.kind, settings_of(old, name), raw={"": old.raw.get(name, [])})
+        proposal, current = Proposal(user, found.guest_id, old, new, Origin.SNAPSHOT, start=start), effective(old)
+        refused = self._refused(proposal) if user != ROOT else []
+        kept = sorted({each.key for each in refused if each.pinned} - new.main.keys())
+        new.main |= {key: current[key] for key in kept}
+        self.admit(proposal)
+        return kept
 
     def may_replace_firewall(self, proposal: Proposal) -> bool:
         return proposal.old is None or self._rights.may(proposal.user, _path(proposal), NETWORK)
@@ -193,9 +193,20 @@ class Admission:
         self._ownership.check_attachable(proposal.guest_id, _requested_values(proposal))
         for name in sorted({*proposal.storages} - {storage_of(each) for each in proposal.sources if owner_of(each)}):
             _check_content(proposal, self._storage(name))
+        if old and proposal.guest_id and is_true(old.main.get("template")) and not is_true(new.main.get("template")):
+            self._check_writable(proposal.guest_id, old)
         if new is not old:
             refuse = ANY if proposal.origin is Origin.REQUEST else FULL
             self._files.addresses.check_room(proposal.guest_id or 0, new, refuse)
+
+    def _check_writable(self, guest_id: int, template: GuestConfig) -> None:
+        """Linked clones and running copies rely on a template's disks not changing."""
+        for volume in sorted(own_volumes(template, guest_id)):
+            clones = [each for each in self._ownership.references(volume) if each.as_base]
+            if users := clones + self._ownership.in_progress(volume, guest_id):
+                raise Conflict(
+                    Message("The guest must remain a template, because its disk is used by {user}.", user=users[0])
+                )
 
 
 def _path(proposal: Proposal) -> str:

@@ -111,7 +111,7 @@ class Guests(NodeService):
         self.disks = disks = Disks(
             volumes, storages.one, Ownership(files, store, storages.all), limits, hypervisor.define_secret
         )
-        self.admission = Admission(files, disks.ownership, storages.one, rights)
+        self.admission = Admission(files, disks, rights)
         self.operations = operations = Operations(files, guest_tasks, disks, self.admission)
         is_real = isinstance(hypervisor, LibvirtHypervisor)
         room = Room(lambda: int(psutil.virtual_memory().available) if is_real else None, storages.size)

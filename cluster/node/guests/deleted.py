@@ -13,7 +13,6 @@ import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from cluster.access import user_cfg
 from cluster.access.names import ROOT
 from cluster.control.guest_requests import DeletedGuest
 from cluster.errors import Conflict, Forbidden, NotFound, QuireError, StoreRefusal
@@ -70,7 +69,7 @@ class DeletedGuests:
         self._files, self._store, self._operations, self._disks = files, store, operations, disks
         self._rights, self._now_s = rights, now_s
         self._entries, self._purging = files.cached(self._scan), files.cached(self._scan_purging)
-        self._users = files.cached(lambda: user_cfg.parse(files.read(user_cfg.PATH) or b""))
+        self._may_manage = operations.admission.foreign_ids.is_own
 
     def check_deletable(self, found: Found, *, for_good: bool) -> None:
         """Raises Conflict."""
@@ -136,13 +135,6 @@ class DeletedGuests:
             )
         raise NotFound(
             Message("Guest {guest_id} is not in the trash of node '{node}'", guest_id=guest_id, node=self._files.node)
-        )
-
-    def _may_manage(self, user: str, entry: trash.Entry) -> bool:
-        if user == ROOT:
-            return True
-        return "VM.Allocate" in guest_lifecycle.held_in_trash(
-            self._store.tree, self._users(), entry.guest_id, entry.path, user
         )
 
     def _admitted(self, guest_id: int, user: str) -> Deleted:

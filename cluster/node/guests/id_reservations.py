@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Set
 
 from cluster.guests.identifiers import Identifiers
 from cluster.node.guests.files import GuestFiles
@@ -33,11 +33,11 @@ class IdReservations:
         self._pending: dict[int, asyncio.Future[bool]] = {}  # by guest ID: whether this node announced it first
         board.subscribe(IdReserved, self.on_message)
 
-    async def next_free(self) -> int:
+    async def next_free(self, skip: Set[int] = frozenset()) -> int:
         """If the group is stalled, the ID is only known to be free on this node. Raises NotFound."""
         deadline_s = time.monotonic() + WAIT_S
         while True:
-            guest_id = self._ids.next_free(self._files.ids(), time.time(), self._files.allowed_ids())
+            guest_id = self._ids.next_free(self._files.ids().keys() | skip, time.time(), self._files.allowed_ids())
             left_s = deadline_s - time.monotonic()
             if len(self._board.members) < 2 or left_s <= 0 or await self._reserve(guest_id, left_s):
                 return guest_id

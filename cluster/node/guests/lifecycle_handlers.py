@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 from dataclasses import dataclass
 from functools import partial
 
 from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
-from cluster.errors import Conflict, InvalidInput
+from cluster.errors import Conflict, InvalidInput, Unavailable
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.containers.adoption import PREFIX, ContainerAdoption
@@ -19,6 +20,7 @@ from cluster.node.guests import permissions
 from cluster.node.guests.adoption import Adoption
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.foreign_ids import ForeignIds
 from cluster.node.guests.id_reservations import IdReservations
 from cluster.node.guests.provisioning import OtherNode, Provisioning
 from cluster.node.migration.sharing import SharedAccess
@@ -29,6 +31,7 @@ from cluster.node.storage.watch import StorageWatch
 class ProvisioningHandlers:
     files: GuestFiles
     ids: IdReservations
+    foreign_ids: ForeignIds
     vms: Provisioning
     containers: ContainerProvisioning
     storages: StorageWatch
@@ -38,7 +41,10 @@ class ProvisioningHandlers:
     @handles(requests.NextGuestId, require.active_user)
     async def next_id(self, request: requests.NextGuestId) -> requests.GuestId:
         if request.vmid is None:
-            return {"vmid": await self.ids.next_free()}
+            foreign = set[int]()
+            with contextlib.suppress(Unavailable):  # reported when the guest is created
+                foreign = await self.foreign_ids.of(request.user)
+            return {"vmid": await self.ids.next_free(foreign)}
         if request.vmid in self.files.ids():
             raise InvalidInput("Parameter verification failed.", fields={"vmid": Message("is already in use")})
         return {"vmid": request.vmid}

@@ -13,7 +13,7 @@ from functools import partial
 from cluster.errors import Conflict, NotFound, TaskFailed, Unavailable
 from cluster.guests import snapshots, unfinished
 from cluster.guests.disk_xml import device_name
-from cluster.guests.drives import DriveWish, Wish, owner_of
+from cluster.guests.drives import DriveWish, Wish
 from cluster.guests.machine import Node, describe
 from cluster.guests.migration import storage_of
 from cluster.guests.properties import parse_properties
@@ -40,16 +40,17 @@ class LiveCopies:
         machine = describe(self._files.here(guest_id).config, guest_id, Node(Source))
         return {each.key: device_name(each) for each in machine.disks if not each.is_cdrom}
 
-    async def check_importable(self, wishes: Iterable[DriveWish]) -> None:
-        """Raises Conflict for a disk that a VM on this node has open, because the copy would be inconsistent."""
-        for volume in (each.source for each in wishes if each.wish is Wish.COPY):
-            if (owner := owner_of(volume)) and self._files.is_here(owner):
-                config, keys = self._files.here(owner).config, await self.in_use(owner)
-                if any(key in keys and each == volume for key, each in snapshots.volumes(config, config.main)):
+    async def check_importable(self, wishes: Iterable[DriveWish], guest_ids: Iterable[int]) -> None:
+        """Raises Conflict for a disk that one of these VMs has open, because the copy would be inconsistent."""
+        sources = [each.source for each in wishes if each.wish is Wish.COPY]
+        for guest_id in guest_ids if sources else ():
+            config, keys = self._files.here(guest_id).config, await self.in_use(guest_id)
+            for key, volume in snapshots.volumes(config, config.main):
+                if key in keys and volume in sources:
                     raise Conflict(
                         Message(
                             "VM {guest_id} is using {volume}. Shut the VM down, or clone it instead.",
-                            guest_id=owner,
+                            guest_id=guest_id,
                             volume=volume,
                         )
                     )

@@ -39,19 +39,34 @@ class Operations:
         self._mutexes: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self._mutex_owners: dict[int, object] = {}
 
-    def find(self, guest_id: int) -> Found:
-        """The guest for planning an operation, which may queue behind a copy. Raises Conflict for any other lock."""
+    def find(self, guest_id: int, *, behind_copy: bool = True) -> Found:
+        """The guest for planning an operation, which may queue behind a short change, or behind a copy of the guest.
+
+        Raises Conflict for any other lock."""
         found = self._files.here(guest_id)
-        if unfinished.get(found.config, unfinished.FOR_GUEST):
+        is_short = guest_id in self._mutex_owners and found.config.main.get("lock") in (DISK_LOCK, "cleanup")
+        if is_short or (behind_copy and unfinished.get(found.config, unfinished.FOR_GUEST)):
             unfinished.end(found.config)
         snapshots.check_unlocked(found.config)
         return found
 
     def sources(self, wishes: Iterable[DriveWish], but: int | None = None) -> set[int]:
-        """The guests on this node whose disks are imported. Raises Conflict if one is locked."""
-        volumes = (each.source for each in wishes if each.wish is Wish.COPY)
-        owners = {owner for owner in map(owner_of, volumes) if owner and owner != but and self._files.is_here(owner)}
-        return {self.find(each).guest_id for each in owners}
+        """The guests whose disks are imported. Raises Conflict for one that cannot be locked."""
+        volumes = [each.source for each in wishes if each.wish is Wish.COPY and owner_of(each.source)]
+        references = (each for volume in volumes for each in self._disks.ownership.references(volume))
+        found = set()
+        for guest_id in {each.guest_id for each in references if not (each.trash or each.as_base)} - {but}:
+            if self._files.is_here(guest_id):
+                found.add(self.find(guest_id).guest_id)
+            elif self._files.settings(guest_id).get("template") != "1":
+                raise Conflict(
+                    Message(
+                        "The disk belongs to guest {guest_id} on node {node}. Import it on that node.",
+                        guest_id=guest_id,
+                        node=self._files.ids()[guest_id][0],
+                    )
+                )
+        return found
 
     def start(
         self,
@@ -68,6 +83,8 @@ class Operations:
 
         async def queued(task: Task) -> None:
             async with self.turn(task, guest_id, *also, reads=reads):
+                async with self.mutex(guest_id):
+                    pass  # a short change that was running has ended
                 await work(task)
 
         return self.tasks.start(type_, subject or str(guest_id), user, queued, guest_id)

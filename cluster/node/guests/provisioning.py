@@ -14,7 +14,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from dataclasses import dataclass, replace
 from functools import partial
 
-from cluster.errors import Conflict, InvalidInput, QuireError, TaskFailed
+from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError, TaskFailed
 from cluster.guests import creation, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import DriveWish, Wish, is_address, is_base, read_wish
@@ -132,7 +132,7 @@ class Provisioning:
             for warning in schema.warnings(Kind.MACHINE, values):
                 task.warn(warning)
             async with self.building(task, claim), self._operations.reading(task, guest_id, sources):
-                await self._live_copies.check_importable(wishes)
+                await self._live_copies.check_importable(wishes, sources)
                 planned = await self.plan_disks(task, guest_id, wishes)
                 self._disks.ownership.check_attachable(guest_id, values)  # it may have waited
                 made = await self._make_disks(task, guest_id, wishes, planned, limit_kib_s)
@@ -167,10 +167,18 @@ class Provisioning:
             with self._operations.tasks.expect(new_id):
                 return Claim(new_id, await self._files.create(new_id, config, user, model_id, pool))
 
+        foreign = await self._operations.admission.foreign_ids.of(user, guest_id)
+        if guest_id in foreign:
+            raise Forbidden(
+                Message(
+                    "ID {guest_id} is reserved, or still has the data of another guest. Choose another ID.",
+                    guest_id=guest_id,
+                )
+            )
         if guest_id is not None:
             return await create(guest_id)
         for _ in range(TRIES):
-            free = self._ids.next_free(self._files.ids(), self._now_s(), self._files.allowed_ids())
+            free = self._ids.next_free(self._files.ids().keys() | foreign, self._now_s(), self._files.allowed_ids())
             try:
                 return await create(free)
             except Conflict:
@@ -371,7 +379,7 @@ class Provisioning:
 
     def destroy(self, guest_id: int, user: str, for_good: bool = False, purge: bool = False) -> str:
         """`purge` also removes the guest from backup jobs."""
-        self._deleted.check_deletable(self._files.here(guest_id), for_good=for_good)
+        self._deleted.check_deletable(self._operations.find(guest_id, behind_copy=False), for_good=for_good)
 
         async def stopped() -> None:
             if await self._machines.is_up(guest_id):

@@ -107,7 +107,7 @@ class Settings:
                     )
             self._disks.ownership.check_attachable(guest_id, changed_values(values, found.config.main))
             async with operations.reading(task, guest_id, sources):
-                await self._live_copies.check_importable(wishes)
+                await self._live_copies.check_importable(wishes, {guest_id, *sources})
                 for wish in wishes:
                     made = await self._disks.make(guest_id, wish, planned.get(wish.key, ""))
                     values[wish.key] = made if is_drive(wish.key) else wish.source

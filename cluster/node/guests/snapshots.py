@@ -14,12 +14,11 @@ from typing import Any
 from cluster.control.guest_requests import Snapshot
 from cluster.errors import Changed, InvalidInput, NotFound, QuireError, TaskFailed
 from cluster.guests import snapshots, unfinished
-from cluster.guests.config import GuestConfig
+from cluster.guests.config import GuestConfig, Values
 from cluster.guests.host_resources import check_savable
 from cluster.guests.keys import Kind
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of
-from cluster.node.guests.admission import rollback
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.hibernation import storage_for_memory
@@ -194,17 +193,18 @@ class GuestSnapshots:
             task.log(f"WARN: {error.message}")
 
     def roll_back(self, guest_id: int, name: str, user: str, start: bool = False) -> str:
-        def admit() -> None:
-            self._operations.admission.admit(rollback(user, self._files.here(guest_id), name, start=start))
+        admission = self._operations.admission
+        admission.admit_rollback(user, self._files.here(guest_id), name, start=start)
 
         async def work(task: Task) -> None:
-            admit()  # it may have waited
-            await self.go_back(task, guest_id, name, start)
+            kept = admission.admit_rollback(user, self._files.here(guest_id), name, start=start)  # it may have waited
+            await self.go_back(task, guest_id, name, start, record_kept(task, kept))
 
-        admit()
         return self._operations.start("qmrollback", guest_id, user, work)
 
-    async def go_back(self, task: Task, guest_id: int, name: str, start: bool = False) -> None:
+    async def go_back(
+        self, task: Task, guest_id: int, name: str, start: bool = False, record: Values | None = None
+    ) -> None:
         """Idempotent, so recovery runs it again after an interruption."""
 
         def begin(config: GuestConfig) -> None:
@@ -215,7 +215,10 @@ class GuestSnapshots:
         config = self._files.here(guest_id).config
         begin(config.copy())
         await self._checks.before_rollback(guest_id, config, name)
-        await self._operations.lock(task, guest_id, "rollback", snapshot=name, despite=["rollback"], prepare=begin)
+        record = record or {unfinished.KEPT: unfinished.get(config, unfinished.KEPT)}
+        await self._operations.lock(
+            task, guest_id, "rollback", snapshot=name, record=record, despite=["rollback"], prepare=begin
+        )
         await self._machines.power_off(guest_id)
         await self._machines.firmware.save(guest_id)
         snapshot = config.snapshots[name]
@@ -247,6 +250,13 @@ class GuestSnapshots:
                 snapshot["description"] = text
 
         await self._files.change(guest_id, edit, user)
+
+
+def record_kept(task: Task, keys: list[str]) -> Values:
+    """Report the settings that a rollback keeps, and return its record."""
+    for key in keys:
+        task.warn(f"{key} is kept, because you lack the privileges to remove it.")
+    return {unfinished.KEPT: ",".join(keys)}
 
 
 def _row(name: str, values: dict[str, str], kind: Kind) -> Snapshot:

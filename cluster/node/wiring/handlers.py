@@ -264,6 +264,7 @@ def _guests(node: Services) -> list[object]:
         ProvisioningHandlers(
             files=files,
             ids=node.guest_ids,
+            foreign_ids=guests.admission.foreign_ids,
             vms=guests.provisioning,
             containers=containers.provisioning,
             storages=node.storages,

@@ -117,7 +117,7 @@ class Office:
         self.volumes = Volumes()
         self.disks = Disks(self.volumes, STORAGES.__getitem__, Ownership(self.files, self.store, STORAGES.values))
         self.guard = AsyncMock()
-        admission = Admission(self.files, self.disks.ownership, STORAGES.__getitem__, ONLY_ROOT)
+        admission = Admission(self.files, self.disks, ONLY_ROOT)
         self.operations = Operations(self.files, self.tasks, self.disks, admission)
         self.power = PowerControl(self.files, self.operations, self.hypervisor, self.disks, folder, guard=self.guard)
         self.live_copies = LiveCopies(self.files, self.hypervisor, self.disks)

@@ -6,8 +6,8 @@ from cluster.control import guest_requests as guests
 from cluster.control.access_requests import AclChange
 from cluster.control.backup_requests import RestoreBackup
 from cluster.control.container_requests import CreateContainer
-from cluster.control.storage_requests import PoolAdd, PoolChange
-from cluster.errors import Forbidden, NotFound
+from cluster.control.storage_requests import PoolAdd, PoolChange, VolumeAllocate
+from cluster.errors import Conflict, Forbidden, InvalidInput, NotFound
 from cluster.replica.operations import Mkdir, Rename
 from tests.node.backup.office import ROOT
 from tests.node.guests.tenants import BOB, FOREIGN_DISK, TEMPLATE, tenants
@@ -201,3 +201,58 @@ async def test_permissions_that_an_earlier_release_left_on_an_id_are_reported_an
     await office.node.change(Mkdir(trash), Rename("nodes/alpha/qemu-server/201.conf", f"{trash}/201-4000000000.conf"))
     await refused(office, guests.RestoreGuest(201, BOB), "/storage/local")
     assert await office.outcome(guests.CreateGuest({}, 201)) == "WARNINGS: 1" and BOB in office.log()
+
+
+async def test_the_administrator_of_a_pool_cannot_take_an_id_that_has_the_data_of_others(office):
+    for pool in ("lab", "shop"):
+        await office.ask(PoolAdd(ROOT, pool))
+    await office.grant(EVE, {"/pool/lab": "PVEVMAdmin", "/storage/mine": "PVEDatastoreUser"})
+    for guest_id in (102, 103):
+        await office.machine(guest_id)
+    await office.back_up(102, storage="mine")
+    await office.done(guests.DestroyGuest(102, for_good=True))
+    await office.done(guests.DestroyGuest(103))
+    await office.ask(VolumeAllocate(ROOT, "mine", vmid=104, filename="vm-104-data.raw", size=4096))
+    await office.ask(PoolChange(ROOT, "shop", vms=["105"]))
+    for guest_id in range(100, 106):  # the first two are bob's
+        await refused(office, guests.CreateGuest({}, guest_id, user=EVE, pool="lab"), "Choose another ID")
+    await office.done(guests.CreateGuest(OWN_DISK, user=EVE, pool="lab"))
+    assert members(office) == ["106"] and await office.ask(guests.NextGuestId(user=EVE)) == {"vmid": 107}
+    await office.done(guests.DestroyGuest(106, user=EVE))
+    await office.done(guests.CreateGuest(OWN_DISK, 106, user=EVE, pool="lab"))
+
+
+async def test_the_template_flag_cannot_make_the_base_of_a_clone_writable(office):
+    await office.machine()
+    await office.done(guests.MakeTemplate(100))
+    await office.done(guests.CloneGuest(100, 201))
+    for request in (guests.ChangeGuest(100, {"template": "0"}), guests.ChangeGuest(100, delete=["template"])):
+        with pytest.raises(Conflict, match="VM 201, a linked clone"):
+            await office.ask(request)
+    await office.done(guests.StartGuest(201))
+    with pytest.raises(Conflict, match="running"):
+        await office.ask(guests.ChangeGuest(201, {"template": "1"}))
+
+
+@pytest.mark.parametrize(
+    ("create", "added"),
+    [
+        (guests.CreateGuest(OWN_DISK, 100), {"usb0": "host=1-1"}),
+        (CreateContainer(TEMPLATE, {"rootfs": "0.01"}, 100, "mine"), {"features": "fuse=1"}),
+    ],
+    ids=["vm", "container"],
+)
+async def test_a_rollback_keeps_a_setting_that_root_added_since(office, create, added):
+    await office.done(create)
+    await office.done(guests.TakeSnapshot(100, "before"))
+    await office.ask(guests.ChangeGuest(100, added | {"cores": "2"}))
+    assert await office.outcome(guests.RollBack(100, "before", user=BOB)) == "WARNINGS: 1"
+    assert added.items() <= office.values(100).items() and "cores" not in office.values(100)
+
+
+async def test_a_restore_refuses_a_cdrom_that_it_would_have_to_create(office):
+    await office.machine()
+    archive = await office.back_up()
+    for medium in ("local:cloudinit", "local:1"):
+        with pytest.raises(InvalidInput):
+            await office.ask(RestoreBackup(archive, "qemu", 101, {"cdrom": medium}))

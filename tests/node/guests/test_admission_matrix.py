@@ -157,7 +157,8 @@ class Routes:
         kind, key, base = case.kind, case.key, BASE[case.kind]
         await self.store(kind, f"{base}{key}: {case.value}\n[before]\n{base}")
         yield "edit", await self.roles(guests.ChangeGuest(100, delete=[key]))
-        yield "rollback", await self.roles(guests.RollBack(100, "before"))
+        found, kept = self.daemon.guests.files.here(100), self.daemon.guests.admission.admit_rollback
+        yield "rollback", {role for role in BUILT_IN if not kept(f"{role}@pve", found, "before", start=False)}
         yield "restore", await self.restore(kind, base, 100, restores=lambda values: key not in values)
 
 

@@ -7,8 +7,9 @@ from unittest.mock import patch
 import pytest
 
 from cluster.control import guest_requests as guests
-from cluster.control.storage_requests import VolumeRemove
+from cluster.control.storage_requests import StorageChange, VolumeRemove
 from cluster.errors import Conflict, Unavailable
+from cluster.replica.operations import Mkdir, Rename
 from tests.node.backup.office import ROOT
 from tests.node.guests.tenants import FOREIGN_DISK, tenants
 
@@ -118,3 +119,28 @@ async def test_a_permanent_deletion_that_failed_is_finished_later(office):
         assert await office.outcome(guests.DestroyGuest(100, for_good=True)) == "The storage is offline."
     await office.daemon.guests.recovery.look()
     assert office.volumes() == [] and await office.ask(guests.DeletedGuests()) == []
+
+
+async def test_operations_queue_behind_a_resize(office):
+    async with paused(office, guests.ResizeDisk(100, "scsi0", "+4M"), after="resize"):
+        requests = (
+            guests.CloneGuest(100, 101),
+            guests.MoveDisk(100, "scsi1", "mine", "qcow2"),
+            guests.TakeSnapshot(100, "one"),
+            guests.DestroyGuest(100),
+        )
+        queued = [await office.ask(each) for each in requests]
+    assert [await status(office, each["upid"]) for each in queued] == ["OK"] * 4
+
+
+async def test_an_import_locks_the_guest_that_uses_the_disk_or_is_refused(office):
+    await office.ask(StorageChange(ROOT, "mine", {"shared": "1"}))
+    await office.done(guests.CreateGuest({"scsi0": "mine:0.004,format=raw"}, 700))
+    here, there = "nodes/alpha/qemu-server", "nodes/beta/qemu-server"
+    await office.node.change(Rename(f"{here}/700.conf", f"{here}/201.conf"))
+    values = {"scsi0": "local:0,import-from=mine:700/vm-700-disk-0.raw"}
+    async with paused(office, guests.CreateGuest(values, 101)):
+        assert await office.outcome(guests.StartGuest(201)) == "VM is locked (disk)"
+    await office.node.change(Mkdir(there, parents=True), Rename(f"{here}/201.conf", f"{there}/201.conf"))
+    with pytest.raises(Conflict, match="guest 201 on node beta"):
+        await office.ask(guests.CreateGuest(values, 102))

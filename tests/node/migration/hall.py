@@ -78,7 +78,7 @@ class Node:
         self.files = GuestFiles(name, own)
         self.ownership = Ownership(self.files, own, lambda: map(self.storage, ("local", "fast")))
         disks = Disks(own, self.storage, self.ownership, BandwidthLimits(self.tree.read, lambda user, *_: user == ROOT))
-        admission = Admission(self.files, self.ownership, self.storage, ONLY_ROOT)
+        admission = Admission(self.files, disks, ONLY_ROOT)
         self.operations = operations = Operations(self.files, tasks, disks, admission)
         self.power = PowerControl(self.files, operations, hypervisor, disks, self.folder)
         self.lxc, self.deleted = (
