@@ -54,7 +54,15 @@ class Availability(NodeService):
         self.driver = Driver(options, store, state, cluster_log, guests, files, membership, actions, self._stepped)
         self.report = Report(options.name, files, guests.files, self.driver, membership)
         self.changes = Changes(files, ApiDoor(store), guests.files, self.nodes, self.report.situation)
-        self.protected = ProtectedGuests(store, tasks, guests.files, files, self.changes, membership.online)
+        self.protected = ProtectedGuests(
+            store,
+            tasks,
+            guests.files,
+            files,
+            self.changes,
+            membership.online,
+            guests.migration.maintenance.check_permission,
+        )
         self.shutdown_policy = ShutdownPolicy(options.name, files, self.driver, membership.online)
         self.shown: AvailabilityState | None = None
         self._conditions: tuple[Condition, ...] = ()

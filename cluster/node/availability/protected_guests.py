@@ -47,9 +47,11 @@ class ProtectedGuests:
         files: Files,
         changes: Changes,
         online: Callable[[], frozenset[str]],
+        check_may_migrate: Callable[[str, int], None],
     ) -> None:
         self._store, self._tasks, self._guest_files = store, tasks, guest_files
         self._files, self._changes, self._online = files, changes, online
+        self._check_may_migrate = check_may_migrate
 
     def before(self, kind: type[Request], handler: Handler) -> Handler:
         async def intercept(request: Any) -> Any:
@@ -106,6 +108,7 @@ class ProtectedGuests:
         return self._start_waiting("hastart" if starts else "hastop", sid, request.user, is_done)
 
     async def _migrate(self, request: MigrateGuest, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
+        self._check_may_migrate(request.user, request.vmid)
         along, blocking = self._changes.blocking(sid, request.target)
         reservations = Reservations(self._files, self._guest_files.node, Purpose.OPTIONAL)
         if obstacle := reservations.obstacle(request.vmid, request.target):

@@ -70,7 +70,11 @@ class Departure:
 
     async def begin(self, wish: Wish, user: str) -> str:
         """Returns the UPID. Raises Conflict with all blockers."""
-        type_ = "qmigrate" if (await self._admitted(wish, user))[0].kind is Kind.MACHINE else "vzmigrate"
+        found = await self._find(wish.guest_id)
+        if unfinished.get(found.config, unfinished.FOR_GUEST):  # the migration queues behind that copy
+            unfinished.end(found.config)
+        await self._admitted(wish, found, user)
+        type_ = "qmigrate" if found.kind is Kind.MACHINE else "vzmigrate"
 
         async def work(task: Task) -> None:
             if wish.reason:
@@ -82,10 +86,15 @@ class Departure:
 
         return self._operations.start(type_, wish.guest_id, user, work)
 
-    async def _admitted(self, wish: Wish, user: str) -> tuple[Found, Plan, Run | None]:
-        found, plan, run = await self._planning.checked(wish)
+    async def _find(self, guest_id: int) -> Found:
+        """Waits for a short step, such as a resize, whose lock would block the migration."""
+        async with self._operations.mutex(guest_id):
+            return self._files.here(guest_id)
+
+    async def _admitted(self, wish: Wish, found: Found, user: str) -> tuple[Plan, Run | None]:
+        plan, run = await self._planning.checked(wish, found)
         self._operations.admission.admit(disk_work(user, found, plan.new_storages))
-        return found, plan, run
+        return plan, run
 
     async def settle(self, task: Task, guest_id: int, *, at_once: bool = False) -> str:
         """Decide a failed or interrupted migration, and return a sentence on where the guest is. Raises as long as the
@@ -122,7 +131,8 @@ class Departure:
     async def _migrate(self, task: Task, wish: Wish) -> None:
         began_s, guest_id = time.monotonic(), wish.guest_id
         await self._power.firmware.save(guest_id)
-        found, plan, run = await self._admitted(wish, task.user)  # it may have waited
+        found = await self._find(guest_id)
+        plan, run = await self._admitted(wish, found, task.user)  # it may have waited
         limit = self._planning.limit(wish, plan, live=run is not None and found.kind is Kind.MACHINE)
         await self._lock(task, found, plan, run, wish.purpose)
         arrival = asyncio.create_task(self._expect(plan.target, Expect(guest_id, task.upid)))

@@ -41,7 +41,6 @@ WORKERS = 2
 MOVE_S, STOP_S = 48 * 3600.0, 120.0
 
 NO_RESTART = Hindrance(Message("A running container requires a restart migration."))
-FOREIGN_COMPANION = Hindrance(Message("An HA rule keeps the guest with another one that you may not migrate."))
 
 Move = Callable[[], Awaitable[None]]
 
@@ -163,21 +162,23 @@ class Maintenance:
     def migrate_all(self, wanted: Sequence[int], target: str, user: str, workers: int | None) -> str:
         """Without `wanted`, all guests that the user may migrate. The guests of an affinity rule migrate together."""
         here, reservations = set(self._files.own_ids()), self._planning.reservations(Purpose.OPTIONAL)
-        moves: dict[int, Move] = {}
-        for guest_id in self._in_order(
-            each for each in here if (each in wanted or not wanted) and self._may(user, each)
-        ):
-            group = [guest_id, *sorted(reservations.companions(guest_id) & here)]
-            if all(self._may(user, each) for each in group):
-                moves |= {each: partial(self.move, Wish(each, target), user) for each in group}
-            else:
-                moves[guest_id] = partial(_refuse, Plan(target, hindrances=(FOREIGN_COMPANION,)))
+        chosen = {each for each in here if (each in wanted or not wanted) and self._may(user, each)}
+        chosen |= {other for each in chosen for other in reservations.companions(each) & here if self._may(user, other)}
+        moves = {each: partial(self.move, Wish(each, target), user) for each in self._in_order(chosen)}
         return self._tasks.start("migrateall", "", user, lambda task: self._move_all(task, moves, workers, MOVE_S))
+
+    def check_permission(self, user: str, guest_id: int) -> None:
+        """Raises Forbidden. Migrating a guest also migrates its companions, which restarts containers."""
+        if not self._may(user, guest_id):
+            raise Forbidden(Message("Permission check failed (/vms/{guest_id}, VM.Migrate)", guest_id=guest_id))
+        if not all(
+            self._may(user, each) for each in self._planning.reservations(Purpose.OPTIONAL).companions(guest_id)
+        ):
+            raise Forbidden(Message("An HA rule keeps the guest with another one that you may not migrate."))
 
     async def move(self, wish: Wish, user: str) -> None:
         """Run one migration to its end. Canceling the caller stops it."""
-        if not self._may(user, wish.guest_id):
-            raise Forbidden(Message("Permission check failed (/vms/{guest_id}, VM.Migrate)", guest_id=wish.guest_id))
+        self.check_permission(user, wish.guest_id)
         upid = await self._departure.begin(wish, user)
         try:
             ended = await self._runner.wait(upid, MOVE_S)

@@ -99,9 +99,8 @@ class Planning:
     def reservations(self, purpose: Purpose) -> Reservations:
         return Reservations(self._ha, self._files.node, purpose)
 
-    async def checked(self, wish: Wish) -> tuple[Found, Plan, Run | None]:
+    async def checked(self, wish: Wish, found: Found) -> tuple[Plan, Run | None]:
         """Raises Conflict with all blockers."""
-        found = self._files.here(wish.guest_id)
         now = await self.situation([found], [wish.target], wish.storages, wish.purpose)
         migrant = replace(now.migrants[0], transport=now.migrants[0].transport.overridden(wish.network, wish.type))
         planned, run = plan(migrant, now.source, now.others[0], wish.storages), now.running.get(wish.guest_id)
@@ -111,7 +110,7 @@ class Planning:
             raise Conflict(Message("A running container requires a restart migration."))
         if run is not None and not wish.online:
             raise Conflict("can't migrate running VM without --online")
-        return found, planned, run
+        return planned, run
 
     async def situation(
         self,

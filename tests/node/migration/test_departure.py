@@ -11,6 +11,7 @@ import pytest
 from cluster.errors import Conflict, Forbidden, QuireError
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.migrator import Progress
+from cluster.node.guests.tasks import Account
 from cluster.node.migration import calls, steering, tunnel
 from cluster.node.migration.planning import Wish
 from tests.node.migration.hall import ROOT, Hall
@@ -151,8 +152,8 @@ async def test_a_machine_that_is_being_started_does_not_move(hall: Hall) -> None
     hall.alpha.hypervisor.start = slowly
     upid = hall.alpha.power.start(100, ROOT)
     await asked.wait()
-    with patch("cluster.node.guests.operations.MUTEX_S", 0):
-        assert "busy with another change" in await hall.alpha.migrate("beta")
+    with patch("cluster.node.guests.operations.MUTEX_S", 0), pytest.raises(Conflict, match="busy with another"):
+        await hall.alpha.migrate("beta")
     may_go_on.set()
     assert await hall.alpha.outcome(upid) == "OK"
     await hall.recover()
@@ -178,3 +179,17 @@ async def test_only_a_storage_that_a_disk_changes_to_needs_a_permission(hall: Ha
     with pytest.raises(Forbidden, match="/storage/fast, Datastore.AllocateSpace"):
         await begin(Wish(100, "beta", storages={"": "fast"}), "ann@pve")
     assert await hall.alpha.outcome(await begin(Wish(100, "beta", storages={"other": "fast"}), "ann@pve")) == "OK"
+
+
+@pytest.mark.parametrize("earlier", ["resize", "clone"])
+async def test_a_migration_waits_for_a_resize_or_a_clone(hall: Hall, earlier: str) -> None:
+    await hall.alpha.make(runs=False)
+    operations, task = hall.alpha.operations, Account("")
+    if earlier == "resize":
+        exclusion, lock = operations.mutex(100), operations.locked(task, 100)
+    else:
+        exclusion, lock = operations.turn(task, 101, reads=[100]), operations.reading(task, 101, [100])
+    async with exclusion, lock:
+        migration = asyncio.create_task(hall.alpha.migrate("beta"))
+        await asyncio.sleep(0)  # the request arrives while the guest is locked
+    assert await migration == "OK"

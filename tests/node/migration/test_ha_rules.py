@@ -13,8 +13,11 @@ from cluster.availability.mastership import Mastership
 from cluster.availability.situation import Host
 from cluster.availability.status import ACTIVE, AgentStatus, Disarm, Service, Status
 from cluster.availability.timing import Timing
-from cluster.errors import Conflict, StoreRefusal
+from cluster.control.migration_requests import MigrateGuest
+from cluster.errors import Conflict, Forbidden, StoreRefusal
 from cluster.node.availability.actions import Actions
+from cluster.node.availability.changes import Changes
+from cluster.node.availability.protected_guests import ProtectedGuests
 from cluster.node.availability.survey import survey
 from cluster.node.migration.maintenance import Selection
 from cluster.replica.operations import Mkdir, Write
@@ -183,3 +186,19 @@ async def test_a_rule_that_needs_every_node_blocks_maintenance_but_not_removal(h
 async def test_no_rule_applies_while_ha_is_disarmed(hall: Hall) -> None:
     await protect(hall, APART, hall.alpha, hall.beta, disarm=Disarm("ignore"))
     assert await single(hall.alpha, 100) == "OK"
+
+
+async def test_a_user_needs_the_permission_to_migrate_every_guest_of_an_affinity_rule(hall: Hall) -> None:
+    await protect(hall, TOGETHER, hall.alpha, hall.alpha)
+    alpha, (files, sight) = hall.alpha, view(hall)
+    service = alpha.migration.maintenance
+    service._may = lambda user, guest_id: guest_id == 100
+    changes = Changes(files, hall.store, alpha.files, list, lambda: Mastership("alpha", files).situation(sight))
+    protected = ProtectedGuests(
+        hall.store, alpha.runner, alpha.files, files, changes, frozenset, service.check_permission
+    )
+    with pytest.raises(Forbidden, match="another one that you may not migrate") as refusal:
+        await protected.before(MigrateGuest, None)(MigrateGuest(100, "beta", online=True, user="bob@pve"))
+    await alpha.outcome(service.migrate_all([100], "beta", "bob@pve", None))
+    assert refusal.value.message in logs(alpha)
+    assert hall.owners() == {100: "alpha", 101: "alpha"} and not files.commands

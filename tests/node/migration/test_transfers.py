@@ -192,7 +192,7 @@ async def test_an_interrupted_stream_is_not_continued_by_the_tunnel(pair):
 async def test_the_estimate_is_measured_on_the_route(hall):
     await hall.alpha.make(runs=False)
     planning = hall.alpha.migration.planning
-    found, planned, _ = await planning.checked(Wish(100, "beta"))
+    planned, _ = await planning.checked(Wish(100, "beta"), found := hall.alpha.files.here(100))
     (migrant,) = (await planning.situation([found])).migrants
     assert (await planning.forecast(migrant, planned)).size == planned.disk_bytes
 
@@ -211,4 +211,7 @@ async def test_a_migration_has_the_limit_of_its_storages(hall, given, expected):
     await hall.store.propose([limits, Write("datacenter.cfg", b"bwlimit: default=7000\n")], ROOT)
     await hall.alpha.make(runs=False)
     planning, wish = hall.alpha.migration.planning, Wish(100, "beta", **given)
-    assert planning.limit(wish, (await planning.checked(wish))[1], live=False) == expected << 10
+    assert (
+        planning.limit(wish, (await planning.checked(wish, hall.alpha.files.here(100)))[0], live=False)
+        == expected << 10
+    )
