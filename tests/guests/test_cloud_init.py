@@ -16,6 +16,7 @@ from cluster.guests.config import parse
 from cluster.guests.creation import checked
 from cluster.guests.keys import Kind
 from cluster.guests.snapshots import kept_volumes
+from cluster.node.guests.cloud_init import kept
 from cluster.node.guests.password_hash import hashed
 
 
@@ -142,3 +143,16 @@ def test_it_is_told_what_has_changed_since_the_disc_was_made() -> None:
         {"key": "name", "value": "web", "pending": "db"},
         {"key": "nameserver", "value": "192.0.2.1", "delete": 1},
     ]
+
+
+@pytest.mark.parametrize("password", ["x" * 600, "ä" * 256, "a\0b", "\ud800"], ids=["long", "wide", "NUL", "surrogate"])
+def test_a_password_that_cannot_be_hashed_is_invalid_input(password: str) -> None:
+    with pytest.raises(InvalidInput) as of_machine:
+        kept({"cipassword": password})
+    with pytest.raises(InvalidInput) as of_container:
+        hashed(password)
+    assert [*of_machine.value.fields, *of_container.value.fields] == ["cipassword", "password"]
+
+
+def test_the_longest_password_is_hashed() -> None:
+    assert hashed("x" * 511).startswith("$6$")

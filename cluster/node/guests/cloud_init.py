@@ -22,8 +22,8 @@ PASSWORD, MASK = "cipassword", "**********"
 
 
 def kept(values: Mapping[str, str]) -> dict[str, str]:
-    """The values as they are stored, with the password hashed. Raises Unavailable."""
-    return {key: hashed(value) if key == PASSWORD else value for key, value in values.items()}
+    """The values as they are stored, with the password hashed. Raises InvalidInput, Unavailable."""
+    return {key: hashed(value, key) if key == PASSWORD else value for key, value in values.items()}
 
 
 def changes(files: GuestFiles, guest_id: int) -> list[dict[str, str | int]]:

@@ -6,19 +6,25 @@ import re
 import secrets
 import string
 
-from cluster.errors import Unavailable
+from cluster.errors import InvalidInput, Unavailable
+from cluster.message import Message
 from cluster.node.access import crypt_library
 
 SALT_CHARACTERS = 16
+BYTES_MAX = 511  # CRYPT_MAX_PASSPHRASE_SIZE, without the final NUL
+_UNHASHABLE = re.compile(r"[\0\ud800-\udfff]")
 _LETTERS = string.ascii_letters + string.digits + "./"
 # MD5, bcrypt, SHA-256, SHA-512, scrypt and yescrypt
 _HASH = re.compile(r"\$(?:1|2a|2b|2y|5|6|7|y|gy)(?:\$[^:]+){2}")
 
 
-def hashed(password: str) -> str:
-    """A value that is already a hash is returned as it is. Raises Unavailable."""
+def hashed(password: str, field: str = "password") -> str:
+    """A value that is already a hash is returned as it is. Raises InvalidInput for `field`, and Unavailable."""
     if _HASH.fullmatch(password):
         return password
+    if _UNHASHABLE.search(password) or len(password.encode()) > BYTES_MAX:
+        reason = Message("must be at most {size} bytes of UTF-8 text without NUL characters", size=BYTES_MAX)
+        raise InvalidInput(Message("The password is invalid."), fields={field: reason})
     salt = "".join(secrets.choice(_LETTERS) for _ in range(SALT_CHARACTERS))
     try:
         made = crypt_library.hashed(password, f"$6${salt}")
