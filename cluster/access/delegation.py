@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Hashable, Iterator
 
-from cluster.access.names import ROOT
+from cluster.access.names import ROOT, split_token
 from cluster.access.permissions import Held, Permissions
-from cluster.access.privileges import BUILT_IN, CAPABILITIES, PRIVILEGES
+from cluster.access.privileges import BUILT_IN, CAPABILITIES, NO_ACCESS, PRIVILEGES
 from cluster.access.user_cfg import UserConfig
 from cluster.errors import Forbidden
 from cluster.message import Message
@@ -40,17 +40,18 @@ def check_role(held: Held, path: str, role: str, privileges: frozenset[str], *, 
 
 
 def check_effect(before: UserConfig, after: UserConfig, caller: str, path: str, subjects: Collection[str]) -> None:
-    """Raises Forbidden if anyone gains or loses a privilege that the caller lacks.
+    """Raises Forbidden if anyone gains or loses NoAccess, or a privilege that the caller lacks.
 
     An entry replaces inherited ones, so adding a small role can demote an administrator, and removing one can promote.
     """
     old, new = Permissions(before), Permissions(after)
-    nested = sorted(each for each in (f"/pool/{name}" for name in before.pools) if each.startswith(f"{path}/"))
-    affected = _affected(before, old, subjects)
-    for place in (path, *nested):
-        lacking = _EFFECTIVE.get(_kind(path), PRIVILEGES) - old.held(caller, place).keys()
-        for user in affected:
-            if changed := lacking & (old.held(user, place).keys() ^ new.held(user, place).keys()):
+    affected = _Affected(before, old, path, subjects)
+    places = {(_kind(each), old.place(each), new.place(each)): each for each in _reached(before, old, caller, path)}
+    for place in places.values():
+        lacking = _EFFECTIVE.get(_kind(place), PRIVILEGES) - old.held(caller, place).keys()
+        for user in affected.representatives(place):
+            had, has = old.held(user, place), new.held(user, place)
+            if changed := lacking & (had.keys() ^ has.keys()):
                 raise Forbidden(
                     Message(
                         "This change would grant or revoke {privilege} on {path}, which you do not have.",
@@ -58,14 +59,58 @@ def check_effect(before: UserConfig, after: UserConfig, caller: str, path: str, 
                         path=place,
                     )
                 )
+            if not (had and has) and (NO_ACCESS in old.roles(user, place)) != (NO_ACCESS in new.roles(user, place)):
+                raise Forbidden(Message("Permission check failed ({path}, {names})", path=place, names=MODIFY))
 
 
-def _affected(config: UserConfig, rules: Permissions, subjects: Collection[str]) -> list[str]:
-    """The subjects' users and tokens. Group members without entries of their own count once per set of groups."""
-    named = {ROOT, *subjects, *(subject for entries in config.lists.values() for subject in entries)}
-    users = {each for each in subjects if not each.startswith("@")}
-    users.update(*(group.users for name, group in config.groups.items() if f"@{name}" in subjects))
-    return list({user if user in named else tuple(rules.groups_of(user)): user for user in sorted(users)}.values())
+def _reached(config: UserConfig, rules: Permissions, caller: str, path: str) -> Iterator[str]:
+    """The path, its nested pools, and their members on which the caller has fewer privileges than on the pool."""
+    yield path
+    for name, pool in config.pools.items():
+        if f"/pool/{name}/".startswith(f"{path}/"):
+            yield f"/pool/{name}"
+            on_pool = rules.held(caller, f"/pool/{name}").keys()
+            members = (*(f"/vms/{each}" for each in pool.guests), *(f"/storage/{each}" for each in pool.storages))
+            yield from (each for each in members if not on_pool <= rules.held(caller, each).keys())
+
+
+class _Affected:
+    """The users and tokens that a change names. Of those to whom equal entries apply, only one needs checking."""
+
+    def __init__(self, config: UserConfig, rules: Permissions, path: str, subjects: Collection[str]) -> None:
+        self._config, self._rules, self._common = config, rules, rules.sources(path)
+        named = set(subjects)
+        users = {each for each in named if each in config.users or config.token(each)}
+        users.update(*(group.users for name, group in config.groups.items() if f"@{name}" in named))
+        users = {each for each in users if split_token(each)[0] in config.users}
+        self._by_subject: dict[str, list[str]] = {}
+        for user in sorted(users):
+            owner = split_token(user)[0]
+            for subject in {user, owner, *(f"@{name}" for name in rules.groups_of(owner))}:
+                self._by_subject.setdefault(subject, []).append(user)
+        entries = self._entries(self._common, named)
+        via_group = {user for each in named if each.startswith("@") for user in self._by_subject.get(each, ())}
+        classes: dict[Hashable, list[str]] = {}
+        for user in sorted(users):
+            owner, token = split_token(user)[0], config.token(user)
+            changes = (user in named, owner in named, user in via_group)
+            classes.setdefault((owner == ROOT, token and token.privsep, changes, entries.get(user)), []).append(user)
+        self._classes = list(classes.values())
+
+    def representatives(self, path: str) -> Iterator[str]:
+        entries = self._entries(self._rules.sources(path) - self._common, ())
+        for users in self._classes:
+            yield from dict(zip(map(entries.get, users), users, strict=True)).values()
+
+    def _entries(self, paths: Collection[str], changed: Collection[str]) -> dict[str, tuple[Hashable, ...]]:
+        """Each user's entries on these paths, without the subjects' names."""
+        found: dict[str, tuple[Hashable, ...]] = {}
+        for path in paths:
+            for subject, roles in self._config.lists.get(path, {}).items():
+                entry = (path, subject.startswith("@"), "!" in subject, subject in changed, frozenset(roles.items()))
+                for user in self._by_subject.get(subject, ()):
+                    found[user] = (*found.get(user, ()), entry)
+        return found
 
 
 def _kind(path: str) -> str:

@@ -76,17 +76,17 @@ class Permissions:
 
     def held(self, auth_id: str, path: str) -> Held:
         """The privileges of a user or token on a path, and whether each holds below. Empty for who is not known."""
-        return self._held(auth_id, self._place(path))
+        return self._held(auth_id, self.place(path))
 
     def roles(self, auth_id: str, path: str) -> Held:
         """The roles given on a path or above it, those of pools apart: to this user, or this token without its user.
         `NoAccess` comes alone."""
-        return _added_up(self._given(auth_id, self._place(path)))
+        return _added_up(self._given(auth_id, self.place(path)))
 
     def reasons(self, auth_id: str, path: str) -> list[Grant]:
         """Where the roles come from that `held` looks at, those that come by way of a pool included. None for
         root@pam, who needs no role."""
-        here, through_pools = self._grants(auth_id, self._place(path))
+        here, through_pools = self._grants(auth_id, self.place(path))
         return here + through_pools
 
     def is_denied(self, auth_id: str, path: str, below: str) -> bool:
@@ -104,11 +104,16 @@ class Permissions:
         if not self._alike:
             places: dict[Place, list[str]] = {}
             for path in sorted({*LISTED_PATHS, *self.paths(), *self._pools}):
-                places.setdefault(self._place(path), []).append(path)
+                places.setdefault(self.place(path), []).append(path)
             self._alike = list(places.values())
         return self._alike
 
-    def _place(self, path: str) -> Place:
+    def sources(self, path: str) -> set[str]:
+        """The paths whose entries can apply to this one."""
+        starts = (path, *(f"/pool/{name}" for name in self.place(path).pools))
+        return {level for start in starts for level in _levels(start)}
+
+    def place(self, path: str) -> Place:
         if path not in self._places:
             if len(self._places) >= KEPT_MAX:
                 self._places.clear()
@@ -155,7 +160,7 @@ class Permissions:
         here = self._given(auth_id, place)
         if any(grant.role == NO_ACCESS for grant in here):
             return here, []
-        through_pools = [grant for pool in place.pools for grant in self._given(auth_id, self._place(f"/pool/{pool}"))]
+        through_pools = [grant for pool in place.pools for grant in self._given(auth_id, self.place(f"/pool/{pool}"))]
         if barred := [grant for grant in through_pools if grant.role == NO_ACCESS]:
             return [], barred
         return here, through_pools

@@ -37,15 +37,17 @@ def put_in(
 ) -> None:
     """Raises NotFound, Conflict."""
     found = pool(config, name)
+    pool_of = {guest: each for each, other in config.pools.items() for guest in other.guests}
     for guest in guests:
-        there = next((each for each, other in config.pools.items() if guest in other.guests), None)
+        there = pool_of.get(guest)
         if there == name:
             raise Conflict(f"VM {guest} is already a pool member")
         if there is not None and not move:
             raise Conflict(f"VM {guest} belongs already to pool '{there}'")
-        if there is not None:
-            _take(config.pools[there], guest, "")
-        found.guests = (*found.guests, guest)
+        pool_of[guest] = name
+    for each, other in config.pools.items():
+        other.guests = tuple(guest for guest in other.guests if pool_of[guest] == each)
+    found.guests = (*found.guests, *guests)
     for storage in storages:
         if storage in found.storages:
             raise Conflict(f"Storage '{storage}' is already a pool member")
@@ -55,14 +57,16 @@ def put_in(
 def take_out(config: UserConfig, name: str, guests: Collection[str], storages: Collection[str]) -> None:
     """Raises NotFound, Conflict."""
     found = pool(config, name)
+    left = dict.fromkeys(found.guests)
     for guest in guests:
-        if guest not in found.guests:
+        if guest not in left:
             raise Conflict(f"VM {guest} is not a pool member")
-        _take(found, guest, "")
+        del left[guest]
+    found.guests = tuple(left)
     for storage in storages:
         if storage not in found.storages:
             raise Conflict(f"Storage '{storage}' is not a pool member")
-        _take(found, "", storage)
+        _take_storage(found, storage)
 
 
 def remove(config: UserConfig, name: str, guests: Collection[str], storages: Collection[str]) -> None:
@@ -81,10 +85,9 @@ def remove(config: UserConfig, name: str, guests: Collection[str], storages: Col
 def forget_storage(config: UserConfig, name: str) -> None:
     """It is gone: no pool has it, and nobody a right on it."""
     for each in config.pools.values():
-        _take(each, "", name)
+        _take_storage(each, name)
     config.lists.pop(f"/storage/{name}", None)
 
 
-def _take(found: Pool, guest: str, storage: str) -> None:
-    found.guests = tuple(each for each in found.guests if each != guest)
+def _take_storage(found: Pool, storage: str) -> None:
     found.storages = tuple(each for each in found.storages if each != storage)

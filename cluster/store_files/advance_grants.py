@@ -29,7 +29,7 @@ def noted(
     guest_id = guest_rights.guest_of(acl_path)
     if guest_id is None or guest_id in tree.guests:
         return {}
-    if not _may_confirm(tree, users, guest_id, user):
+    if not _confirmable(tree, users, [guest_id], user):
         subjects = ()
     known, current = recorded(tree, guest_id), guest_rights.of(users, guest_id).acl
     acl = tuple(each for each in current if each in known.acl or (each.subject in subjects and each.role in roles))
@@ -43,7 +43,7 @@ def noted_pool(
     ids = filter(None, (guest_rights.guest_of(f"/vms/{each}") for each in members))
     free = [each for each in ids if each not in tree.guests]
     if pool and free and _GRANTING.isdisjoint(Permissions(users).held(user, "/vms")):
-        free = [each for each in free if _may_confirm(tree, users, each, user)]
+        free = _confirmable(tree, users, free, user)
     return dict(_file(each, GuestRights(recorded(tree, each).acl, pool)) for each in free)
 
 
@@ -60,10 +60,10 @@ def warnings(tree: Tree, users: UserConfig) -> Iterator[str]:
             )
 
 
-def _may_confirm(tree: Tree, users: UserConfig, guest_id: int, user: str) -> bool:
+def _confirmable(tree: Tree, users: UserConfig, ids: list[int], user: str) -> list[int]:
     """The administrator of a deleted guest must not use leftover rights to silence the warning about them."""
-    confirmed = guest_rights.applied(users, guest_id, recorded(tree, guest_id))
-    return not _GRANTING.isdisjoint(Permissions(confirmed).held(user, f"/vms/{guest_id}"))
+    confirmed = Permissions(guest_rights.applied_to_all(users, {each: recorded(tree, each) for each in ids}))
+    return [each for each in ids if not _GRANTING.isdisjoint(confirmed.held(user, f"/vms/{each}"))]
 
 
 def _file(guest_id: int, rights: GuestRights) -> tuple[str, bytes | None]:

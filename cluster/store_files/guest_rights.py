@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 import msgspec
@@ -63,14 +63,20 @@ def ids_in(users: UserConfig) -> set[int]:
 
 def applied(users: UserConfig, guest_id: int, rights: GuestRights) -> UserConfig:
     """A shallow copy of `users` in which the ID has exactly these rights."""
-    path, member = f"/vms/{guest_id}", str(guest_id)
-    lists = {each: entries for each, entries in users.lists.items() if each != path}
-    for entry in rights.acl:
-        lists.setdefault(path, {}).setdefault(entry.subject, {})[entry.role] = entry.propagate
-    pools = dict(users.pools)
+    return applied_to_all(users, {guest_id: rights})
+
+
+def applied_to_all(users: UserConfig, by_id: Mapping[int, GuestRights]) -> UserConfig:
+    lists, pools, members = dict(users.lists), dict(users.pools), set(map(str, by_id))
+    joining: dict[str, set[str]] = {}
+    for guest_id, rights in by_id.items():
+        lists.pop(path := f"/vms/{guest_id}", None)
+        for entry in rights.acl:
+            lists.setdefault(path, {}).setdefault(entry.subject, {})[entry.role] = entry.propagate
+        joining.setdefault(rights.pool, set()).add(str(guest_id))
     for name, pool in users.pools.items():
-        if (member in pool.guests) != (name == rights.pool):
-            pools[name] = replace(pool, guests=tuple(sorted({*pool.guests} ^ {member})))
+        if changed := members.intersection(pool.guests) ^ joining.get(name, set()):
+            pools[name] = replace(pool, guests=tuple(sorted({*pool.guests} ^ changed)))
     return replace(users, lists=lists, pools=pools)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cProfile
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -54,6 +55,26 @@ REFUSED = {
         f"{POOL}\nacl:1:/pool/lab/sub:bob@pve:NoAccess:",
         AclChange(BOB, "/pool/lab", ["PVEPoolAdmin"], users=[CAROL]),
     ),
+    "share a pool with a denied guest": (
+        f"{POOL}\nacl:1:/pool/lab:bob@pve:PVEVMAdmin:\nacl:1:/vms/201:bob@pve:NoAccess:",
+        AclChange(BOB, "/pool/lab", ["PVEVMAdmin"], users=[CAROL]),
+    ),
+    "share a nested pool's denied storage": (
+        f"{POOL}\npool:lab/disks:::san:\nacl:1:/pool/lab:bob@pve:PVEDatastoreUser:\nacl:1:/storage:bob@pve:NoAccess:",
+        AclChange(BOB, "/pool/lab", ["PVEDatastoreUser"], users=[CAROL]),
+    ),
+    "override a group's NoAccess for one of several users": (
+        "user:al@pve:1:0::::::\nuser:zoe@pve:1:0::::::\nacl:1:/vms/200:@staff:NoAccess:",
+        AclChange(BOB, "/vms/200", ["PVEVMUser"], users=["al@pve", CAROL, "zoe@pve"]),
+    ),
+    "override an inherited NoAccess": (
+        "acl:1:/vms:carol@pve:NoAccess:",
+        AclChange(BOB, "/vms/200", ["PVEVMUser"], users=[CAROL]),
+    ),
+    "remove an exception to NoAccess": (
+        f"{POOL}\nacl:1:/pool/lab:@staff:NoAccess:\nacl:1:/pool/lab:admin@pve:PVEPoolUser:",
+        AclChange(BOB, "/pool/lab", ["PVEPoolUser"], users=[ADMIN], delete=True),
+    ),
     "take a guest from another pool": (POOL, PoolChange(BOB, "lab", vms=["202"], allow_move=True)),
 }
 ACCEPTED = {
@@ -70,6 +91,10 @@ ACCEPTED = {
         AclChange(BOB, "/vms/201", ["PVEVMUser"], users=[CAROL]),
     ),
     "share a pool": (POOL, AclChange(BOB, "/pool/lab", ["PVEPoolUser"], users=[CAROL])),
+    "share a pool with a guest that is denied to both": (
+        f"{POOL}\nacl:1:/pool/lab:bob@pve:PVEVMAdmin:\nacl:1:/vms/201:bob@pve,carol@pve:NoAccess:",
+        AclChange(BOB, "/pool/lab", ["PVEVMAdmin"], users=[CAROL]),
+    ),
     "share without propagation": (
         POOL_ONLY,
         AclChange(BOB, "/pool/lab", ["PVEPoolUser"], users=[CAROL], propagate=False),
@@ -106,3 +131,19 @@ async def test_a_delegate_changes_only_what_is_within_their_own_privileges(node:
 async def test_a_delegate_sees_the_entries_on_the_paths_that_they_administer(node: Alone) -> None:
     await node.write("user.cfg", USERS)
     assert [row["path"] for row in await node.ask(AclList(BOB))] == ["/storage/nas", "/vms/200", "/vms/202"]
+
+
+@pytest.mark.parametrize("kind", ["members", "grants"])
+async def test_bulk_changes_do_not_repeat_their_work_for_every_nested_pool(node: Alone, kind: str) -> None:
+    users, ids = [f"u{each}@pve" for each in range(300)], [str(each) for each in range(1000, 1700)]
+    lines = [POOL, "acl:1:/pool/lab:bob@pve:PVEVMAdmin:", f"pool:lab/free::{','.join(ids)}::"]
+    for number, user in enumerate(users):
+        lines += [f"user:{user}:1:0::::::", f"pool:lab/p{number}::::", f"acl:1:/pool/lab/p{number}:{user}:PVEVMUser:"]
+    await node.write("user.cfg", USERS + "\n".join(lines))
+    await node.ask(AclList(BOB))
+    with cProfile.Profile(builtins=False) as profile:
+        if kind == "members":
+            await node.ask(PoolChange(BOB, "lab", vms=ids, allow_move=True))
+        else:
+            await node.ask(AclChange(BOB, "/pool/lab", ["PVEVMUser"], users=users))
+    assert sum(each.callcount for each in profile.getstats()) < 300_000
