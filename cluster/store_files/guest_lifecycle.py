@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 
-from cluster.access import pools, user_cfg
-from cluster.access.names import split_token
+from cluster.access import pools, reserve, user_cfg
+from cluster.access.names import ROOT, split_token
 from cluster.access.permissions import Held, Permissions
 from cluster.access.user_cfg import UserConfig
 from cluster.message import Message
@@ -43,7 +43,7 @@ def created(tree: Tree, guest_id: int, path: str, data: bytes, *, user: str, poo
     found, granted = guest_rights.of(users, guest_id), advance_grants.recorded(tree, guest_id)
     if found.pool and not pool and (found.pool == granted.pool or _depends_on_pool(users, guest_id, user)):
         pool = found.pool
-    rights = _set_rights(tree, users, guest_id, GuestRights(found.acl, pool))
+    rights = _set_rights(tree, users, guest_id, GuestRights(found.acl, pool), user)
     change = Change([_parent_of(path), Write(path, data, create=True), *rights])
     if found.pool and found.pool == pool:
         change.notes.append(Message("ID {id} is already in pool {pool}.", id=guest_id, pool=pool))
@@ -64,13 +64,13 @@ def created(tree: Tree, guest_id: int, path: str, data: bytes, *, user: str, poo
     return change
 
 
-def joined_pool(tree: Tree, guest_id: int, pool: str) -> list[AnyOperation]:
+def joined_pool(tree: Tree, guest_id: int, pool: str, user: str) -> list[AnyOperation]:
     """For an existing guest. Raises NotFound for an unknown pool, and Conflict if the guest is in another one."""
     users = user_cfg.parse(tree.read(user_cfg.PATH) or b"")
     if str(guest_id) in pools.pool(users, pool).guests:
         return []
     pools.put_in(users, pool, [str(guest_id)], ())
-    return [unchanged(tree, user_cfg.PATH), Write(user_cfg.PATH, user_cfg.render(users))]
+    return _write_users(tree, users, user)
 
 
 def rolled_back(tree: Tree, guest_id: int) -> list[AnyOperation]:
@@ -80,7 +80,7 @@ def rolled_back(tree: Tree, guest_id: int) -> list[AnyOperation]:
     return [
         Remove(_config_path(tree, guest_id)),
         *(Remove(pattern.format(guest=guest_id), missing_ok=True) for pattern in _TRASHED.values()),
-        *_set_rights(tree, users, guest_id, before),
+        *_set_rights(tree, users, guest_id, before, ROOT),
     ]
 
 
@@ -111,7 +111,7 @@ def deleted(tree: Tree, guest_id: int, *, trash: str = "", purge: bool = False) 
     return operations
 
 
-def restored(tree: Tree, guest_id: int, trash: str, path: str) -> Change:
+def restored(tree: Tree, guest_id: int, trash: str, path: str, user: str) -> Change:
     """Moves the config from `trash` to `path`. ACL entries that the ID has now stay, and win over the recorded ones."""
     change = Change([_parent_of(path), Expect(path, ""), Rename(trash, path)])
     for suffix, pattern in _TRASHED.items():
@@ -126,7 +126,7 @@ def restored(tree: Tree, guest_id: int, trash: str, path: str) -> Change:
         [
             unchanged(tree, trash + TRASH_SUFFIX),
             Remove(trash + TRASH_SUFFIX, missing_ok=True),
-            *_set_rights(tree, users, guest_id, GuestRights(acl, valid.pool)),
+            *_set_rights(tree, users, guest_id, GuestRights(acl, valid.pool), user),
         ]
     )
     if skipped := [each for each in recorded.acl if each not in acl]:
@@ -173,10 +173,15 @@ def _depends_on_pool(users: UserConfig, guest_id: int, user: str) -> bool:
     return "VM.Allocate" not in Permissions(outside).held(user, f"/vms/{guest_id}")
 
 
-def _set_rights(tree: Tree, users: UserConfig, guest_id: int, rights: GuestRights) -> list[AnyOperation]:
+def _set_rights(tree: Tree, users: UserConfig, guest_id: int, rights: GuestRights, user: str) -> list[AnyOperation]:
     if rights == guest_rights.of(users, guest_id):
         return []
-    data = user_cfg.render(guest_rights.applied(users, guest_id, rights))
+    return _write_users(tree, guest_rights.applied(users, guest_id, rights), user)
+
+
+def _write_users(tree: Tree, users: UserConfig, user: str) -> list[AnyOperation]:
+    data = user_cfg.render(users)
+    reserve.check(user_cfg.PATH, tree.read(user_cfg.PATH) or b"", data, users, user, essential=True)
     return [unchanged(tree, user_cfg.PATH), Write(user_cfg.PATH, data)]
 
 

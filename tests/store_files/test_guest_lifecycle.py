@@ -72,7 +72,7 @@ def test_nothing_names_a_purged_guest_and_other_guests_keep_everything(tree, tra
 
 def test_a_restored_guest_has_its_rights_firewall_and_backup_job(tree):
     commit(tree, guest_lifecycle.deleted(tree, 400, trash=TRASH))
-    change = guest_lifecycle.restored(tree, 400, TRASH, CONFIG)
+    change = guest_lifecycle.restored(tree, 400, TRASH, CONFIG, "root@pam")
     files = files_of(commit(tree, change.operations))
     assert users_of(tree) == user_cfg.parse(USERS) and change.notes == change.warnings == []
     assert files["firewall/400.fw"] == b"[RULES]\n" and b"vmid 400,4000" in files["jobs.cfg"]
@@ -82,7 +82,7 @@ def test_a_restored_guest_has_its_rights_firewall_and_backup_job(tree):
 def test_a_restore_skips_what_no_longer_exists_and_reports_newer_entries(tree):
     commit(tree, guest_lifecycle.deleted(tree, 400, trash=TRASH))
     grant(commit(tree, writes({"user.cfg": b"user:eve@pve:1:0::::::\n"})), "eve@pve")
-    change = guest_lifecycle.restored(tree, 400, TRASH, CONFIG)
+    change = guest_lifecycle.restored(tree, 400, TRASH, CONFIG, "root@pam")
     assert b"bob" not in commit(tree, change.operations).read("user.cfg")
     assert "bob@pve" in change.notes[0] and "lab" in change.notes[1] and "eve@pve" in change.warnings[0]
 
@@ -124,10 +124,10 @@ def test_a_creator_keeps_the_pool_that_allowed_the_creation():
 
 
 def test_an_existing_guest_joins_a_pool_unless_it_is_in_another(tree):
-    commit(tree, guest_lifecycle.joined_pool(tree, 401, "new"))
-    assert guest_lifecycle.joined_pool(tree, 401, "new") == []
+    commit(tree, guest_lifecycle.joined_pool(tree, 401, "new", "root@pam"))
+    assert guest_lifecycle.joined_pool(tree, 401, "new", "root@pam") == []
     with pytest.raises(Conflict):
-        guest_lifecycle.joined_pool(tree, 401, "lab")
+        guest_lifecycle.joined_pool(tree, 401, "lab", "root@pam")
 
 
 def test_a_rollback_leaves_the_pool_and_keeps_the_acl():

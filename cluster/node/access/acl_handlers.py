@@ -143,7 +143,8 @@ class AclHandlers:
             for file, data in noted.items():
                 draft.put(file, data)
 
-        await self.directory.change(edit, user=request.user)
+        # Revoking can split a line of the file, and so make it larger.
+        await self.directory.change(edit, user=request.user, essential=request.delete)
 
     @handles(requests.HeldRights, require.no_user)
     async def held(self, request: requests.HeldRights) -> requests.Privileges:

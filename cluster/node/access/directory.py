@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from cluster.access import domains, hashes, sessions, tfa, user_cfg
+from cluster.access import domains, hashes, reserve, sessions, tfa, user_cfg
 from cluster.access.hashes import Hashes
 from cluster.access.sessions import Sessions
 from cluster.access.tfa import SecondFactors
@@ -77,13 +77,21 @@ class Directory:
     def draft(self) -> Draft:
         return Draft(self._store.tree)
 
-    async def change(self, edit: Callable[[Draft], T], *, user: str, door: str = "api") -> T:
-        """Applies `edit` to a draft, commits the difference, and returns the result of `edit`."""
+    async def change(self, edit: Callable[[Draft], T], *, user: str, door: str = "api", essential: bool = False) -> T:
+        """Applies `edit` to a draft, commits the difference, and returns the result of `edit`.
+
+        An `essential` change may use part of the space that is reserved for administrators.
+        """
+
+        def check_size(path: str, before: bytes, after: bytes) -> None:
+            if door != "node" and path in (_USERS.path, _TOKENS.path):
+                reserve.check(path, before, after, self.users(), user, essential=essential)
+
         for _ in range(ATTEMPTS):
             draft = self.draft()
             result = edit(draft)
             try:
-                if operations := draft.operations():
+                if operations := draft.operations(check_size):
                     await self._store.driver.propose(operations, user=user, door=door)
                 return result
             except StoreRefusal as error:
@@ -135,10 +143,13 @@ class Draft:
         """Replaces any other file; None deletes it."""
         self._raw[path] = data
 
-    def operations(self) -> list[AnyOperation]:
-        changed: dict[str, bytes | None] = {
-            file.path: text for file, (copy, before) in self._copies.items() if (text := file.render(copy)) != before
-        }
+    def operations(self, check: Callable[[str, bytes, bytes], None]) -> list[AnyOperation]:
+        """`check` gets the path, old content and new content of each edited copy, and may raise."""
+        changed: dict[str, bytes | None] = {}
+        for file, (copy, before) in self._copies.items():
+            if (text := file.render(copy)) != before:
+                check(file.path, before, text)
+                changed[file.path] = text
         if user_cfg.PATH in changed:
             changed.update(guest_lifecycle.pruned_trash(self.tree, self.users))
         changed |= {path: data for path, data in self._raw.items() if data != self.tree.read(path)}

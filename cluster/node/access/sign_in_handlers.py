@@ -78,7 +78,9 @@ class SignInHandlers:
         self.rights.demand_active(user)
         realm = directory.realms()[realm_of(user)]
         if "groups-claim" in realm.properties:
-            await directory.change(lambda draft: claimed_groups.join(draft.users, realm, user, claims), user=user)
+            await directory.change(
+                lambda draft: claimed_groups.join(draft.users, realm, user, claims), user=user, essential=True
+            )
         self.cluster_log.write(f"successful auth for user '{user}'", user=user, tag="web")
         return self._start_session(user, request.address)
 

@@ -117,7 +117,9 @@ class Restores:
         """Settings in the backup that the user may not make are skipped. Those in the request are refused."""
         requested = {"ide2" if key == "cdrom" else key for key in request.values}
         is_member = (
-            old and request.pool and not guest_lifecycle.joined_pool(self._store.tree, old.guest_id, request.pool)
+            old
+            and request.pool
+            and not guest_lifecycle.joined_pool(self._store.tree, old.guest_id, request.pool, request.user)
         )
         proposal = Proposal(
             request.user,
@@ -227,7 +229,11 @@ class Restores:
 
         def change(tree: Tree) -> Change:
             found = replace(self._files.here(guest_id), config=made)
-            pool = guest_lifecycle.joined_pool(tree, guest_id, proposal.pool) if proposal.old and proposal.pool else []
+            pool = (
+                guest_lifecycle.joined_pool(tree, guest_id, proposal.pool, task.user)
+                if proposal.old and proposal.pool
+                else []
+            )
             return Change([*written(found, found.node), *firewall, *pool])
 
         for shortage in (await self._files.commit(guest_id, made, change, task.user)).notes:

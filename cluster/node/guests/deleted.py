@@ -175,7 +175,7 @@ class DeletedGuests:
             if found.is_purging or self.one(guest_id, user) != found:
                 raise Conflict(Message("Guest {guest_id} is being deleted permanently.", guest_id=guest_id))
             path = path_of(self._files.node, found.config.kind, guest_id)
-            change = guest_lifecycle.restored(tree, guest_id, found.path, path)
+            change = guest_lifecycle.restored(tree, guest_id, found.path, path, user)
             change.operations.insert(0, unchanged(tree, found.path))
             return change
 

@@ -110,6 +110,6 @@ async def test_a_new_user_with_a_deleted_users_name_has_no_rights_in_the_trash(n
     await node.ask(UserRemove(ROOT, BOB))
     await node.ask(UserAdd(ROOT, BOB))
     await store.driver.propose(
-        guest_lifecycle.restored(store.tree, 100, trash, GUEST).operations, user=ROOT, door="api"
+        guest_lifecycle.restored(store.tree, 100, trash, GUEST, ROOT).operations, user=ROOT, door="api"
     )
     assert f"acl:1:/vms/100:{ALICE}:".encode() in store.tree.read("user.cfg")
