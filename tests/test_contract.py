@@ -113,6 +113,8 @@ CHECKS: dict[str, tuple[str, ...]] = {
         "simulation/properties/always.py::a14_queues_are_bounded",
     ),
     "C15": (
+        "store/test_mount_concurrent.py::test_a_truncating_writer_ends_with_its_whole_content",
+        "store/test_mount_concurrent.py::test_a_redirection_keeps_an_append_that_its_node_has_not_seen_yet",
         "store/test_mount_concurrent.py::test_shells_that_append_keep_every_line",
         "store/test_mount_concurrent.py::test_writes_at_different_offsets_are_merged",
         "store/test_mount_concurrent.py::test_a_conflict_fails_every_flush",

@@ -135,16 +135,51 @@ def test_a_shell_redirection_replaces_the_whole_file(mount: Mounted, path: Path)
         flush(file)
         mount.put(path.name, b"theirs, which is longer")
         file.write(b"mine")
-    assert (path.read_bytes(), mount.changes()) == (b"mine", [["Write"], ["Write"]])
+    assert (path.read_bytes(), mount.changes()) == (b"mine", [["Write"], ["Expect", "Write"]])
 
 
-def test_a_later_flush_does_not_replace_the_file_again(mount: Mounted, path: Path) -> None:
-    with FileIO(path, "w") as file:
+@pytest.mark.parametrize("theirs", [b"", b"bb", b"theirs, which is longer"])
+@pytest.mark.parametrize("flags", [0, os.O_APPEND])
+def test_a_truncating_writer_ends_with_its_whole_content(mount: Mounted, path: Path, flags: int, theirs: bytes) -> None:
+    with FileIO(os.open(path, os.O_WRONLY | os.O_TRUNC | flags), "w") as file:
         file.write(b"one ")
         flush(file)
+        path.write_bytes(theirs)
         file.write(b"two")
-        mount.put(path.name, b"ONE ")
-    assert path.read_bytes() == b"ONE two"
+        with in_flight(mount, file.close) as closed:
+            mount.put(path.name, theirs + b"!")
+    assert (closed.result(), mount.content(path.name)) == (0, b"one two")
+
+
+def test_racing_redirections_succeed_and_never_mix(mount: Mounted, path: Path) -> None:
+    race = "{ /bin/echo aaaaaaaa; /bin/echo AAAA; } >$0 & /bin/echo bb >$0; wait $!"
+    for _ in range(20):
+        mount.run("bash", "-ec", race, path.name)
+        assert mount.content(path.name) in (b"aaaaaaaa\nAAAA\n", b"bb\n")
+
+
+def test_a_redirection_reports_an_append_instead_of_overwriting_it(mount: Mounted, path: Path) -> None:
+    mount.run("bash", "-c", "exec 5>$0; echo long-line >>$0; ! echo x >&5", path.name)
+    assert mount.content(path.name) == b"long-line\n"
+
+
+def test_truncating_in_append_mode_keeps_an_append_since_the_open(mount: Mounted, path: Path) -> None:
+    with FileIO(os.open(path, os.O_WRONLY | os.O_TRUNC | os.O_APPEND), "w") as file:
+        file.write(b"mine")
+        with FileIO(path, "a") as other:
+            other.write(b"theirs")
+        assert (number_of(file.close), mount.content(path.name)) == (errno.ESTALE, b"old theirs")
+
+
+def test_a_redirection_keeps_an_append_that_its_node_has_not_seen_yet(mount: Mounted, path: Path) -> None:
+    with FileIO(path, "w") as file, FileIO(path, "a") as other, ThreadPoolExecutor() as pool:
+        flush(file)
+        file.write(b"mine")
+        other.write(b"theirs")
+        with in_flight(mount, other.close) as appended:
+            closed = pool.submit(number_of, file.close)
+            until(lambda: mount.ask("waiting") == 2, "the file is not being closed")
+    assert (appended.result(), closed.result(), mount.content(path.name)) == (0, errno.ESTALE, b"theirs")
 
 
 def test_close_waits_for_the_flush_of_a_duplicate(mount: Mounted, path: Path) -> None:

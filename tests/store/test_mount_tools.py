@@ -214,5 +214,5 @@ def test_a_program_replaces_a_file_the_way_clients_do(mount: Mounted, folder: Pa
         file.write(b"new")
         os.fsync(file)
     os.rename(temporary, folder / "user.cfg")
-    assert mount.changes() == [["Write"], ["Expect", "Write"], ["Rename"]]
+    assert mount.changes() == [["Write"], ["Expect", "Write", "Touch"], ["Rename"]]
     assert stored(mount, folder.name) == {"user.cfg": b"new"}

@@ -20,7 +20,7 @@ from cluster.replica.entry import FILE_SIZE_MAX
 from cluster.replica.operations import AnyOperation, Expect, Touch, Write, digest_of
 from cluster.store.mount.answers import Failure, errno_of
 from cluster.store.mount.door import StoreDoor
-from cluster.store.mount.drafts import Draft
+from cluster.store.mount.drafts import Draft, check_replaceable
 from cluster.store.mount.handles import Handle, Handles
 from cluster.store.mount.view import View
 
@@ -76,25 +76,27 @@ class Committer:
         if draft is None:
             return
         try:
-            if draft.replaces:
-                await self._attempt(handle, draft)
-            else:
+            if not draft.replaces:
                 await self._merge(handle, draft, deadline_s)
+            elif not await self._attempt(handle, draft, conditional=draft.guarded):
+                await self._attempt(handle, draft, conditional=False)  # whole-file writers never queue or starve
         except BaseException as error:
             with self._lock:
                 handle.fail_flush(draft, is_unknown=not isinstance(error, Failure) or error.errno == errno.EIO)
             raise
         with self._lock:
             handle.in_flight = None
+            if handle.own is not None:
+                handle.own = bytes(draft.content)
             self._settle(handle)
 
     async def _merge(self, handle: Handle, draft: Draft, deadline_s: float) -> None:
         async with self._locked(self._queues.setdefault(handle.path, asyncio.Lock()), deadline_s):
-            while not await self._attempt(handle, draft):
+            while not await self._attempt(handle, draft, conditional=True):
                 if time.monotonic() > deadline_s:
                     raise Failure(errno.EBUSY)
 
-    async def _attempt(self, handle: Handle, draft: Draft) -> bool:
+    async def _attempt(self, handle: Handle, draft: Draft, *, conditional: bool) -> bool:
         """Returns False if a concurrent change came first. The view then includes that change."""
         with self._lock:
             if handle.unlinked:
@@ -103,18 +105,22 @@ class Committer:
                 raise Failure(errno.EACCES)
             path = handle.path = self.target(handle, only_appends=draft.only_appends)
             current = self._view.tree.read(path)
+            if draft.guarded:
+                check_replaceable(self._view.tree.find(path), draft.base)
         content = draft.merged(current or b"")
         if len(content) > FILE_SIZE_MAX:
             raise Failure(errno.EFBIG)
         operations: list[AnyOperation] = [Write(path, content)]
-        if not draft.replaces:
+        if conditional:
             operations.insert(0, Expect(path, "" if current is None else digest_of(current)))
         if draft.mtime_s is not None:
             operations.append(Touch(path, draft.mtime_s))
+        elif not draft.replaces:  # marks the content as merged, for `check_replaceable` on every node
+            operations.append(Touch(path, int(time.time())))
         try:
             await self.propose(operations, handle.uid)
         except Failure as failure:
-            if failure.errno != errno.ESTALE or draft.replaces:
+            if failure.errno != errno.ESTALE or not conditional:
                 raise
             return False
         return True

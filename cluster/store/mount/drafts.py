@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import errno
 
+from cluster.replica.entry import Entry
 from cluster.store.mount.answers import Failure
 
 
 class Draft:
-    """`content` is `base` with the writes applied. A draft that `replaces` the file does not depend on its content."""
+    """`content` is `base` with the writes applied. A draft that `replaces` the file is never merged. If it is also
+    `guarded`, it must not replace what others have merged into the file since `base`."""
 
-    def __init__(self, base: bytes = b"", *, replaces: bool = False) -> None:
+    def __init__(self, base: bytes = b"", *, replaces: bool = False, guarded: bool = False) -> None:
         self.base, self.content, self.replaces = base, bytearray(base), replaces
+        self.guarded = guarded
         self.mtime_s: int | None = None
         self._appended = False
         self._prefix = 0  # the number of bytes written sequentially from offset 0, which need no mask
@@ -36,6 +39,7 @@ class Draft:
     def truncate(self, size: int) -> None:
         self.content = self.content[:size].ljust(size, b"\0")
         self.replaces |= size == 0
+        self.guarded &= size > 0
         self._truncated_to = size if self._truncated_to is None else min(size, self._truncated_to)
 
     def extend(self, later: Draft) -> None:
@@ -69,6 +73,12 @@ class Draft:
         if self._appended or not sizes_agree or (theirs ^ _bits(self.base)) & mask:
             raise Failure(errno.ESTALE)
         return (theirs & ~mask | _bits(self.content) & mask).to_bytes(size, "little")
+
+
+def check_replaceable(entry: Entry | None, base: bytes) -> None:
+    """Raises Failure (ESTALE) if the content differs from `base` and was merged: a `Touch` followed its `Write`."""
+    if entry is not None and entry.version != entry.content_version and entry.data not in (b"", base):
+        raise Failure(errno.ESTALE)
 
 
 def _put(buffer: bytearray, offset: int, data: bytes | memoryview) -> None:

@@ -20,7 +20,7 @@ from cluster.store.mount import virtual
 from cluster.store.mount.answers import Failure, Later, text_of
 from cluster.store.mount.commits import Committer
 from cluster.store.mount.door import StoreDoor
-from cluster.store.mount.drafts import Draft
+from cluster.store.mount.drafts import Draft, check_replaceable
 from cluster.store.mount.handles import READING, Handle
 from cluster.store.mount.protocol import DIRECT_IO, KEEP_CACHE, NO_FLUSH, Attributes, Request
 from cluster.store.mount.read_operations import LookingFileSystem
@@ -53,7 +53,7 @@ class WritingFileSystem(LookingFileSystem):
         if not flags & WRITING:
             return OPEN_TO_READ_UNCACHED if self._is_waiting(node) or self._view.is_second(node) else OPEN_TO_READ
         self._check_writable()
-        handle = _writer(node, flags, asker)
+        handle = _writer(node, flags, asker, self._content(node))
         # After ESTALE for a deleted file, the kernel looks up the name again.
         handle.path = self._committer.target(handle, only_appends=False)
         return self._handles.open(handle), DIRECT_IO
@@ -63,7 +63,7 @@ class WritingFileSystem(LookingFileSystem):
     ) -> tuple[Attributes, Opened] | Later[tuple[Attributes, Opened]]:
         text = self._changeable(parent, name)
         self._check_new(parent, text)
-        handle = _writer(0, flags, asker)
+        handle = _writer(0, flags, asker, b"")
         handle.path = self._view.path(parent, text)
         if flags & os.O_EXCL:
             handle.draft = None
@@ -100,16 +100,17 @@ class WritingFileSystem(LookingFileSystem):
             return self._write_virtual(handle, offset, bytes(data))
         self._check_writable()
         handle.check_outcome()
+        if handle.own is not None and not handle.dirty and not handle.unlinked:  # shells ignore errors of close()
+            check_replaceable(self._view.tree.find(self._committer.target(handle, only_appends=False)), handle.own)
         if flags & os.O_APPEND:  # the kernel's offset is its cached size, which may be out of date
             self._append(handle, data)
         else:
             self._write_at(handle, offset, data)
-        handle.just_truncated = False
         return len(data)
 
     def _append(self, handle: Handle, data: memoryview) -> None:
         current = self._current(handle, only_appends=True)
-        size = len(current)
+        size = len(current if handle.own is None else handle.own)
         if (latest := handle.draft or handle.in_flight) is not None:
             size = len(latest.content)
             if latest.only_appends and handle.in_flight is None:
@@ -120,8 +121,6 @@ class WritingFileSystem(LookingFileSystem):
     def _write_at(self, handle: Handle, offset: int, data: memoryview) -> None:
         current = self._current(handle)
         self._check_room(handle.inode, offset + len(data))
-        if handle.just_truncated and handle.draft is None and offset == 0:
-            handle.draft = Draft(replaces=True)  # a shell's `>` flushes between the open and the first write
         self._draft(handle, current).write(offset, data)
 
     def flush(self, number: int) -> Later[None] | None:
@@ -211,12 +210,17 @@ class WritingFileSystem(LookingFileSystem):
 
     def _draft(self, handle: Handle, current: bytes) -> Draft:
         if handle.draft is None:
-            handle.draft = Draft(current if handle.in_flight is None else bytes(handle.in_flight.content))
+            base = current if handle.own is None else handle.own
+            if handle.in_flight is not None:
+                base = bytes(handle.in_flight.content)
+            is_whole = handle.own is not None
+            handle.draft = Draft(base, replaces=is_whole, guarded=is_whole)
         return handle.draft
 
 
-def _writer(node: int, flags: int, asker: Request) -> Handle:
+def _writer(node: int, flags: int, asker: Request, current: bytes) -> Handle:
     handle = Handle(node, asker.uid, asker.pid)
     if flags & os.O_TRUNC:
-        handle.draft, handle.just_truncated = Draft(replaces=True), True
+        handle.draft, handle.own = Draft(replaces=True, guarded=bool(flags & os.O_APPEND)), b""
+        handle.draft.base = current
     return handle

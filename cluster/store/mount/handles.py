@@ -29,7 +29,7 @@ class Handle:
     virtual: bytes | None = None
     in_flight: Draft | None = None  # the writes that are being committed
     draft: Draft | None = None  # the writes after those
-    just_truncated: bool = False  # opened with O_TRUNC, and not written to yet
+    own: bytes | None = None  # only if opened with O_TRUNC: the content that this handle last committed
     unlinked: bool = False  # through this mount: as on a local disk, the file stays usable and is then discarded
     outcome_unknown: bool = False
     flushing: asyncio.Lock = field(default_factory=asyncio.Lock)

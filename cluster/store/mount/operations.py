@@ -45,7 +45,6 @@ class StoreFileSystem(WritingFileSystem):
             truncated = handle or Handle(node, asker.uid, asker.pid, path)
             draft = self._draft(truncated, self._current(truncated))
             draft.truncate(change.size)
-            truncated.just_truncated = False
             if handle is None:
                 draft.mtime_s = change.mtime_s
                 return after(self._flush(truncated, holds=(node,)), lambda _: self.getattr(node, asker))
