@@ -26,7 +26,7 @@ from cluster.replica.tree import Tree
 from cluster.store import quarantine
 
 CATCH_UP_S = 1.0
-THREAD_BYTES = 32 << 10  # masking more would stall the event loop
+THREAD_BYTES = 8 << 10  # masking more would stall the event loop
 
 
 @dataclass(frozen=True)
