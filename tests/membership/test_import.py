@@ -108,6 +108,7 @@ async def test_the_plan_is_told_before_anything_is_asked_for(two: Any) -> None:
     plan = plan_join(two.beta, two.alpha.address, FINGERPRINTS[two.alpha.address], Secret(PASSWORD), brings=True)
     told = await preview_join(two.beta, plan, two.peer, "root@pam", two.clock)
     assert told.obstacle == "" and any("Gets ID 102" in line for line in told.warnings)
+    assert "Guest 100 becomes 102, but its backups" in told.warnings[0]
     assert [host.disk.snapshot() for host in two.network.hosts] == before
 
 
@@ -216,3 +217,24 @@ async def test_undoing_a_join_is_refused_while_a_guest_runs_that_would_vanish(tw
         await memory.to_undo(two.beta, two.clock.unix_s())
     two.beta.machines = frozenset({104})
     assert await memory.to_undo(two.beta, two.clock.unix_s())
+
+
+@pytest.mark.parametrize("known_in_advance", [True, False])
+async def test_a_renumbered_guests_backups_are_reported_once(two: Any, known_in_advance: bool) -> None:
+    start = two.beta.start_engine
+
+    async def start_after_the_id_is_taken() -> None:
+        two.alpha.disk.store.files |= THEIRS
+        await start()
+
+    if not known_in_advance:
+        del two.alpha.disk.store.files["nodes/alpha/qemu-server/100.conf"]
+        two.beta.start_engine = start_after_the_id_is_taken
+    story = await two.join(two.beta, two.alpha, brings=True)
+    assert story.text.count("Guest 100 becomes 102, but its backups") == story.text.count("Gets ID 102") == 1
+
+
+def test_a_guest_with_backups_causes_a_warning_and_is_named_before_the_cluster_is_known() -> None:
+    own = OWN | {"backups/100.json": b"{}"}
+    assert "Guest 100 becomes 102" in plan_import(own, "beta", taken(THEIRS)).warnings[0]
+    assert [row.what for row in plan_import(own, "beta", Taken()).rows if "retention" in row.sentence] == ["guest 100"]

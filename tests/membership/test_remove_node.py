@@ -279,3 +279,11 @@ async def test_the_plan_says_that_the_witness_will_rest(three):
     )
     three.alpha.disk.store.files["corosync.conf"] = conf.render(document).encode()
     assert not any("witness" in warning for warning in (await read_plan(three.alpha, "gamma")).warnings)
+
+
+async def test_undoing_a_removal_names_the_guest_ids_that_were_reused(three):
+    await three.alpha.store_write_all({"nodes/gamma/qemu-server/100.conf": b""})
+    await remove(three, "gamma")
+    await three.alpha.store_write_all({"nodes/alpha/lxc/100.conf": b""})
+    with pytest.raises(Conflict, match="in use again: 100"):
+        await undo(three, "gamma")

@@ -179,3 +179,10 @@ async def test_killed_at_any_step_it_has_one_of_both_names_and_another_try_finis
 def test_a_node_takes_a_name_only_where_the_tree_says_it_is_the_same_node(notes: Any, name: str) -> None:
     assert rename_changes.new_name(notes, "delta", "gamma") == name
     assert rename_changes.new_name(notes, "gamma", "gamma") == rename_changes.new_name(notes, None, "gamma") == ""
+
+
+async def test_status_files_left_under_a_name_do_not_reserve_it(three: Any) -> None:
+    left = {"nodes/delta/lrm_status": b"old", "nodes/delta/backup-jobs.json": b"old"}
+    await three.alpha.store_write_all(left | {"nodes/gamma/lrm_status": b"current"})
+    await give(three, "gamma", "delta")
+    assert [three.alpha.disk.store.files.get(path) for path in left] == [b"current", None]

@@ -49,3 +49,10 @@ def test_zones_and_mappings_of_other_nodes_are_listed() -> None:
         "The mapping tv is for beta only, not for alpha.",
         "The zone lab is for beta only, not for alpha.",
     ]
+
+
+def test_the_trash_of_another_node_is_reported() -> None:
+    paths = (f"nodes/{node}/deleted-guests/{number}-1.conf" for node in ("alpha", "beta") for number in (100, 101))
+    assert rescued(dict.fromkeys(paths, b""), "alpha").notes == [
+        "The trash of beta is set aside in priv/rescued/. Its guests' disks are not deleted."
+    ]

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
+from cluster.backup import record
 from cluster.control.membership_requests import ImportItem, ImportOutcome
 from cluster.devices import mappings
 from cluster.formats.sections import read_property
@@ -35,6 +36,8 @@ class ImportPlan:
     files: Mapping[str, bytes]
     sections: Mapping[str, list[bytes]]
     secrets: Mapping[str, bytes] = field(repr=False)
+    warnings: tuple[str, ...]  # for renumbered guests with a backup record
+    notes: tuple[str, ...]  # for the other renumbered guests
 
 
 def plan_import(own: Mapping[str, bytes], node: str, theirs: Taken) -> ImportPlan:
@@ -59,7 +62,13 @@ class _Planning:
         merged = (Join.STORAGES, Join.MAPPINGS)  # first, because the other files follow their new names
         for path in sorted(self._own, key=lambda path: (declaration_of(path).join not in merged, path)):
             self._file(path, self._own[path])
-        return ImportPlan(tuple(self._rows), self._files, self._sections, self._secrets)
+        left = {old: _left_behind(old, new) for old, new in self._numbers.items() if old != new}
+        warnings = tuple(text for old, text in left.items() if self._has_backups(old))
+        notes = tuple(text for old, text in left.items() if not self._has_backups(old))
+        return ImportPlan(tuple(self._rows), self._files, self._sections, self._secrets, warnings, notes)
+
+    def _has_backups(self, number: int) -> bool:
+        return record.path_of(number) in self._own
 
     def _numbered(self) -> dict[int, int]:
         """Maps each local guest ID to its ID in the cluster."""
@@ -167,6 +176,13 @@ class _Planning:
                 "Gets ID {new}, because {number} is in use. Its volumes keep their names.", new=fresh, number=number
             )
             self._report(path, what, "re-numbered", message)
+        if self._theirs == Taken() and self._has_backups(number):  # the cluster's IDs are not known yet
+            message = Message(
+                "If the cluster uses ID {number}, this guest's backups pass to the cluster's guest {number}, "
+                "whose retention deletes them. Copy them elsewhere first.",
+                number=number,
+            )
+            self._report(path, what, "kept", message)
         if fresh in self._theirs.granted:
             message = Message("The cluster's permissions or pool membership for ID {id} apply to this guest.", id=fresh)
             self._report(path, what, "kept", message)
@@ -222,6 +238,17 @@ class _Planning:
 
     def _report(self, path: str, what: str, becomes: ImportOutcome, sentence: str) -> None:
         self._rows.append(ImportItem(path, what, becomes, sentence))
+
+
+def _left_behind(number: int, new: int) -> str:
+    return Message(
+        "Guest {number} becomes {new}, but its backups and volumes keep ID {number}. "
+        "The administrators of the cluster's guest {number} can access them, "
+        "and that guest's retention deletes the backups. Back up guest {new} right after the join, "
+        "move or delete its old backups, and move its disks to rename them.",
+        number=number,
+        new=new,
+    )
 
 
 def _section(kind: str, name: str, lines: list[bytes], settings: Mapping[str, str]) -> bytes:

@@ -19,7 +19,7 @@ from cluster.membership.create import engine_word
 from cluster.membership.host import Host
 from cluster.membership.join import guests as join_guests
 from cluster.membership.join import import_content, peer_response
-from cluster.membership.join.import_plan import plan_import
+from cluster.membership.join.import_plan import ImportPlan, plan_import
 from cluster.membership.join.in_use import Taken
 from cluster.membership.join.link_choice import chosen_links
 from cluster.membership.join.peer import ANSWER_S, Peers, PeerSession, await_addition
@@ -107,6 +107,7 @@ class _Joining:
         self._own: dict[str, bytes] = {}
         self._running: frozenset[int] = frozenset()
         self._imported: Mapping[str, bytes] = {}
+        self._reported: set[str] = set()
         self._joined: Joined
 
     def workflow(self) -> Workflow:
@@ -219,9 +220,17 @@ class _Joining:
         plan = plan_import(self._to_import(theirs), self._host.name, theirs)
         if not self._plan.brings:
             run.log("Only running and adopted guests are imported. The rest stays in the backup of this node's store.")
-        for row in plan.rows:
-            run.log(f"{row.path}{f' ({row.what})' if row.what else ''}: {row.becomes}. {row.sentence}")
+        self._report(run, plan)
         return None
+
+    def _report(self, run: Run, plan: ImportPlan) -> None:
+        """Skips the lines of an earlier plan. With a join token, conflicts only appear during the import."""
+        rows = [f"{row.path}{f' ({row.what})' if row.what else ''}: {row.becomes}. {row.sentence}" for row in plan.rows]
+        for lines, write in ((plan.warnings, run.warn), ([*plan.notes, *rows], run.log)):
+            for line in lines:
+                if line not in self._reported:
+                    write(line)
+            self._reported.update(lines)
 
     async def _read_own(self) -> None:
         self._own, self._running = await import_content.own_files(self._host), await self._host.running_machines()
@@ -312,6 +321,7 @@ class _Joining:
         if not self._imported:
             return "nothing to do"
         plan = await import_content.bring(self._host, self._imported)
+        self._report(run, plan)
         same_ids = guests_in(plan.files.keys() & self._own.keys())
         self._remember(replace(self._joined, guests=self._running | same_ids))
         counts = Counter(row.becomes for row in plan.rows)

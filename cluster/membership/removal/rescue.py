@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from cluster.guests import config, unfinished
 from cluster.guests.keys import Kind
 from cluster.store_files.catalog import NODE_REFERENCES, declaration_of, guest_of, node_of
-from cluster.store_files.declaration import Rescue
+from cluster.store_files.declaration import Join, Rescue
 
 ASIDE = "priv/rescued"
 _HIBERNATED = "suspended"
@@ -42,6 +42,8 @@ def rescued(files: Mapping[str, bytes], node: str) -> Rescued:
             aside[f"{ASIDE}/{path}"] = data
         if action is Rescue.SET_ASIDE_WITH_NOTE and data:
             notes.append(f"{path} is set aside in {ASIDE}/.")
+    for other in sorted({node_of(path) for path in files if declaration_of(path).join is Join.TRASH} - {node}):
+        notes.append(f"The trash of {other} is set aside in {ASIDE}/. Its guests' disks are not deleted.")
     for path, references in NODE_REFERENCES.items():
         if references.restrictions and path in kept:
             notes += [

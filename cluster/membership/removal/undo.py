@@ -14,6 +14,7 @@ from cluster.membership import waiting
 from cluster.membership.configuration import finish_earlier, read_configuration
 from cluster.membership.host import Host
 from cluster.membership.join.add_node import Additions
+from cluster.membership.references import guests_in
 from cluster.membership.removal import tombstone
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
@@ -74,7 +75,17 @@ async def _prepared(
         raise NoQuorum(Message("The removal of {name} cannot be undone now: {reason}", name=name, reason=state.reason))
     changed = conf.render(await witness_rule.fit(host, conf.add_node(document, stone.node))).encode()
     await host.check_configuration(changed)
-    return (changed, *await restoration(host, stone))
+    change, warnings = await restoration(host, stone)
+    if reused := guests_in(target for _, target in change.moved) & guests_in(await host.store_paths()):
+        raise Conflict(
+            Message(
+                "Guest IDs of {name} are in use again: {ids}. "
+                "Clone the new guests to other IDs and delete them, then undo the removal.",
+                name=name,
+                ids=", ".join(map(str, sorted(reused))),
+            )
+        )
+    return changed, change, warnings
 
 
 async def _stone(host: Host, name: str) -> tombstone.Tombstone:

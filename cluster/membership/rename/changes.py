@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Mapping
 
 from cluster.membership.references import own_paths
 from cluster.membership.tree_change import TreeChange
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import digest_of
-from cluster.store_files.catalog import NODE_REFERENCES
+from cluster.store_files.catalog import NODE_REFERENCES, declaration_of, guest_of
+from cluster.store_files.declaration import Join
 
 ROOT = "priv/renamed"  # one file per new name, which contains the former name
 
@@ -24,18 +25,24 @@ def new_name(notes: Mapping[str, bytes], listed: str | None, own: str) -> str:
     return listed
 
 
+def is_leftover(path: str) -> bool:
+    """Whether a daemon generates this file, which it keeps doing under its former name until it restarts."""
+    return declaration_of(path).join is Join.IGNORE and guest_of(path) is None
+
+
 def change(
-    configuration: bytes, before: bytes, files: Mapping[str, bytes], paths: Iterable[str], former: str, name: str
+    configuration: bytes, before: bytes, files: Mapping[str, bytes], paths: Collection[str], former: str, name: str
 ) -> TreeChange:
     """`files` are the existing files of `NODE_REFERENCES`."""
-    own = own_paths(paths, former)
+    moved = {path: f"nodes/{name}/{path.removeprefix(f'nodes/{former}/')}" for path in own_paths(paths, former)}
+    leftovers = [path for path in own_paths(paths, name) if is_leftover(path) and path not in moved.values()]
     changed = {path: renamed(path, data, former, name) for path, data in files.items()}
     changed = {path: data for path, data in changed.items() if data != files[path]}
     return TreeChange(
         expected={CONFIGURATION: digest_of(before), **{path: digest_of(files[path]) for path in changed}},
-        moved=tuple((path, f"nodes/{name}/{path.removeprefix(f'nodes/{former}/')}") for path in own),
+        moved=tuple(moved.items()),
         written={CONFIGURATION: configuration, **changed, note_path(name): former.encode() + b"\n"},
-        removed=(note_path(former),),
+        removed=(note_path(former), *leftovers),
     )
 
 

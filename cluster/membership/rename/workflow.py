@@ -14,7 +14,7 @@ from cluster.membership import waiting
 from cluster.membership.configuration import NO_QUORUM, read_configuration
 from cluster.membership.create import engine_word
 from cluster.membership.host import Host
-from cluster.membership.references import parent_folders
+from cluster.membership.references import own_paths, parent_folders
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.remove_node import referring_files
 from cluster.membership.rename import changes as rename_changes
@@ -115,7 +115,7 @@ class _Renaming:
         if stored is not None and tombstone.read(stored.data).may_be_undone(self._clock.unix_s()):
             raise Conflict(Message("The removal of {name} can still be undone. Choose another name.", name=name))
         paths = await self._host.store_paths()
-        if any(path.startswith(f"nodes/{name}/") for path in paths):
+        if not all(map(rename_changes.is_leftover, own_paths(paths, name))):
             raise Conflict(Message("nodes/{name} already exists in the store. Choose another name.", name=name))
         if node not in await self._host.online_nodes():
             raise Conflict(Message("{node} must be online to be renamed. Start it first.", node=node))

@@ -13,13 +13,19 @@ from pathlib import Path
 import msgspec
 
 from cluster import codec
-from cluster.membership.rename.changes import ROOT, new_name, note_path
+from cluster.errors import QuireError
+from cluster.membership.references import own_paths
+from cluster.membership.rename.changes import ROOT, is_leftover, new_name, note_path
+from cluster.membership.tree_change import TreeChange
 from cluster.membership.workflow.journal import read_record, replace_durably
 from cluster.node.lifecycle import NodeService
 from cluster.node.metrics.archive import Archive
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.operations import cleans
 from cluster.node.tasks.log import TaskFiles
+from cluster.replica.machine import CONFIGURATION
+from cluster.replication.records import unchanged
 
 POLL_S = 0.2
 
@@ -66,7 +72,11 @@ class Renaming(NodeService):
         return new_name({note_path(listed): local_store.tree.read(note_path(listed)) or b""}, listed, own)
 
     async def watch(self) -> None:
+        is_tidy = False
         while True:
+            if not is_tidy and self._local_store.is_open and self._local_store.replica.writable:
+                await self._delete_leftovers()
+                is_tidy = True
             self._rename_metrics()
             if (name := self.pending()) and not self._busy():
                 log.warning("This node was renamed to %s; restarting.", name)
@@ -76,6 +86,20 @@ class Renaming(NodeService):
                 self._end()
                 return
             await asyncio.sleep(POLL_S)
+
+    async def _delete_leftovers(self) -> None:
+        """Deletes the status files that this node wrote between its rename and its restart."""
+        tree, document = self._local_store.tree, self._local_store.document()
+        former = (tree.read(note_path(self._options.name)) or b"").decode().strip()
+        if not former or document is None or document.node(former) or not tree.find(folder := f"nodes/{former}"):
+            return
+        paths = own_paths((tree.path_of(each.inode) for each in tree.walk() if not each.is_dir), former)
+        if all(map(is_leftover, paths)):
+            operations = [unchanged(tree, CONFIGURATION), *cleans(TreeChange(removed=(*paths, folder)), tree)]
+            try:
+                await self._local_store.driver.propose(operations, user="root@pam", door="node")
+            except QuireError as error:
+                log.warning("Cannot delete %s until the next start: %s", folder, error.message)
 
     def _rename_metrics(self) -> None:
         local_store = self._local_store

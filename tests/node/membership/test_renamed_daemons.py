@@ -10,6 +10,7 @@ from cryptography import x509
 
 from cluster.control.membership_requests import JoinInfo, Plan, Rename
 from cluster.control.status_requests import Status
+from cluster.control.store_requests import StoreList
 from cluster.control.task_requests import TaskList, TaskStatus
 from cluster.errors import QuireError
 from cluster.node.certificates.certificate_authority import fingerprint
@@ -50,6 +51,7 @@ def test_a_renamed_node_is_itself_under_its_new_name_and_back_again(made_trio: P
         renamed = [task["upid"] for task in gamma.client.call(TaskList()) if task["type"] == "clusterjoin"]
         assert renamed == [upid.replace("UPID:gamma:", "UPID:delta:") for upid in joined]
 
+        write(alpha, "nodes/gamma/lrm_status", "{}")  # as the HA agent does until the restart
         gamma.stop()
         gamma.start()  # still by the name it is started with, which is not its own any more
         assert (
@@ -57,6 +59,7 @@ def test_a_renamed_node_is_itself_under_its_new_name_and_back_again(made_trio: P
             or wait_until(lambda: seen(gamma, {"alpha", "beta", "delta"}), SOON_S, "delta is back") is None
         )
 
+        wait_until(lambda: "gamma" not in str(alpha.client.call(StoreList("nodes"))), SOON_S, "nodes/gamma is gone")
         upid = gamma.client.call(Rename("gamma", "delta"))["upid"]  # asked of itself
         assert finish_while_it_begins_anew(gamma, upid, upid.replace("UPID:delta:", "UPID:gamma:")) == "OK"
         wait_until(lambda: all(seen(node, {"alpha", "beta", "gamma"}) for node in nodes), SOON_S, "all see gamma")
