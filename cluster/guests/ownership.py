@@ -75,11 +75,15 @@ def record_of(wishes: Iterable[DriveWish]) -> dict[str, str]:
     return {unfinished.USES: used} if used else {}
 
 
-def own_volumes(config: GuestConfig, guest_id: int) -> set[str]:
-    """The images that the config names and the guest owns, including unused disks and those in snapshots."""
+def named_images(config: GuestConfig) -> set[str]:
+    """The images that the config names, including unused disks and those in snapshots."""
     sections = (config.main, config.pending, *config.snapshots.values())
     named = (volume_in(key, value) for values in sections for key, value in values.items())
-    return {volume for volume in named if owner_of(volume) == guest_id}
+    return {volume for volume in named if owner_of(volume) is not None}
+
+
+def own_volumes(config: GuestConfig, guest_id: int) -> set[str]:
+    return {volume for volume in named_images(config) if owner_of(volume) == guest_id}
 
 
 def obstacle(volume: str, guest_id: int | None, users: Iterable[Reference]) -> str:

@@ -10,16 +10,39 @@ from collections.abc import Collection, Iterator
 from cluster.access.permissions import Permissions
 from cluster.access.user_cfg import UserConfig
 from cluster.message import Message
+from cluster.replica.operations import AnyOperation, Remove, Rename
 from cluster.replica.tree import Tree
+from cluster.replication.records import unchanged
 from cluster.store_files import guest_rights
 from cluster.store_files.guest_rights import GuestRights
 
 PATTERN = "priv/advance-grants/{guest}"
+USED = PATTERN + ".used"  # the record after a guest was created, kept for a rollback
 _GRANTING = frozenset({"Permissions.Modify", "VM.Allocate"})
 
 
 def recorded(tree: Tree, guest_id: int) -> GuestRights:
     return guest_rights.parse(tree.read(PATTERN.format(guest=guest_id)))
+
+
+def used(tree: Tree, guest_id: int) -> GuestRights:
+    return guest_rights.parse(tree.read(USED.format(guest=guest_id)))
+
+
+def used_up(tree: Tree, guest_id: int) -> list[AnyOperation]:
+    """A grant is for one guest, however that guest disappears later."""
+    return _moved(tree, PATTERN.format(guest=guest_id), USED.format(guest=guest_id))
+
+
+def reinstated(tree: Tree, guest_id: int) -> list[AnyOperation]:
+    """Undoes `used_up`."""
+    return _moved(tree, USED.format(guest=guest_id), PATTERN.format(guest=guest_id))
+
+
+def _moved(tree: Tree, source: str, target: str) -> list[AnyOperation]:
+    if tree.find(source):
+        return [unchanged(tree, source), Rename(source, target)]
+    return [unchanged(tree, source), *([Remove(target, missing_ok=True)] if tree.find(target) else [])]
 
 
 def noted(

@@ -37,6 +37,7 @@ _GUESTS = (
     StoreFile("backups/{guest}.json", Readers.GUEST, Join.WITH_GUEST, Rescue.KEEP, deletion=Deletion.DELETE),
     _shared("firewall/trials/firewall%2F{guest}.fw", readers=Readers.GUEST, join=Join.IGNORE, deletion=Deletion.DELETE),
     _private(advance_grants.PATTERN, join=Join.IGNORE, deletion=Deletion.DELETE),
+    _private(advance_grants.USED, join=Join.IGNORE, deletion=Deletion.DELETE),
     _state("replication-runs/{guest}-*", readers=Readers.GUEST, deletion=Deletion.DELETE),
     _state("nodes/{node}/copies/{guest}", readers=Readers.GUEST, deletion=Deletion.DELETE),
     # These two list volumes that their node has yet to clean up.

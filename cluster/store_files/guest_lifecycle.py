@@ -12,6 +12,7 @@ from fnmatch import fnmatchcase
 from cluster.access import pools, reserve, user_cfg
 from cluster.access.names import ROOT, split_token
 from cluster.access.permissions import Held, Permissions
+from cluster.access.privileges import NO_ACCESS
 from cluster.access.user_cfg import UserConfig
 from cluster.message import Message
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write
@@ -20,7 +21,7 @@ from cluster.replication.records import unchanged
 from cluster.store_files import advance_grants, guest_rights
 from cluster.store_files.catalog import FILES, TRASH_RIGHTS
 from cluster.store_files.declaration import Deletion
-from cluster.store_files.guest_rights import TRASH_SUFFIX, GuestRights, describe
+from cluster.store_files.guest_rights import TRASH_SUFFIX, Entry, GuestRights, describe
 
 _TRASHED = {f".{each.pattern.rpartition('.')[2]}": each.pattern for each in FILES if each.deletion is Deletion.TRASH}
 
@@ -44,7 +45,9 @@ def created(tree: Tree, guest_id: int, path: str, data: bytes, *, user: str, poo
     if found.pool and not pool and (found.pool == granted.pool or _depends_on_pool(users, guest_id, user)):
         pool = found.pool
     rights = _set_rights(tree, users, guest_id, GuestRights(found.acl, pool), user)
-    change = Change([_parent_of(path), Write(path, data, create=True), *rights])
+    change = Change(
+        [_parent_of(path), Write(path, data, create=True), *rights, *advance_grants.used_up(tree, guest_id)]
+    )
     if found.pool and found.pool == pool:
         change.notes.append(Message("ID {id} is already in pool {pool}.", id=guest_id, pool=pool))
     elif found.pool:
@@ -61,6 +64,11 @@ def created(tree: Tree, guest_id: int, path: str, data: bytes, *, user: str, poo
         )
     if stale := [each for each in found.acl if each not in granted.acl and each.subject not in own]:
         change.warnings.append(_unexpected(guest_id, describe(stale)))
+    had_guest = stale or tree.find(advance_grants.USED.format(guest=guest_id))
+    for pattern in _TRASHED.values():
+        if tree.read(file := pattern.format(guest=guest_id)):
+            message = Message("{path} already existed and may be meant for another guest. Review it.", path=file)
+            (change.warnings if had_guest else change.notes).append(message)
     return change
 
 
@@ -76,11 +84,12 @@ def joined_pool(tree: Tree, guest_id: int, pool: str, user: str) -> list[AnyOper
 def rolled_back(tree: Tree, guest_id: int) -> list[AnyOperation]:
     """Undoes a creation. What was set up for the ID beforehand stays."""
     users = guest_rights.users_naming(tree.read(user_cfg.PATH), guest_id)
-    before = GuestRights(guest_rights.acl_of(users, guest_id), advance_grants.recorded(tree, guest_id).pool)
+    before = GuestRights(guest_rights.acl_of(users, guest_id), advance_grants.used(tree, guest_id).pool)
     return [
         Remove(_config_path(tree, guest_id)),
         *(Remove(pattern.format(guest=guest_id), missing_ok=True) for pattern in _TRASHED.values()),
         *_set_rights(tree, users, guest_id, before, ROOT),
+        *advance_grants.reinstated(tree, guest_id),
     ]
 
 
@@ -127,6 +136,7 @@ def restored(tree: Tree, guest_id: int, trash: str, path: str, user: str) -> Cha
             unchanged(tree, trash + TRASH_SUFFIX),
             Remove(trash + TRASH_SUFFIX, missing_ok=True),
             *_set_rights(tree, users, guest_id, GuestRights(acl, valid.pool), user),
+            *advance_grants.used_up(tree, guest_id),
         ]
     )
     if skipped := [each for each in recorded.acl if each not in acl]:
@@ -143,14 +153,28 @@ def purged(trash: str) -> list[AnyOperation]:
 
 
 def held_in_trash(tree: Tree, users: UserConfig, guest_id: int, trash: str, auth_id: str) -> Held:
-    """The privileges on a deleted guest: its own ACL entries and pool count instead of those that the ID has now."""
+    """The privileges on a deleted guest come from its own ACL entries and pool. Entries on the ID only restrict them.
+
+    Once another guest has the ID, only NoAccess does, which that guest's administrator cannot assign."""
     rights = guest_rights.still_valid(users, _rights_in_trash(tree, users, guest_id, trash))
-    return Permissions(guest_rights.applied(users, guest_id, rights)).held(auth_id, f"/vms/{guest_id}")
+
+    def held(acl: tuple[Entry, ...]) -> Held:
+        config = guest_rights.applied(users, guest_id, GuestRights(acl, rights.pool))
+        return Permissions(config).held(auth_id, f"/vms/{guest_id}")
+
+    own, on_id = held(rights.acl), guest_rights.acl_of(users, guest_id)
+    newer = [each for each in on_id if each.role == NO_ACCESS or guest_id not in tree.guests]
+    allowed = held((*newer, *rights.acl)) if own and newer else own
+    return {privilege: below for privilege, below in own.items() if privilege in allowed}
+
+
+def trash_records(tree: Tree) -> list[str]:
+    return _existing(tree, TRASH_RIGHTS.pattern.format(node="*"))
 
 
 def pruned_trash(tree: Tree, users: UserConfig) -> Iterator[tuple[str, bytes]]:
     """The records that name a deleted user, group, token, role or pool, without it: the name may be used again."""
-    for path in _existing(tree, TRASH_RIGHTS.pattern.format(node="*")):
+    for path in trash_records(tree):
         recorded = guest_rights.parse(tree.read(path))
         if (valid := guest_rights.still_valid(users, recorded)) != recorded:
             yield path, guest_rights.render(valid)
@@ -163,8 +187,9 @@ def _rights_in_trash(tree: Tree, users: UserConfig, guest_id: int, trash: str) -
     if guest_id in tree.guests:
         return GuestRights()
     left, newer = guest_rights.of(users, guest_id), advance_grants.recorded(tree, guest_id)
-    acl = tuple(each for each in left.acl if each not in newer.acl)
-    return GuestRights(acl, "" if left.pool == newer.pool else left.pool)
+    used = advance_grants.used(tree, guest_id)
+    acl = tuple(each for each in left.acl if each not in newer.acl + used.acl)
+    return GuestRights(acl, "" if left.pool in (newer.pool, used.pool) else left.pool)
 
 
 def _depends_on_pool(users: UserConfig, guest_id: int, user: str) -> bool:

@@ -7,7 +7,7 @@ import pytest
 from cluster.access import user_cfg
 from cluster.errors import Conflict, NotFound, StoreRefusal
 from cluster.node.store.operations import writes
-from cluster.replica.operations import Command, Rename
+from cluster.replica.operations import Command, Remove, Rename
 from cluster.replica.tree import Tree
 from cluster.store_files import advance_grants, guest_lifecycle, guest_rights
 from cluster.store_files.guest_rights import Entry, GuestRights
@@ -138,3 +138,21 @@ def test_a_rollback_leaves_the_pool_and_keeps_the_acl():
     assert guest_rights.of(users_of(tree), 400) == GuestRights((BOB,), "new")
     assert list(files_of(commit(tree, guest_lifecycle.rolled_back(tree, 400)))) == ["user.cfg"]
     assert guest_rights.of(users_of(tree), 400) == GuestRights((BOB,))
+
+
+def test_an_advance_grant_survives_a_rollback_but_is_used_up_by_a_guest():
+    def create():
+        change = guest_lifecycle.created(tree, 400, CONFIG, b"", user="root@pam")
+        return " ".join(change.warnings), guest_rights.of(users_of(commit(tree, change.operations)), 400).pool
+
+    tree = commit(Tree(), writes({"user.cfg": PEOPLE + b"pool:lab::400::\n"}))
+    grant(tree, "eve@pve")
+    commit(tree, writes(advance_grants.noted_pool(tree, users_of(tree), ["400"], "lab", "root@pam")))
+    assert create() == ("", "lab")
+    commit(tree, guest_lifecycle.rolled_back(tree, 400))
+    assert create() == ("", "lab")
+    commit(tree, [*writes({"firewall/400.fw": b"[RULES]\n"}), Remove(CONFIG)])
+    warnings, pool = create()
+    assert "eve@pve" in warnings and "firewall/400.fw" in warnings and not pool
+    commit(tree, guest_lifecycle.rolled_back(tree, 400))
+    assert "eve@pve" in create()[0]

@@ -15,7 +15,7 @@ from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.rights import Rights, acl_row, as_flags
 from cluster.node.access.user_checks import GROUPS
 from cluster.node.dispatch import handles
-from cluster.store_files import advance_grants
+from cluster.store_files import advance_grants, trash_rights
 
 SEES_GROUPS = frozenset({"User.Modify", "Sys.Audit", "Group.Allocate"})
 
@@ -134,6 +134,9 @@ class AclHandlers:
 
         def edit(draft: Draft) -> None:
             if request.delete:
+                records = trash_rights.revoked(draft.tree, draft.users, path, subjects, request.roles, request.user)
+                for file, record in records.items():
+                    draft.put(file, record)
                 edits.revoke(draft.users, path, subjects, request.roles)
             else:
                 edits.grant(draft.users, path, subjects, request.roles, request.propagate)

@@ -20,7 +20,7 @@ from cluster.guests import snapshots
 from cluster.guests.changes import check_removable
 from cluster.guests.config import GuestConfig, parse, render
 from cluster.guests.drives import is_base
-from cluster.guests.ownership import own_volumes
+from cluster.guests.ownership import named_images, own_volumes
 from cluster.guests.restrictions import Origin
 from cluster.message import Message
 from cluster.node.access.rights import Rights
@@ -231,8 +231,8 @@ class DeletedGuests:
                 log.warning("Cannot purge guest %d from the trash yet: %s", each.guest_id, error.message)
 
     async def _free(self, task: Task, found: Deleted) -> None:
-        """Volumes first, so that an interrupted purge can be repeated. A volume in use by another guest is kept."""
-        volumes = sorted(own_volumes(found.config, found.guest_id))
+        """Volumes first, so that an interrupted purge can be repeated. Those of other guests are kept and logged."""
+        volumes = sorted(named_images(found.config))
         await self._disks.free(found.guest_id, volumes, task.log, ignoring=lambda each: each.trash == found.path)
         await self._store.propose(guest_lifecycle.purged(found.path), task.user)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from cluster.access import pools
@@ -12,7 +13,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.local_store import LocalStore
-from cluster.store_files import advance_grants
+from cluster.store_files import advance_grants, trash_rights
 
 
 def _may_allocate(rights: Rights, request: PoolAdd | PoolChange | PoolRemove) -> None:
@@ -26,6 +27,15 @@ def _may_change(rights: Rights, request: PoolChange) -> None:
         rights.demand(request.user, f"/vms/{guest}", "Permissions.Modify", "VM.Allocate", one_is_enough=True)
     for name in request.storage:
         rights.demand(request.user, f"/storage/{name}", "Permissions.Modify", "Datastore.Allocate", one_is_enough=True)
+
+
+def _remove_trashed(draft: Draft, members: Collection[str], sources: Collection[str], user: str) -> set[str]:
+    """Removes the guests in the trash that have these IDs from the pools. Returns the IDs that had one."""
+    found = set()
+    for member, path, record in trash_rights.left_pool(draft.tree, draft.users, members, sources, user):
+        draft.put(path, record)
+        found.add(member)
+    return found
 
 
 @dataclass(frozen=True)
@@ -66,12 +76,17 @@ class PoolHandlers:
             if request.comment is not None:
                 pools.pool(draft.users, request.poolid).comment = request.comment
             if request.delete:
-                pools.take_out(draft.users, request.poolid, request.vms, request.storage)
+                trashed = _remove_trashed(draft, request.vms, {request.poolid}, request.user)
+                trashed -= set(pools.pool(draft.users, request.poolid).guests)
+                members = [each for each in request.vms if each not in trashed]
+                pools.take_out(draft.users, request.poolid, members, request.storage)
             else:
                 moved = set(request.vms if request.allow_move else ())
                 for name, source in draft.users.pools.items():
                     if not moved.isdisjoint(source.guests):
                         self.rights.demand(request.user, f"/pool/{name}", "Pool.Allocate")
+                if moved and (free := moved - set(map(str, draft.tree.guests))):
+                    _remove_trashed(draft, free, draft.users.pools.keys() - {request.poolid}, request.user)
                 pools.put_in(draft.users, request.poolid, request.vms, request.storage, move=request.allow_move)
             pool = "" if request.delete else request.poolid
             noted = advance_grants.noted_pool(draft.tree, draft.users, request.vms, pool, request.user)

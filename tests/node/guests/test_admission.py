@@ -256,3 +256,45 @@ async def test_a_restore_refuses_a_cdrom_that_it_would_have_to_create(office):
     for medium in ("local:cloudinit", "local:1"):
         with pytest.raises(InvalidInput):
             await office.ask(RestoreBackup(archive, "qemu", 101, {"cdrom": medium}))
+
+
+@pytest.mark.parametrize(
+    ("user", "revocation"),
+    [
+        (BOB, AclChange(ROOT, "/vms/430", ["PVEVMAdmin"], users=[BOB], delete=True)),
+        (BOB, AclChange(ROOT, "/vms/430", ["NoAccess"], users=[BOB])),
+        (EVE, PoolChange(ROOT, "lab", vms=["430"], delete=True)),
+        (EVE, PoolChange(ROOT, "other", vms=["430"], allow_move=True)),
+    ],
+)
+async def test_permissions_in_the_trash_can_be_revoked(office, user, revocation):
+    await office.ask(PoolAdd(ROOT, "lab"))
+    await office.ask(PoolAdd(ROOT, "other"))
+    await office.done(guests.CreateGuest({}, 430))
+    await office.ask(PoolChange(ROOT, "lab", vms=["430"]))
+    await office.grant(EVE, {"/pool/lab": "PVEVMAdmin"})
+    await office.ask(AclChange(ROOT, "/vms/430", ["PVEVMAdmin"], users=[BOB]))
+    await office.done(guests.DestroyGuest(430, user=user))
+    await office.ask(revocation)
+    for request in (guests.PurgeGuest(430, user), guests.RestoreGuest(430, user)):
+        await refused(office, request, "VM.Allocate")
+    await office.ask(guests.RestoreGuest(430, EVE if user == BOB else BOB))
+    await refused(office, guests.GuestConfig(430, user=user), "VM.Audit")
+
+
+async def test_the_next_owner_of_an_id_cannot_revoke_permissions_in_the_trash(office):
+    await office.done(guests.CreateGuest({}, 430))
+    await office.ask(AclChange(ROOT, "/vms/430", ["PVEVMAdmin"], users=[BOB]))
+    await office.done(guests.DestroyGuest(430))
+    await office.grant(EVE, {"/vms/430": "PVEVMAdmin"})
+    await refused(office, AclChange(EVE, "/vms/430", ["PVEVMAdmin"], users=[BOB], delete=True), "deleted guest")
+    for delete in (False, True):
+        await office.ask(AclChange(EVE, "/vms/430", ["PVEVMAdmin"], users=[BOB], delete=delete))
+    await office.ask(guests.RestoreGuest(430, BOB))
+
+
+async def test_a_purge_logs_the_disk_that_it_keeps(office):
+    await office.machine(201)
+    await office.node.change(Rename("nodes/alpha/qemu-server/201.conf", "nodes/alpha/qemu-server/202.conf"))
+    await office.done(guests.DestroyGuest(202, for_good=True))
+    assert f"{FOREIGN_DISK} is not deleted" in office.log()
