@@ -17,6 +17,7 @@ WITHOUT_MESSAGES = {
     "cluster/store/mark.py",
     "cluster/store/records.py",
     "cluster/store/schema.py",
+    "cluster/store_files/guest_rights.py",
 }
 ENCODERS = {f"msgspec.{form}.{name}" for form in ("json", "msgpack") for name in ("encode", "Encoder")}
 

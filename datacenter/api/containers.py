@@ -109,6 +109,7 @@ async def current(call: Call, params: OfGuest) -> dict[str, Any]:
 
 
 async def create(call: Call, params: Any) -> str:
+    guest_settings.check_supported(params)
     if params.restore:
         return await guest_settings.restore(
             call, params, params.ostemplate, "lxc", ignore_errors=params.ignore_unpack_errors

@@ -140,7 +140,13 @@ class PendingRow(Row, kw_only=True):
     delete: int | UnsetType = UNSET
 
 
+def check_supported(params: Creation) -> None:
+    if params.ha_managed:
+        raise InvalidInput(HEADLINE, fields={"ha-managed": "is not supported: add the HA resource after the creation"})
+
+
 async def create(call: Call, params: Any) -> str:
+    check_supported(params)
     if params.archive:
         return await restore(call, params, params.archive, "qemu", live=params.live_restore)
     values = given(params)

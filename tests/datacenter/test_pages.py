@@ -228,7 +228,7 @@ async def test_stopping_a_task_is_asked_of_the_daemon(visitor: Visitor, daemon: 
     assert (await visitor.post(f"/tasks/{upid}/stop")).status_code == 204
     assert daemon.last(task_requests.TaskStop).upid == upid
     daemon.refusals[task_requests.TaskStop] = NotFound("There is no such task on this node.")
-    assert (await visitor.post(f"/tasks/{upid}/stop")).status_code == 404
+    assert (await visitor.post(f"/tasks/{upid}/stop")).status_code == 400  # as for every unknown UPID
 
 
 async def test_two_node_flags_are_shown_and_quorate_is_not_said_twice(visitor: Visitor, daemon: FakeDaemon) -> None:

@@ -32,6 +32,8 @@ def make_trio(folder: Path) -> Path:
             node.start()
         assert finish(nodes[0], nodes[0].client.call(CreateCluster("demo"))["upid"]) == "OK"
         assert [join(node, nodes[0]) for node in nodes[1:]] == ["OK", "OK"]
+        # The joins' sign-ins are stored later. A write that the shutdown interrupts would show up as a conflict.
+        wait_until(lambda: (entry_of(nodes[0], "priv/sessions.cfg") or "").count("root@pam") >= 2, SOON_S, "sessions")
         wait_until(lambda: one_store(nodes), SOON_S, "the three agree")
     return folder
 

@@ -45,7 +45,7 @@ class ContainerVolumes:
         async def work(task: Task) -> None:
             volume = self._admitted(user, found := self._files.here(guest_id), disk)
             wanted = grown(await self._disks.size(volume), size)
-            async with self.locked(task, guest_id, digest or found.digest, "disk"):
+            async with self._operations.mutex(guest_id), self.locked(task, guest_id, digest or found.digest, "disk"):
                 await self._disks.act(volume, "resize", size=wanted)
                 size_now = size_text(await self._disks.size(volume)) if on_pool(volume) else size_text(wanted)
                 value = parse_properties(found.config.main[disk], "volume") | {"size": size_now}

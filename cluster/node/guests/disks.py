@@ -210,9 +210,12 @@ class Disks:
         stem = names.free_stem(guest_id, format, await self._files_of(guest_id, storage))
         return names.volume_id(self.storage(storage), guest_id, stem, format)
 
-    async def guests_on(self, storage: str) -> set[int]:
-        """The IDs that have a volume or a backup on the storage."""
-        return {each["guest"] for each in await self._volumes.look(storage, "list") if each["guest"]}
+    async def owned_on(self, storage: str) -> list[tuple[int, str, int]]:
+        """The guest ID, file name and creation time (0 if unknown) of each volume and backup on the storage."""
+        listed = await self._volumes.look(storage, "list")
+        return [
+            (each["guest"], each["name"].rpartition("/")[2], each["made_s"] or 0) for each in listed if each["guest"]
+        ]
 
     async def _files_of(self, guest_id: int, storage: str) -> set[str]:
         self._check_holds_disks(storage, "storage")

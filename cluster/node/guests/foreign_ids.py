@@ -7,6 +7,9 @@ from __future__ import annotations
 
 from cluster.access import user_cfg
 from cluster.access.names import ROOT
+from cluster.guests.config import parse
+from cluster.guests.ownership import own_volumes
+from cluster.guests.volume_ids import file_of
 from cluster.node.access.rights import Rights
 from cluster.node.guests import trash
 from cluster.node.guests.disks import Disks
@@ -23,31 +26,49 @@ class ForeignIds:
 
     async def of(self, user: str, wanted: int | None = None) -> set[int]:
         """Empty for a user with VM.Allocate on the `wanted` ID, or on all. Raises Unavailable for a silent storage."""
-        if user == ROOT or self._rights.may(user, "/vms" if wanted is None else f"/vms/{wanted}", ALLOCATE):
+        if self._is_entitled(user, wanted):
             return set()
-        stored = await self._stored(user)
-        users, tree = self._users(), self._disks.ownership.store.tree
+        stored, users = await self.with_data(user, wanted), self._users()
         reserved = {
             *(path.removeprefix("/vms/") for path in self._rights.paths_below("/vms")),
             *(member for pool in users.pools.values() for member in pool.guests),
         }
         found = {int(each) for each in reserved if each.isdecimal()}
-        for entry in (each for node in tree.listing("nodes") or () for each in trash.entries(tree, node.name)):
-            if self.is_own(user, entry):
-                stored.discard(entry.guest_id)
-            else:
-                found.add(entry.guest_id)
+        found |= {each.guest_id for each in self._trash() if not self.is_own(user, each)}
         free = (found | stored) - self._files.ids().keys()
         return {each for each in free if not self._rights.may(user, f"/vms/{each}", ALLOCATE)}
+
+    async def with_data(self, user: str, wanted: int | None) -> set[int]:
+        """The IDs with volumes or backups, except those of the user's own guests in the trash."""
+        if self._is_entitled(user, wanted):
+            return set()
+        stored, own_files, owned_until_s = await self._stored(user), set[tuple[int, str]](), dict[int, int]()
+        for entry in sorted(self._trash(), key=lambda each: each.deleted_s):
+            if self.is_own(user, entry):
+                volumes = own_volumes(parse(self._files.read(entry.path) or b"", entry.kind), entry.guest_id)
+                own_files |= {(entry.guest_id, file_of(each)) for each in volumes}
+                owned_until_s[entry.guest_id] = entry.deleted_s
+        return {
+            guest_id
+            for guest_id, file, made_s in stored
+            if (guest_id, file) not in own_files and not 0 < made_s <= owned_until_s.get(guest_id, 0)
+        }
 
     def is_own(self, user: str, entry: trash.Entry) -> bool:
         """Whether the user administers this deleted guest."""
         tree = self._disks.ownership.store.tree
         return user == ROOT or ALLOCATE in held_in_trash(tree, self._users(), entry.guest_id, entry.path, user)
 
-    async def _stored(self, user: str) -> set[int]:
-        """The IDs with data on those of this node's storages where the user's access depends on the ID."""
-        found = set[int]()
+    def _is_entitled(self, user: str, guest_id: int | None) -> bool:
+        return user == ROOT or self._rights.may(user, "/vms" if guest_id is None else f"/vms/{guest_id}", ALLOCATE)
+
+    def _trash(self) -> list[trash.Entry]:
+        tree = self._disks.ownership.store.tree
+        return [each for node in tree.listing("nodes") or () for each in trash.entries(tree, node.name)]
+
+    async def _stored(self, user: str) -> list[tuple[int, str, int]]:
+        """What is on those of this node's storages where the user's access depends on the ID."""
+        found = []
         for storage in self._disks.ownership.storages():
             held = self._rights.held(user, f"/storage/{storage.name}").keys()
             is_limited = held & {"Datastore.Audit", "Datastore.AllocateSpace"} and "Datastore.Allocate" not in held
@@ -59,5 +80,5 @@ class ForeignIds:
                 and not storage.disabled
                 and storage.is_for(self._files.node)
             ):
-                found |= await self._disks.guests_on(storage.name)
+                found += await self._disks.owned_on(storage.name)
         return found

@@ -41,6 +41,7 @@ WORKERS = 2
 MOVE_S, STOP_S = 48 * 3600.0, 120.0
 
 NO_RESTART = Hindrance(Message("A running container requires a restart migration."))
+COMPANION_STAYS = Hindrance(Message("An HA rule keeps the guest with another one that cannot migrate."))
 
 Move = Callable[[], Awaitable[None]]
 
@@ -115,6 +116,10 @@ class Maintenance:
         plans = dict.fromkeys(migrants, Plan("", hindrances=(NO_RESTART,)))
         going = (each for each in migrants.values() if selection.restart or not each.restarts)
         plans |= placement.emptying(going, now.source, now.others, self._required_nodes(selection))
+        blocked = {guest_id for guest_id, each in plans.items() if each.hindrances}
+        for guest_id in plans.keys() - blocked:  # otherwise HA would move the blocked guest after it
+            if blocked.intersection(migrants[guest_id].constraints.companions):
+                plans[guest_id] = Plan("", hindrances=(COMPANION_STAYS,))
         return [(migrants[guest_id], plans[guest_id]) for guest_id in self._in_order(plans)]
 
     def _required_nodes(self, selection: Selection) -> dict[int, Collection[str]]:

@@ -175,6 +175,13 @@ async def test_the_guests_of_an_affinity_rule_migrate_together(hall: Hall, route
     assert hall.owners() == {100: "beta", 101: "beta"}
 
 
+async def test_maintenance_leaves_a_guest_whose_companion_cannot_migrate(hall: Hall) -> None:
+    await protect(hall, TOGETHER, hall.alpha, hall.alpha)
+    await hall.alpha.files.change(101, lambda config: config.main.update(lock="backup"), ROOT)
+    assert (await maintenance(hall.alpha, 100)).startswith("Not migrated: 100, 101")
+    assert hall.owners() == {100: "alpha", 101: "alpha"}
+
+
 async def test_a_rule_that_needs_every_node_blocks_maintenance_but_not_removal(hall: Hall) -> None:
     await protect(hall, APART.replace("vm:101", "vm:101,vm:102"), hall.alpha, hall.beta, hall.gamma)
     assert (await maintenance(hall.alpha, 100)).startswith("Not migrated: 100")
