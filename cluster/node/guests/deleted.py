@@ -165,6 +165,14 @@ class DeletedGuests:
     async def bring_back(self, guest_id: int, user: str) -> list[str]:
         """Returns how its permissions differ from before. Raises Conflict if the ID is in use."""
         found = self._admitted(guest_id, user)
+        is_free = guest_id not in self._files.ids()
+        if is_free and guest_id in await self._operations.admission.foreign_ids.with_data(user, guest_id):
+            raise Forbidden(
+                Message(
+                    "ID {guest_id} has the data of a later guest. Ask an administrator to restore this one.",
+                    guest_id=guest_id,
+                )
+            )
         in_use = Conflict(
             Message("VM {guest_id} already exists. Delete that guest before restoring this one.", guest_id=guest_id)
         )

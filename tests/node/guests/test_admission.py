@@ -298,3 +298,16 @@ async def test_a_purge_logs_the_disk_that_it_keeps(office):
     await office.node.change(Rename("nodes/alpha/qemu-server/201.conf", "nodes/alpha/qemu-server/202.conf"))
     await office.done(guests.DestroyGuest(202, for_good=True))
     assert f"{FOREIGN_DISK} is not deleted" in office.log()
+
+
+async def test_an_old_trash_entry_gives_no_access_to_the_backups_of_a_later_guest(office):
+    await office.ask(PoolAdd(ROOT, "lab"))
+    await office.grant(EVE, {"/pool/lab": "PVEVMAdmin", "/storage/mine": "PVEDatastoreUser"})
+    await office.done(guests.CreateGuest(OWN_DISK, 300, user=EVE, pool="lab"))
+    await office.back_up(300, storage="mine")
+    await office.done(guests.DestroyGuest(300, user=EVE))
+    (later := office.mine / "dump/vzdump-qemu-300-2099_01_01-00_00_00.vma.zst").touch()
+    await refused(office, guests.CreateGuest({}, 300, user=EVE, pool="lab"), "Choose another ID")
+    await refused(office, guests.RestoreGuest(300, EVE), "a later guest")
+    later.unlink()
+    await office.ask(guests.RestoreGuest(300, EVE))
