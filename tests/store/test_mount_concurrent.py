@@ -292,3 +292,68 @@ def test_a_burst_of_closes_waits_instead_of_failing(mount: Mounted, path: Path) 
         mount.ask("hold", False)
         assert sum(written) == len(paths)
     assert {mount.content(one.name) for one in paths} == {b"x"}
+
+
+@pytest.mark.parametrize("mode", ["w", "a"])
+def test_an_exclusive_creator_does_not_write_into_another_version(mount: Mounted, path: Path, mode: str) -> None:
+    path.unlink()
+    with FileIO(path, "x") as file:
+        with FileIO(path, mode) as other:
+            other.write(b"theirs, which is longer")
+        assert number_of(lambda: file.write(b"mine")) == errno.ESTALE
+    assert mount.content(path.name) == b"theirs, which is longer"
+
+
+@pytest.mark.parametrize("theirs", [b"old theirs", b"o"])
+@pytest.mark.parametrize("flushed", [False, True])
+def test_a_change_before_the_first_write_conflicts(mount: Mounted, path: Path, flushed: bool, theirs: bytes) -> None:
+    with FileIO(path, "r+") as file:
+        if flushed:
+            file.write(b"o")
+        file.seek(0, os.SEEK_END)
+        mount.put(path.name, theirs)
+        flush(file)
+        os.pread(file.fileno(), 1, 0)
+        assert number_of(lambda: file.write(b"mine")) == number_of(file.truncate) == errno.ESTALE
+    assert mount.content(path.name) == theirs
+
+
+@pytest.mark.parametrize("theirs", [b"theirs, which is longer", b"t"])
+def test_a_writer_may_overwrite_what_it_has_read_or_written(mount: Mounted, path: Path, theirs: bytes) -> None:
+    with FileIO(path, "r+") as file:
+        mount.put(path.name, theirs)
+        assert file.read() == theirs
+        for data in (b"first", b"2", b"third"):
+            file.truncate(os.pwrite(file.fileno(), data, 0))
+            flush(file)
+    assert mount.content(path.name) == b"third"
+
+
+def test_a_change_elsewhere_before_the_first_write_is_kept(mount: Mounted, path: Path) -> None:
+    with FileIO(path, "r+") as file:
+        mount.put(path.name, b"oLd \0x")
+        for offset in (0, 4, 6):
+            os.pwrite(file.fileno(), b"!", offset)
+    assert mount.content(path.name) == b"!Ld !x!"
+
+
+@pytest.mark.parametrize(("mode", "error", "expected"), [("a", 0, b"new 12"), ("w", errno.ESTALE, b"new ")])
+def test_saving_with_a_backup_is_a_replacement(
+    mount: Mounted, path: Path, mode: str, error: int, expected: bytes
+) -> None:
+    with FileIO(path, mode) as file:
+        backup = path.rename(f"{path}~")
+        file.write(b"0")
+        flush(file)
+        file.write(b"1")
+        path.write_bytes(b"new ")
+        backup.unlink()
+        assert number_of(lambda: file.write(b"2")) == number_of(file.close) == error
+    assert mount.content(path.name) == expected
+
+
+def test_a_temporary_file_may_be_renamed_before_it_is_unlinked(mount: Mounted, path: Path) -> None:
+    with FileIO(path, "a") as file:
+        path.rename(f"{path}~").unlink()
+        file.write(b"mine")
+    assert mount.content(path.name) is None

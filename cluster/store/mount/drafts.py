@@ -75,6 +75,37 @@ class Draft:
         return (theirs & ~mask | _bits(self.content) & mask).to_bytes(size, "little")
 
 
+class KnownContent:
+    """The content at the open, updated by one handle's reads and writes. A draft detects the changes after its first
+    write; this detects the earlier ones. `current` is what the handle would read now."""
+
+    def __init__(self, content: bytes) -> None:
+        self._content = bytearray(content)
+
+    def read(self, current: bytes | bytearray, offset: int, size: int) -> None:
+        if offset < len(current):
+            _put(self._content, offset, bytes(current[offset : offset + size]))
+        if offset + size > len(current):
+            del self._content[len(current) :]
+
+    def write(self, current: bytes | bytearray, offset: int, data: memoryview) -> None:
+        """Raises Failure (ESTALE) if another writer has changed or cut off these bytes."""
+        self._check(current, offset, offset + len(data))
+        _put(self._content, offset, data)
+
+    def truncate(self, current: bytes | bytearray, size: int) -> None:
+        """Raises like `write`, unless the whole file is replaced."""
+        if size:
+            self._check(current, size, max(size, len(current)))
+        self._content = self._content[:size].ljust(size, b"\0")
+
+    def _check(self, current: bytes | bytearray, start: int, end: int) -> None:
+        is_cut_off = len(current) < min(len(self._content), end)
+        # A write at a later offset leaves zeros here, which are not a change.
+        if is_cut_off or current[start:end].rstrip(b"\0") != self._content[start:end].rstrip(b"\0"):
+            raise Failure(errno.ESTALE)
+
+
 def check_replaceable(entry: Entry | None, base: bytes) -> None:
     """Raises Failure (ESTALE) if the content differs from `base` and was merged: a `Touch` followed its `Write`."""
     if entry is not None and entry.version != entry.content_version and entry.data not in (b"", base):

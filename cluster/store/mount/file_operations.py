@@ -20,7 +20,7 @@ from cluster.store.mount import virtual
 from cluster.store.mount.answers import Failure, Later, text_of
 from cluster.store.mount.commits import Committer
 from cluster.store.mount.door import StoreDoor
-from cluster.store.mount.drafts import Draft, check_replaceable
+from cluster.store.mount.drafts import Draft, KnownContent, check_replaceable
 from cluster.store.mount.handles import READING, Handle
 from cluster.store.mount.protocol import DIRECT_IO, KEEP_CACHE, NO_FLUSH, Attributes, Request
 from cluster.store.mount.read_operations import LookingFileSystem
@@ -55,7 +55,7 @@ class WritingFileSystem(LookingFileSystem):
         self._check_writable()
         handle = _writer(node, flags, asker, self._content(node))
         # After ESTALE for a deleted file, the kernel looks up the name again.
-        handle.path = self._committer.target(handle, only_appends=False)
+        handle.path = handle.opened_as = self._committer.target(handle, only_appends=False)
         return self._handles.open(handle), DIRECT_IO
 
     def create(
@@ -64,7 +64,7 @@ class WritingFileSystem(LookingFileSystem):
         text = self._changeable(parent, name)
         self._check_new(parent, text)
         handle = _writer(0, flags, asker, b"")
-        handle.path = self._view.path(parent, text)
+        handle.path = handle.opened_as = self._view.path(parent, text)
         if flags & os.O_EXCL:
             handle.draft = None
             made = Write(handle.path, b"", create=True)
@@ -90,9 +90,10 @@ class WritingFileSystem(LookingFileSystem):
         handle = self._handles.get(number) if number != READING else None
         if handle is not None and handle.virtual is not None:
             return handle.virtual[offset : offset + size]
-        if handle is not None and handle.buffer is not None:
-            return bytes(handle.buffer[offset : offset + size])
-        return self._content(node)[offset : offset + size]
+        content = self._content(node) if handle is None or handle.buffer is None else handle.buffer
+        if handle is not None and handle.known is not None:
+            handle.known.read(content, offset, size)
+        return bytes(content[offset : offset + size])
 
     def write(self, number: int, offset: int, data: memoryview, flags: int) -> int | Later[int]:
         handle = self._handles.get(number)
@@ -117,11 +118,22 @@ class WritingFileSystem(LookingFileSystem):
                 size += len(current) - len(latest.base)
         self._check_room(handle.inode, size + len(data))
         self._draft(handle, current).append(data)
+        handle.known = None
 
     def _write_at(self, handle: Handle, offset: int, data: memoryview) -> None:
         current = self._current(handle)
         self._check_room(handle.inode, offset + len(data))
+        if handle.known is not None and not handle.unlinked:
+            handle.known.write(handle.visible(current), offset, data)
         self._draft(handle, current).write(offset, data)
+
+    def _truncate(self, handle: Handle, size: int) -> Draft:
+        current = self._current(handle)
+        if handle.known is not None and not handle.unlinked:
+            handle.known.truncate(handle.visible(current), size)
+        draft = self._draft(handle, current)
+        draft.truncate(size)
+        return draft
 
     def flush(self, number: int) -> Later[None] | None:
         """Also fsync: both acknowledge everything written so far."""
@@ -223,4 +235,6 @@ def _writer(node: int, flags: int, asker: Request, current: bytes) -> Handle:
     if flags & os.O_TRUNC:
         handle.draft, handle.own = Draft(replaces=True, guarded=bool(flags & os.O_APPEND)), b""
         handle.draft.base = current
+    elif not flags & os.O_APPEND:
+        handle.known = KnownContent(current)
     return handle

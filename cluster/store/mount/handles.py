@@ -13,7 +13,7 @@ import errno
 from dataclasses import dataclass, field
 
 from cluster.store.mount.answers import Failure
-from cluster.store.mount.drafts import Draft
+from cluster.store.mount.drafts import Draft, KnownContent
 
 READING = 0
 
@@ -26,10 +26,12 @@ class Handle:
     uid: int
     pid: int = 0
     path: str = ""  # at the open or the last flush
+    opened_as: str = ""  # the path at the open
     virtual: bytes | None = None
     in_flight: Draft | None = None  # the writes that are being committed
     draft: Draft | None = None  # the writes after those
     own: bytes | None = None  # only if opened with O_TRUNC: the content that this handle last committed
+    known: KnownContent | None = None  # not with O_TRUNC or O_APPEND
     unlinked: bool = False  # through this mount: as on a local disk, the file stays usable and is then discarded
     outcome_unknown: bool = False
     flushing: asyncio.Lock = field(default_factory=asyncio.Lock)
@@ -43,6 +45,9 @@ class Handle:
         """The content as this handle sees it, if it has uncommitted writes."""
         latest = self.draft or self.in_flight
         return latest.content if latest is not None else None
+
+    def visible(self, committed: bytes) -> bytes | bytearray:
+        return committed if self.buffer is None else self.buffer
 
     def check_outcome(self) -> None:
         """The error is permanent because the first one may have gone to a child process, which ignored it."""

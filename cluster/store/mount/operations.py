@@ -43,8 +43,7 @@ class StoreFileSystem(WritingFileSystem):
         if change.size is not None:
             self._check_room(node, change.size)
             truncated = handle or Handle(node, asker.uid, asker.pid, path)
-            draft = self._draft(truncated, self._current(truncated))
-            draft.truncate(change.size)
+            draft = self._truncate(truncated, change.size)
             if handle is None:
                 draft.mtime_s = change.mtime_s
                 return after(self._flush(truncated, holds=(node,)), lambda _: self.getattr(node, asker))
@@ -84,20 +83,23 @@ class StoreFileSystem(WritingFileSystem):
 
     def unlink(self, parent: int, name: bytes, asker: Request) -> Later[None] | None:
         text = self._changeable(parent, name)
-        waiting = self._handles.find_waiting(parent, text)
+        path, waiting = self._view.path(parent, text), self._handles.find_waiting(parent, text)
         if waiting is not None:
             self._handles.abandon(waiting)
-            self._mark_unlinked(waiting)
+            self._mark_unlinked(waiting, path)
         entry = self._view.child(parent, text)
         if waiting is not None and entry is None:
             return None
         node = self._view.find_node(entry.inode) if entry is not None else None
-        removed = Remove(self._view.path(parent, text))
-        return self._propose([removed], asker.uid, lambda: self._mark_unlinked(node), holds=(parent,))
+        return self._propose([Remove(path)], asker.uid, lambda: self._mark_unlinked(node, path), holds=(parent,))
 
-    def _mark_unlinked(self, node: int | None) -> None:
+    def _mark_unlinked(self, node: int | None, path: str) -> None:
+        """A file that was renamed to make way for another, as editors do, counts as replaced and not as temporary."""
         for handle in self._handles.of(node) if node is not None else ():
-            handle.unlinked = True
+            if handle.opened_as != path and self._view.tree.read(handle.opened_as) is not None:
+                handle.path = handle.opened_as
+            else:
+                handle.unlinked = True
 
     def rmdir(self, parent: int, name: bytes, asker: Request) -> Later[None]:
         text = self._changeable(parent, name)
