@@ -31,12 +31,18 @@ NTFY_BYTES_MAX = 4096  # of a message; ntfy makes an attachment of a longer one,
 
 @dataclass(frozen=True, slots=True)
 class Delivery:
-    """`answer` quotes the target's response. `refused` are the recipients that a mail server rejected, if it accepted
-    others."""
+    """`answer` goes to the event log, which auditors read. An HTTP response's `body` does not, because it may repeat
+    the request. `refused` are the recipients that a mail server rejected, if it accepted others."""
 
     arrived: bool
     answer: str
     refused: tuple[str, ...] = ()
+    body: str = ""
+
+    @property
+    def full_answer(self) -> str:
+        """Only for users who may modify the target."""
+        return f"{self.answer} {self.body}" if self.body else self.answer
 
     def left(self, target: Section) -> Section | None:
         """The target to retry, if any."""
@@ -56,7 +62,8 @@ def deliver(target: Section, secret: str, values: Mapping[str, str], resolve: Re
     except smtplib.SMTPException as error:
         return Delivery(False, Message("The mail server refused: {reason}", reason=_plain(str(error))))
     except (OSError, ValueError, http.client.HTTPException) as error:
-        reason = _plain(str(error) or type(error).__name__)
+        may_quote_request = target.kind != "smtp" and not isinstance(error, OSError)
+        reason = ("" if may_quote_request else _plain(str(error))) or type(error).__name__
         return Delivery(False, Message("{target} cannot be reached: {reason}", target=target.name, reason=reason))
 
 
@@ -118,8 +125,9 @@ def _http(target: Section, secret: str, values: Mapping[str, str], resolve: Reso
         answer = line.getresponse()
         text = _plain(answer.read(ANSWER_BYTES_MAX).decode(errors="replace"))
         for hidden in filter(None, (secret, parts.path.strip("/"), *parts.query.split("&"))):
-            text = text.replace(hidden, MASK)  # error pages repeat the request, and auditors read the event log
-        return Delivery(200 <= answer.status < 300, f"{answer.status} {_plain(answer.reason)} {text}".strip())
+            text = text.replace(hidden, MASK)
+        status = f"{answer.status} {http.client.responses.get(answer.status, '')}".strip()
+        return Delivery(200 <= answer.status < 300, status, body=text)
     finally:
         line.close()
 

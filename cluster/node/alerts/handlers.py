@@ -38,4 +38,4 @@ class AlertHandlers:
     @handles(AlertTest, _modify)
     async def test(self, request: AlertTest) -> TestResult:
         delivery = await self.alerting.test(request.type, request.id)
-        return {"arrived": delivery.arrived, "answer": delivery.answer}
+        return {"arrived": delivery.arrived, "answer": delivery.full_answer}

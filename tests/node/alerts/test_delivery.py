@@ -35,7 +35,7 @@ class Target:
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["Content-Length"]))
                 outer.asked.append((self.path, dict(self.headers), body))
-                self.send_response(outer.status)
+                self.send_response(outer.status, self.path)
                 if outer.location:
                     self.send_header("Location", outer.location)
                 self.end_headers()
@@ -65,7 +65,7 @@ def section(kind: str, **given: str) -> Section:
 def test_a_webhook_gets_its_template_filled_and_its_secret(target: Target) -> None:
     told = deliver(section("webhook", url=f"{target.url}/hook?a=1"), "hush", VALUES)
     path, headers, body = target.asked[0]
-    assert told.arrived and told.answer == "200 OK heard [31m"
+    assert told.arrived and told.full_answer == "200 OK heard [31m"
     assert (path, headers["Authorization"], json.loads(body)["text"]) == ("/hook?a=1", "Bearer hush", VALUES["text"])
 
 
@@ -80,13 +80,21 @@ def test_ntfy_and_gotify_get_what_they_read(target: Target) -> None:
 def test_a_refusal_is_told_in_the_target_s_words_and_a_redirect_is_not_followed(target: Target) -> None:
     target.status, target.location = 302, f"{target.url}/elsewhere"
     told = deliver(section("webhook", url=f"{target.url}/hook"), "", VALUES)
-    assert (told.arrived, told.answer, len(target.asked)) == (False, "302 Found heard [31m", 1)
+    assert (told.arrived, told.full_answer, len(target.asked)) == (False, "302 Found heard [31m", 1)
 
 
 def test_an_error_page_that_repeats_the_url_or_the_token_does_not_reach_the_event_log(target: Target) -> None:
     target.status, target.body = 404, b"Cannot POST /hooks/T0KEN with key=s3cret and hush"
     result = deliver(section("webhook", url=f"{target.url}/hooks/T0KEN?key=s3cret"), "hush", VALUES)
-    assert result.answer == "404 Not Found Cannot POST /********** with ********** and **********"
+    assert result.answer == "404 Not Found"
+    assert result.full_answer == "404 Not Found Cannot POST /********** with ********** and **********"
+
+
+@pytest.mark.parametrize(("path", "secret"), [("T0KEN", ""), ("T0KEN x", ""), ("", "T0KEN\nx")])
+def test_a_protocol_error_does_not_quote_the_request(target: Target, path: str, secret: str) -> None:
+    target.status = 1000
+    result = deliver(section("webhook", url=f"{target.url}/{path}"), secret, VALUES)
+    assert not result.arrived and "T0KEN" not in result.answer
 
 
 def names(**known: list[str]) -> Any:
