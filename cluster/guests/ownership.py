@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
+from cluster.formats.download_urls import url_fault
 from cluster.guests import cloud_init, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, base_of, is_address, is_base, is_memory, owner_of, volume_in
@@ -109,6 +110,9 @@ def attachment_faults(values: Mapping[str, str], guest_id: int | None) -> dict[s
 
 def _attachment_fault(key: str, value: str, guest_id: int | None) -> str:
     volume, options = volume_in(key, value), parse_properties(value, "file")
+    for url in (volume, options.get("import-from", "")):
+        if volume and is_address(url) and (fault := url_fault(url)):
+            return fault
     if key.startswith("unused"):
         return "" if is_disk_image(volume) else f"{volume or value} is not a disk image"
     if not (is_drive(key) or is_mount(key)):

@@ -10,13 +10,14 @@ import http.client
 import re
 import socket
 import ssl
+import string
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from email.message import Message as Headers
 from typing import Any, BinaryIO
 from urllib.error import HTTPError, URLError
-from urllib.parse import unquote, urlsplit
+from urllib.parse import quote, unquote, urljoin, urlsplit
 from urllib.request import (
     AbstractHTTPHandler,
     HTTPDefaultErrorHandler,
@@ -27,6 +28,7 @@ from urllib.request import (
 )
 
 from cluster.errors import InvalidInput, Unavailable
+from cluster.formats.download_urls import check_url, url_fault
 from cluster.message import Message
 from cluster.node.outgoing.connection import Barred, Resolve, open_line
 
@@ -34,7 +36,6 @@ LOOK_S, FILE_S = 30.0, 6 * 3600.0
 BREAKS_MAX = 10  # of the line, one after another without a byte between
 PIECE_BYTES = 1 << 20
 AGENT = "Quire"
-_ADDRESS = re.compile(r"https?://[^/?#\s]+[^\s]*", re.IGNORECASE)
 _RANGE = re.compile(r"bytes ([0-9]+)-")
 
 
@@ -155,6 +156,20 @@ class _Lines(AbstractHTTPHandler):
 
 
 class _Redirects(HTTPRedirectHandler):
+    def http_error_302(self, req: Request, fp: Any, code: int, msg: str, headers: Any) -> Any:
+        """Checks the location before urllib does, whose errors quote it."""
+        location = quote(headers.get("Location", headers.get("URI", "")), safe=string.punctuation)
+        try:
+            fault = url_fault(urljoin(req.full_url, location))
+        except ValueError:
+            fault = url_fault(location)
+        if fault:
+            fp.close()
+            raise _Refused(f"The redirect from {req.host} {fault}.")
+        return super().http_error_302(req, fp, code, msg, headers)
+
+    http_error_301 = http_error_303 = http_error_307 = http_error_308 = http_error_302
+
     def redirect_request(self, req: Request, fp: Any, code: int, msg: str, headers: Any, newurl: str) -> Request | None:
         if req.type == "https" and urlsplit(newurl).scheme.lower() != "https":
             raise _Refused(Message("{host} redirects to an unencrypted URL.", host=req.host))
@@ -162,8 +177,7 @@ class _Redirects(HTTPRedirectHandler):
 
 
 def _opened(opener: OpenerDirector, url: str, method: str, start: int = 0, mark: str = "") -> Any:
-    if not _ADDRESS.fullmatch(url):
-        raise InvalidInput("The URL is invalid.", fields={"url": "must begin with http:// or https://"})
+    check_url(url)
     request = Request(url, method=method)
     if start and mark:
         request.add_header("Range", f"bytes={start}-")
@@ -187,8 +201,6 @@ def _opened(opener: OpenerDirector, url: str, method: str, start: int = 0, mark:
         raise Unavailable(
             Message("Cannot connect to {host}: {reason}.", host=host, reason=_plain(str(error) or type(error).__name__))
         ) from None
-    if answer is None:
-        raise _Refused(f"{host} redirects to a URL that is neither HTTP nor HTTPS.")
     return answer
 
 

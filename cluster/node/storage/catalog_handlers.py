@@ -13,6 +13,7 @@ from urllib.parse import quote, urlsplit
 from cluster.control import storage_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import Conflict, InvalidInput
+from cluster.formats.download_urls import check_url
 from cluster.formats.key_values import before_comment, read_key_values
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
@@ -83,6 +84,7 @@ class TemplateCatalog:
         raise InvalidInput(f"The catalog has no template {name}.", fields={"template": "no such template"})
 
     async def _current(self) -> list[dict[str, str]]:
+        check_url(self._server(), "template-server")
         url, architecture = self._url(), "arm64" if platform.machine() == "aarch64" else "amd64"
         data = await self.downloads.read(url, template_index.INDEX_BYTES_MAX, UPDATE_S)
         templates = await asyncio.to_thread(template_index.read_index, data, url, architecture)
@@ -91,8 +93,11 @@ class TemplateCatalog:
         return templates
 
     def _url(self) -> str:
+        return template_index.index_url(self._server())
+
+    def _server(self) -> str:
         options = read_key_values(self.read("datacenter.cfg") or b"").values
-        return template_index.index_url(before_comment(options.get("template-server", "")) or DEFAULT_SERVER)
+        return before_comment(options.get("template-server", "")) or DEFAULT_SERVER
 
 
 def _public(url: str) -> str:

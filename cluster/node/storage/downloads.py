@@ -18,6 +18,7 @@ from urllib.parse import urlsplit
 
 from cluster.deadline import within
 from cluster.errors import InvalidInput, Unavailable
+from cluster.formats.download_urls import check_url
 from cluster.message import Message
 from cluster.node.outgoing.web_file import About, WebFiles
 from cluster.node.storage.uploads import Uploads
@@ -56,6 +57,7 @@ class WebImage:
 
     def check(self) -> None:
         """Raises InvalidInput."""
+        check_url(self.url)
         file_name(self.content, self.name)
         if self.checksum and self.algorithm not in ALGORITHMS:
             raise InvalidInput(

@@ -85,3 +85,15 @@ def test_a_redirect_is_judged_as_the_first_address_was(web: Web) -> None:
 @pytest.mark.parametrize("address", ["169.254.169.254", "100.100.100.200", "fd00:ec2::254", "::ffff:169.254.169.254"])
 def test_addresses_where_clouds_keep_secrets_are_for_nobody_s_files(address: str) -> None:
     assert not may_be_reached(address, local=False)
+
+
+@pytest.mark.parametrize(
+    "start",
+    ["http://u:SECRET@", "http://u:SECRET/x@", "http://u:[SECRET]@", "http://u%3ASECRET%40", "sftp://u:SECRET@"],
+)
+def test_credentials_are_refused_and_not_printed(web: Web, start: str) -> None:
+    web.leads_to = f"{start}127.0.0.1/a.iso"
+    for url in (web.leads_to, f"{web.url}/away"):
+        with pytest.raises((InvalidInput, Unavailable), match="without a user name or password") as refused:
+            fetched(url)
+        assert "secret" not in str(refused.value).lower()

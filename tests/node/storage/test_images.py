@@ -7,6 +7,7 @@ import pytest
 
 from cluster.errors import InvalidInput
 from cluster.guests.drives import DriveWish, Wish
+from cluster.guests.ownership import attachment_faults
 from cluster.node.guests.images import Images
 from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.storage.downloads import Downloads, WebImage
@@ -115,3 +116,11 @@ async def test_a_download_that_replaces_a_file_logs_it(alpha, web):  # noqa: F81
     file(alpha.storage, "template/iso/a.iso", b"older")
     await alpha.downloads.bring(task := Task(), "data", WebImage(web.url, "iso", "a.iso"))
     assert alpha.read("iso/a.iso") == web.data and "Replaced the existing file data:iso/a.iso." in task.lines
+
+
+@pytest.mark.parametrize("drive", ["{}", "{},media=cdrom", "data:0,import-from={}"])
+def test_credentials_are_refused_before_a_task_starts(drive):
+    url = "http://u:SECRET@127.0.0.1/a.iso"
+    assert attachment_faults({"ide2": drive.format(url)}, 100)["ide2"].endswith("without a user name or password")
+    with pytest.raises(InvalidInput, match="without a user name or password"):
+        WebImage(url, "iso", "a.iso").check()
