@@ -149,7 +149,7 @@ class _Renaming:
             try:
                 await self._host.store_clean(TreeChange(removed=(folder,)))
             except Conflict:
-                return f"{folder} is not empty and stays"
+                return f"{folder} is not empty; the node deletes leftover status files when it restarts"
         return None
 
 
