@@ -18,6 +18,7 @@ from cluster.store_files.guest_rights import GuestRights
 
 PATTERN = "priv/advance-grants/{guest}"
 USED = PATTERN + ".used"  # the record after a guest was created, kept for a rollback
+FIREWALL = PATTERN + ".fw"  # the firewall config that the ID had before the creation, kept for a rollback
 _GRANTING = frozenset({"Permissions.Modify", "VM.Allocate"})
 
 

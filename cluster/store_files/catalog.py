@@ -24,6 +24,8 @@ _copied = partial(_shared, join=Join.COPY)
 
 _GUEST_SECRETS = Secrets((masks.value("cipassword"),))
 _KEY = Secrets((masks.value("key"),))
+GUEST_FIREWALL = "firewall/{guest}.fw"
+ARCHIVED_GUESTS = "priv/removed/{node}/guests"
 TRASH_RIGHTS = _shared(
     f"nodes/{{node}}/deleted-guests/*.conf{guest_rights.TRASH_SUFFIX}", readers=Readers.ALL_GUESTS, join=Join.IGNORE
 )
@@ -33,11 +35,12 @@ _GUESTS = (
         StoreFile(pattern, Readers.GUEST, Join.GUEST, Rescue.GUEST, _GUEST_SECRETS, deletion=Deletion.CONFIG)
         for pattern in ("nodes/{node}/qemu-server/{guest}.conf", "nodes/{node}/lxc/{guest}.conf")
     ),
-    StoreFile("firewall/{guest}.fw", Readers.GUEST, Join.WITH_GUEST, Rescue.KEEP, deletion=Deletion.TRASH),
+    StoreFile(GUEST_FIREWALL, Readers.GUEST, Join.WITH_GUEST, Rescue.KEEP, deletion=Deletion.TRASH),
     StoreFile("backups/{guest}.json", Readers.GUEST, Join.WITH_GUEST, Rescue.KEEP, deletion=Deletion.DELETE),
     _shared("firewall/trials/firewall%2F{guest}.fw", readers=Readers.GUEST, join=Join.IGNORE, deletion=Deletion.DELETE),
     _private(advance_grants.PATTERN, join=Join.IGNORE, deletion=Deletion.DELETE),
     _private(advance_grants.USED, join=Join.IGNORE, deletion=Deletion.DELETE),
+    _private(advance_grants.FIREWALL, join=Join.IGNORE, deletion=Deletion.DELETE),
     _state("replication-runs/{guest}-*", readers=Readers.GUEST, deletion=Deletion.DELETE),
     _state("nodes/{node}/copies/{guest}", readers=Readers.GUEST, deletion=Deletion.DELETE),
     # These two list volumes that their node has yet to clean up.

@@ -19,7 +19,7 @@ from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rena
 from cluster.replica.tree import Tree
 from cluster.replication.records import unchanged
 from cluster.store_files import advance_grants, guest_rights
-from cluster.store_files.catalog import FILES, TRASH_RIGHTS
+from cluster.store_files.catalog import ARCHIVED_GUESTS, FILES, GUEST_FIREWALL, TRASH_RIGHTS
 from cluster.store_files.declaration import Deletion
 from cluster.store_files.guest_rights import TRASH_SUFFIX, Entry, GuestRights, describe
 
@@ -48,6 +48,7 @@ def created(tree: Tree, guest_id: int, path: str, data: bytes, *, user: str, poo
     change = Change(
         [_parent_of(path), Write(path, data, create=True), *rights, *advance_grants.used_up(tree, guest_id)]
     )
+    change.operations.extend(_copied(tree, guest_id, GUEST_FIREWALL, advance_grants.FIREWALL))
     if found.pool and found.pool == pool:
         change.notes.append(Message("ID {id} is already in pool {pool}.", id=guest_id, pool=pool))
     elif found.pool:
@@ -87,7 +88,8 @@ def rolled_back(tree: Tree, guest_id: int) -> list[AnyOperation]:
     before = GuestRights(guest_rights.acl_of(users, guest_id), advance_grants.used(tree, guest_id).pool)
     return [
         Remove(_config_path(tree, guest_id)),
-        *(Remove(pattern.format(guest=guest_id), missing_ok=True) for pattern in _TRASHED.values()),
+        *_copied(tree, guest_id, advance_grants.FIREWALL, GUEST_FIREWALL),
+        Remove(advance_grants.FIREWALL.format(guest=guest_id), missing_ok=True),
         *_set_rights(tree, users, guest_id, before, ROOT),
         *advance_grants.reinstated(tree, guest_id),
     ]
@@ -128,24 +130,30 @@ def restored(tree: Tree, guest_id: int, trash: str, path: str, user: str) -> Cha
             target = pattern.format(guest=guest_id)
             change.operations.extend([_parent_of(target), Rename(trash + suffix, target)])
     users = user_cfg.parse(tree.read(user_cfg.PATH) or b"")
-    current, recorded = guest_rights.of(users, guest_id), _rights_in_trash(tree, users, guest_id, trash)
-    valid, subjects = guest_rights.still_valid(users, recorded), {each.subject for each in current.acl}
-    acl = (*current.acl, *(each for each in valid.acl if each.subject not in subjects))
+    rights, report = restored_rights(users, guest_id, _rights_in_trash(tree, users, guest_id, trash))
     change.operations.extend(
         [
             unchanged(tree, trash + TRASH_SUFFIX),
             Remove(trash + TRASH_SUFFIX, missing_ok=True),
-            *_set_rights(tree, users, guest_id, GuestRights(acl, valid.pool), user),
+            *_set_rights(tree, users, guest_id, rights, user),
             *advance_grants.used_up(tree, guest_id),
         ]
     )
+    return Change(change.operations, report.notes, report.warnings)
+
+
+def restored_rights(users: UserConfig, guest_id: int, recorded: GuestRights) -> tuple[GuestRights, Change]:
+    """The rights of a guest that returns to its ID, and the notes and warnings about them."""
+    current, change = guest_rights.of(users, guest_id), Change([])
+    valid, subjects = guest_rights.still_valid(users, recorded), {each.subject for each in current.acl}
+    acl = (*current.acl, *(each for each in valid.acl if each.subject not in subjects))
     if skipped := [each for each in recorded.acl if each not in acl]:
         change.notes.append(Message("These permissions were not restored: {acl}.", acl=describe(skipped)))
     if recorded.pool != valid.pool:
         change.notes.append(Message("Pool {pool} no longer exists.", pool=recorded.pool))
     if newer := [each for each in current.acl if each not in recorded.acl]:
         change.warnings.append(_unexpected(guest_id, describe(newer)))
-    return change
+    return GuestRights(acl, valid.pool), change
 
 
 def purged(trash: str) -> list[AnyOperation]:
@@ -169,7 +177,9 @@ def held_in_trash(tree: Tree, users: UserConfig, guest_id: int, trash: str, auth
 
 
 def trash_records(tree: Tree) -> list[str]:
-    return _existing(tree, TRASH_RIGHTS.pattern.format(node="*"))
+    """Includes the records of removed nodes' guests."""
+    patterns = (TRASH_RIGHTS.pattern, f"{ARCHIVED_GUESTS}/*{TRASH_SUFFIX}")
+    return [path for each in patterns for path in _existing(tree, each.format(node="*"))]
 
 
 def pruned_trash(tree: Tree, users: UserConfig) -> Iterator[tuple[str, bytes]]:
@@ -230,6 +240,14 @@ def _existing(tree: Tree, pattern: str) -> list[str]:
         else:
             paths = [f"{at}/{part}" for at in paths]
     return [path[1:] for path in paths if tree.read(path) is not None]
+
+
+def _copied(tree: Tree, guest_id: int, source: str, target: str) -> list[AnyOperation]:
+    """Takes path patterns. Deletes the target if the source is missing."""
+    source, target = source.format(guest=guest_id), target.format(guest=guest_id)
+    if (data := tree.read(source)) is None:
+        return [unchanged(tree, source), Remove(target, missing_ok=True)]
+    return [unchanged(tree, source), _parent_of(target), Write(target, data)]
 
 
 def _config_path(tree: Tree, guest_id: int) -> str:

@@ -23,7 +23,7 @@ COMPUTED = (
     "membership.rename.changes", "node.guests.files", "node.guests.deleted", "node.firewall.trials",
     # Paths from the catalog, or from a table that it is built from
     "store_files.", "node.access.acl_handlers", "node.storage.pool_handlers", "node.storage.drafts",
-    "node.storage.handlers",
+    "node.storage.handlers", "membership.removal.archived_guests",
     # The functions in WRITERS, whose callers are checked
     "availability.files", "node.access.directory", "node.guests.address_changes", "node.membership.host",
     "replication.records",

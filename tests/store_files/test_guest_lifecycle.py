@@ -156,3 +156,13 @@ def test_an_advance_grant_survives_a_rollback_but_is_used_up_by_a_guest():
     assert "eve@pve" in warnings and "firewall/400.fw" in warnings and not pool
     commit(tree, guest_lifecycle.rolled_back(tree, 400))
     assert "eve@pve" in create()[0]
+
+
+@pytest.mark.parametrize("prepared", [{}, {"firewall/400.fw": b"prepared"}])
+@pytest.mark.parametrize("cloned", [{}, {"firewall/400.fw": b"cloned"}])
+def test_a_rollback_leaves_the_firewall_as_it_was_before_the_creation(prepared, cloned):
+    tree = commit(Tree(), writes({"firewall/400.fw": b"of an earlier guest"}))
+    commit(tree, guest_lifecycle.created(tree, 400, CONFIG, b"", user="root@pam").operations)
+    commit(tree, [Remove(CONFIG), Remove("firewall/400.fw"), *writes(prepared)])
+    commit(tree, [*guest_lifecycle.created(tree, 400, CONFIG, b"", user="root@pam").operations, *writes(cloned)])
+    assert files_of(commit(tree, guest_lifecycle.rolled_back(tree, 400))) == prepared

@@ -18,7 +18,7 @@ from cluster.membership import references, waiting
 from cluster.membership.configuration import NO_QUORUM, finish_earlier, read_configuration
 from cluster.membership.host import Host
 from cluster.membership.join.add_node import Additions
-from cluster.membership.removal import tombstone
+from cluster.membership.removal import archived_guests, tombstone
 from cluster.membership.removal.lost_node import declare_gone
 from cluster.membership.removal.plan import check_plan, order_of, plan_removal
 from cluster.membership.tree_change import TreeChange
@@ -118,7 +118,8 @@ async def removal_cleanup(host: Host, clock: Clock, node: Node, user: str, *, le
     is_kept = {"": False, "failover": bool(staying) and not left, "leaving": left}
     files = {path: data for path, data in files.items() if not is_kept[NODE_REFERENCES[path].kept_for]}
     stone, changed = tombstone.made(node, user, clock.unix_s(), fingerprint, files, left=left)
-    return tombstone.tree_change(stone, changed, files, paths, archive=not left, staying=staying)
+    change = tombstone.tree_change(stone, changed, files, paths, archive=not left, staying=staying)
+    return await archived_guests.archived(host, node.name, change)
 
 
 def _to_be_taken_over(protected: bytes, paths: Iterable[str], name: str) -> set[str]:

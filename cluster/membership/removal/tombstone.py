@@ -1,7 +1,7 @@
 """The record of a removed node, which allows an undo for a day and lets the node detect its own removal.
 
 `priv/removed/NAME/` holds `stone.json`, the node's directory in `node/`, and the previous versions of the cleaned files
-in `before/`. After an undo only `stone.json` remains."""
+in `before/`. For `guests/`, see `archived_guests.py`. After an undo only `stone.json` remains."""
 
 from __future__ import annotations
 

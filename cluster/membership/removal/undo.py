@@ -14,8 +14,8 @@ from cluster.membership import waiting
 from cluster.membership.configuration import finish_earlier, read_configuration
 from cluster.membership.host import Host
 from cluster.membership.join.add_node import Additions
-from cluster.membership.references import guests_in
-from cluster.membership.removal import tombstone
+from cluster.membership.references import guests_in, own_paths
+from cluster.membership.removal import archived_guests, tombstone
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
@@ -56,8 +56,9 @@ async def preview_undo(host: Host, clock: Clock, node: str) -> Preview:
     except (NotFound, Conflict, NoQuorum) as error:
         return Preview((), obstacle=error.message)
     files = [path for path in tree_change.written if not path.startswith(f"{tombstone.ROOT}/")]
+    own = own_paths((target for _, target in tree_change.moved), name)
     steps = [
-        f"Restore {len(tree_change.moved)} files in the directory of {name}.",
+        f"Restore {len(own)} files in the directory of {name}.",
         *(f"Restore {path}." for path in files),
     ]
     return Preview((*steps, f"List {name} in corosync.conf again."), warnings)
@@ -129,4 +130,6 @@ async def restoration(host: Host, stone: tombstone.Tombstone) -> tuple[TreeChang
         gone.append(copy)
     if not warnings:
         gone.append(f"{base}/before")
-    return TreeChange(expected, moved, written, tuple(gone)), tuple(warnings)
+    change = TreeChange(expected, moved, written, tuple(gone))
+    change, guest_warnings = await archived_guests.restored(host, stone.name, change)
+    return change, (*warnings, *guest_warnings)
