@@ -38,7 +38,7 @@ class Operation:
         return self.status == "OK" or self.status.startswith("WARNINGS")
 
 
-def check_contents(before, after, operations):
+def check_contents(before, after, operations, attached):
     """`operations` may have taken effect, in any order. No data may be lost, or appear where none of them put it."""
     flows = [flow for each in operations for flow in each.flows]
     drops = {NEW, *(slot for each in operations for slot in each.drops)}
@@ -56,7 +56,7 @@ def check_contents(before, after, operations):
             raise Violation(f"the data of {slot} has changed")
     if len(operations) == 1 and operations[0].succeeded:
         for source, target in flows:
-            is_promised = source in before and not source.in_trash and source not in operations[0].drops
+            is_promised = source in {NEW, *attached} and not source.in_trash and source not in operations[0].drops
             if is_promised and not before[source] & after.get(target, set()):
                 raise Violation(f"{target} does not have the data of {source}")
 

@@ -178,7 +178,7 @@ class Rounds:
                 raise Violation(f"a volume or guest was deleted while {each.name} used it")
         before, self.state = self.state, State(self.nodes.values(), self._images)
         effective = [each for each in operations if each.succeeded or self._has_killed]
-        check_contents(before.contents, self.state.contents, effective)
+        check_contents(before.contents, self.state.contents, effective, before.attached)
         for path, content in sorted(self.state.writable.items()):
             if content == BLANK or self._random.random() < 0.1:
                 self._images.write(path)  # as the guest's operating system would

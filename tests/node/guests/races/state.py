@@ -55,6 +55,7 @@ class State:
         self.owners, self.trash = {}, {}  # the node, by guest
         self.volumes, self.snapshots = defaultdict(dict), defaultdict(set)  # by guest
         self.contents, self.writable = defaultdict(set), {}  # by slot; by path
+        self.attached = set()  # the slots that are not only pending
         self._images, self._referenced = images, set()
         for node in nodes:
             for path, text in node.texts("qemu-server", "deleted-guests").items():
@@ -64,10 +65,10 @@ class State:
             raise Violation(f"nothing refers to {min(unexplained)}")
 
     def _scan(self, node, guest_id, text, in_trash):
-        (self.trash if in_trash else self.owners)[guest_id], snapshot = node.name, ""
+        (self.trash if in_trash else self.owners)[guest_id], snapshot, is_pending = node.name, "", False
         for line in text.splitlines():
             if line.startswith("["):
-                snapshot = line.strip("[]").replace("PENDING", "")
+                snapshot, is_pending = line.strip("[]").replace("PENDING", ""), line == "[PENDING]"
                 self.snapshots[guest_id] |= {snapshot} if snapshot and not in_trash else set()
             elif match := re.match(r"((?:scsi|unused)\d+): ((\w+):([^,]+))", line):
                 key, volume, storage, name = match.groups()
@@ -76,6 +77,7 @@ class State:
                 if not path.exists():
                     raise Violation(f"{volume} of {slot} has disappeared")
                 self._referenced.add(path)
+                self.attached |= set() if is_pending else {slot}
                 self.contents[slot].add(content := self._images.read(path, snapshot))
                 if not (snapshot or in_trash):
                     self.volumes[guest_id][key] = volume
