@@ -113,15 +113,19 @@ async def test_every_endpoint_enforces_proxmox_ves_rule_or_a_listed_difference(s
     calls = [(case, site.parameters(OURS[case.endpoint]) | case.values) for case in (*CASES, *map(Case, plain))]
     senders = [callers(expected_rule(*call)) for call in calls]
     names = {caller: f"u{number}" for number, caller in enumerate({each for some in senders for each in some})}
-    await site.append("user.cfg", "".join(line for caller, name in names.items() for line in caller.config(name)))
     secret = secret_hashes.of_token(TOKEN_SECRET)
     await site.append(hashes.TOKENS, "".join(f"{name}@pve!api {secret}\n" for name in names.values()))
 
+    # An ACL entry on a free ID reserves it against a pool's administrators, so callers with such an entry come last.
+    late = {caller for caller in names if any(path == "/vms/900" for path, _ in caller.grants)}
     found = []
-    with pytest.MonkeyPatch.context() as patch:
-        stop_effects(site, patch)
-        for call, some in zip(calls, senders, strict=True):
-            found += [each async for each in mismatches(site, *call, {one: f"{names[one]}@pve" for one in some})]
+    for group in (names.keys() - late, late):
+        await site.append("user.cfg", "".join(line for caller in group for line in caller.config(names[caller])))
+        with pytest.MonkeyPatch.context() as patch:
+            stop_effects(site, patch)
+            for call, some in zip(calls, senders, strict=True):
+                users = {one: f"{names[one]}@pve" for one in some if one in group}
+                found += [each async for each in mismatches(site, *call, users)]
     assert not found, "\n".join(found)
 
 
