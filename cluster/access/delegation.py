@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Iterator
+from dataclasses import replace
 
 from cluster.access.names import ROOT, split_token
 from cluster.access.permissions import Held, Permissions
@@ -45,13 +46,18 @@ def check_effect(before: UserConfig, after: UserConfig, caller: str, path: str, 
     An entry replaces inherited ones, so adding a small role can demote an administrator, and removing one can promote.
     """
     old, new = Permissions(before), Permissions(after)
+    # What a user keeps only through a pool is lost when the pool's administrator removes the member.
+    old_alone, new_alone = (Permissions(replace(each, pools={})) for each in (before, after))
     affected = _Affected(before, old, path, subjects)
     places = {(_kind(each), old.place(each), new.place(each)): each for each in _reached(before, old, caller, path)}
     for place in places.values():
         lacking = _EFFECTIVE.get(_kind(place), PRIVILEGES) - old.held(caller, place).keys()
         for user in affected.representatives(place):
             had, has = old.held(user, place), new.held(user, place)
-            if changed := lacking & (had.keys() ^ has.keys()):
+            changed = had.keys() ^ has.keys()
+            if place == path and old.place(place).pools:
+                changed |= old_alone.held(user, place).keys() - new_alone.held(user, place).keys()
+            if changed := changed & lacking:
                 raise Forbidden(
                     Message(
                         "This change would grant or revoke {privilege} on {path}, which you do not have.",

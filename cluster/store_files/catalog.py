@@ -26,6 +26,7 @@ _GUEST_SECRETS = Secrets((masks.value("cipassword"),))
 _KEY = Secrets((masks.value("key"),))
 GUEST_FIREWALL = "firewall/{guest}.fw"
 ARCHIVED_GUESTS = "priv/removed/{node}/guests"
+ARCHIVED_TRASH = "priv/removed/{node}/node/deleted-guests"
 TRASH_RIGHTS = _shared(
     f"nodes/{{node}}/deleted-guests/*.conf{guest_rights.TRASH_SUFFIX}", readers=Readers.ALL_GUESTS, join=Join.IGNORE
 )
@@ -197,6 +198,7 @@ _UNDECLARED = (
     _private("nodes/*/priv"),
     _copied("nodes/*/priv/**", readers=Readers.ROOT),
     _copied("**.key", readers=Readers.ROOT),
+    _copied("**.key*", readers=Readers.ROOT),
     *(
         _copied(f"{folder}/**", readers=Readers.ALL_GUESTS, secrets=_ANY_SECRET)
         for folder in ("nodes/*/qemu-server", "nodes/*/lxc", "nodes/*/openvz", "nodes/*/deleted-guests")

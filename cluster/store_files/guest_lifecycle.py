@@ -19,7 +19,7 @@ from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rena
 from cluster.replica.tree import Tree
 from cluster.replication.records import unchanged
 from cluster.store_files import advance_grants, guest_rights
-from cluster.store_files.catalog import ARCHIVED_GUESTS, FILES, GUEST_FIREWALL, TRASH_RIGHTS
+from cluster.store_files.catalog import ARCHIVED_GUESTS, ARCHIVED_TRASH, FILES, GUEST_FIREWALL, TRASH_RIGHTS
 from cluster.store_files.declaration import Deletion
 from cluster.store_files.guest_rights import TRASH_SUFFIX, Entry, GuestRights, describe
 
@@ -153,6 +153,14 @@ def restored_rights(users: UserConfig, guest_id: int, recorded: GuestRights) -> 
         change.notes.append(Message("Pool {pool} no longer exists.", pool=recorded.pool))
     if newer := [each for each in current.acl if each not in recorded.acl]:
         change.warnings.append(_unexpected(guest_id, describe(newer)))
+    if current.pool not in ("", valid.pool):
+        change.warnings.append(
+            Message(
+                "Guest {id} is not in pool {pool}, which listed its ID. Add it again if needed.",
+                id=guest_id,
+                pool=current.pool,
+            )
+        )
     return GuestRights(acl, valid.pool), change
 
 
@@ -178,7 +186,7 @@ def held_in_trash(tree: Tree, users: UserConfig, guest_id: int, trash: str, auth
 
 def trash_records(tree: Tree) -> list[str]:
     """Includes the records of removed nodes' guests."""
-    patterns = (TRASH_RIGHTS.pattern, f"{ARCHIVED_GUESTS}/*{TRASH_SUFFIX}")
+    patterns = (TRASH_RIGHTS.pattern, f"{ARCHIVED_GUESTS}/*{TRASH_SUFFIX}", f"{ARCHIVED_TRASH}/*{TRASH_SUFFIX}")
     return [path for each in patterns for path in _existing(tree, each.format(node="*"))]
 
 

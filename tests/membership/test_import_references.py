@@ -6,6 +6,7 @@ from cluster.devices import mappings
 from cluster.guests.config import parse
 from cluster.network.sdn import files as sdn
 from cluster.storage.definition import storages
+from cluster.store_files import guest_rights
 
 VM, TRASHED = "nodes/beta/qemu-server/105.conf", "nodes/beta/deleted-guests/106-1.conf"
 
@@ -107,3 +108,8 @@ async def test_imported_files_and_the_clusters_rights_do_not_reach_the_wrong_gue
     assert {"nodes/beta/qemu-server/101.conf", "backups/101.json"} <= files.keys()
     assert not {"backups/105.json", "firewall/200.fw"} & files.keys()
     assert "permissions or pool membership for ID 107" in log
+
+
+async def test_the_clusters_permissions_on_an_id_do_not_apply_to_imported_trash(join, world):
+    await join({VM: b"name: web\n", TRASHED: b"name: old\n"}, {})
+    assert guest_rights.parse(world.alpha.disk.store.files[f"{TRASHED}.acl"]) == guest_rights.GuestRights()

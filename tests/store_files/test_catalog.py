@@ -89,3 +89,8 @@ def test_each_declaration_is_complete_and_reachable():
         assert file.readers is Readers.ROOT or not (is_private(example) or example.endswith(".key")), example
         assert example == file.pattern or not (file.nodes or file.without_guest), example
         assert not (file.secrets and file.write_privilege) or file.secrets.privilege == file.write_privilege, example
+
+
+def test_only_root_reads_the_copy_of_a_private_key():
+    for path in ("pve-www.key.bak", "nodes/alpha/pve-ssl.key~", "nodes/alpha/.pveproxy-ssl.key.swp"):
+        assert declaration_of(path).readers is Readers.ROOT

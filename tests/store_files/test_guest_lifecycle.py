@@ -166,3 +166,14 @@ def test_a_rollback_leaves_the_firewall_as_it_was_before_the_creation(prepared, 
     commit(tree, [Remove(CONFIG), Remove("firewall/400.fw"), *writes(prepared)])
     commit(tree, [*guest_lifecycle.created(tree, 400, CONFIG, b"", user="root@pam").operations, *writes(cloned)])
     assert files_of(commit(tree, guest_lifecycle.rolled_back(tree, 400))) == prepared
+
+
+def test_a_deleted_user_is_also_removed_from_the_trash_of_a_removed_node(tree):
+    record = "priv/removed/gamma/node/deleted-guests/401-1.conf.acl"
+    commit(tree, writes({record: guest_rights.render(GuestRights((BOB,)))}))
+    assert dict(guest_lifecycle.pruned_trash(tree, user_cfg.parse(b""))) == {record: guest_rights.render(GuestRights())}
+
+
+def test_a_returning_guest_reports_the_pool_that_its_id_leaves(tree):
+    rights, change = guest_lifecycle.restored_rights(users_of(tree), 400, GuestRights((BOB,)))
+    assert not rights.pool and "pool lab" in change.warnings[0]

@@ -19,6 +19,7 @@ from cluster.membership.join import import_references
 from cluster.membership.join.in_use import Taken, source_of, storage_sections, taken
 from cluster.message import Message
 from cluster.storage import definition, secrets
+from cluster.store_files import guest_rights
 from cluster.store_files.catalog import declaration_of, guest_of, node_of
 from cluster.store_files.declaration import Join
 
@@ -101,8 +102,11 @@ class _Planning:
         elif self._is_identical(path):
             self._report(path, "", "kept", Message("Identical in the cluster."))
         else:
-            data = self._rewritten(data) if rule is Join.TRASH else data
-            self._put(path, _free_path(path, self._node, self._theirs.files), data, "renamed")
+            target = _free_path(path, self._node, self._theirs.files)
+            self._put(path, target, self._rewritten(data) if rule is Join.TRASH else data, "renamed")
+            if rule is Join.TRASH and target.endswith(".conf"):
+                # Without a record, the cluster's permissions on the ID would apply.
+                self._files[target + guest_rights.TRASH_SUFFIX] = guest_rights.render(guest_rights.GuestRights())
 
     def _reason_to_drop(self, path: str, data: bytes, rule: Join) -> str:
         if rule in (Join.DROP, Join.WITH_STORAGE):

@@ -40,6 +40,10 @@ REFUSED = {
     ),
     "add a role without privileges": ("", AclChange(BOB, "/vms/200", ["Empty"], users=[CAROL])),
     "demote an administrator": ("", AclChange(BOB, "/vms/200", ["PVETemplateUser"], users=[ADMIN])),
+    "demote an administrator who keeps access only through a pool": (
+        "",
+        AclChange(BOB, "/vms/202", ["PVETemplateUser"], users=[ADMIN]),
+    ),
     "demote an administrator's group": ("", AclChange(BOB, "/storage/nas", ["PVEDatastoreUser"], groups=["staff"])),
     "demote an administrator's token": ("", AclChange(BOB, "/vms/200", ["PVEVMUser"], tokens=[f"{ADMIN}!ci"])),
     "remove the entry that restricts oneself": (
