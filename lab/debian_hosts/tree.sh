@@ -13,7 +13,7 @@ done
 # shellcheck disable=SC2016
 mmdebstrap --quiet --variant=important --components=main,contrib --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr \
   --include=linux-image-amd64,dbus,libpam-systemd,openssh-server,curl,psmisc,nfs-kernel-server \
-  --include=network-manager,netplan.io,samba \
+  --include=network-manager,netplan.io,samba,grub-common \
   --aptopt='Acquire::Languages "none"' --aptopt='Acquire::Retries "3"' --dpkgopt=force-unsafe-io \
   --dpkgopt=force-confold "${unused[@]/#/--dpkgopt=path-exclude=}" \
   --essential-hook='mkdir -p "$1/etc/initramfs-tools"' \
