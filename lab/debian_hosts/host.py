@@ -27,6 +27,7 @@ class Host:
         self.image, self.folder, self.name, self.number = image, folder, name, number
         self.address = switch.address("lan", number)
         self.devices: list[str] = []  # more QEMU options, from the next start or restore on
+        self.realtime = False  # from the next boot on; see `qemu.command`
         self._qemu: qemu.Qemu | None = None
         self._master: subprocess.Popen[bytes] | None = None
         self._master_lock = threading.Lock()
@@ -49,7 +50,7 @@ class Host:
         self._start(saved / f"{self.name}.memory" if saved else None)
 
     def _start(self, memory: Path | None = None) -> None:
-        command = qemu.command(self.image.folder, self.folder, self.name, self.number)
+        command = qemu.command(self.image.folder, self.folder, self.name, self.number, self.realtime)
         self._qemu = qemu.Qemu([*command, *self.devices], memory)
         for network in switch.NETWORKS:
             switch.plug(network, self.number)

@@ -22,8 +22,12 @@ KERNEL_OPTIONS = (
     " no_timer_check nosoftlockup"
 )
 KVM = ("-accel", "kvm", "-cpu", "host")
+# An x86-64-v3 CPU with AMD's SVM, the only virtualization extension that QEMU emulates, so that the host has KVM.
+CPU = "Nehalem,vendor=AuthenticAMD,+svm,+npt,+aes,+xsave,+xsaveopt,+avx,+avx2,+abm,+bmi1,+bmi2,+f16c,+fma,+movbe"
+# The unused second core makes the CPU report `ht` and `cmp_legacy`, as real AMD CPUs do.
+EMULATION = ("-accel", "tcg,tb-size=512", "-cpu", CPU, "-smp", "1,maxcpus=2,cores=2")
 # The clock counts instructions while the host is busy, so a slow machine causes no timeouts inside the host.
-EMULATION = ("-accel", "tcg,tb-size=512", "-cpu", "Nehalem", "-icount", "shift=0,sleep=on")
+INSTRUCTION_CLOCK = ("-icount", "shift=0,sleep=on")
 
 
 @functools.cache
@@ -40,7 +44,8 @@ def capture_prefix() -> int:
     return 12 if int(version.split()[3].partition(".")[0]) < 8 else 0
 
 
-def command(image: Path, folder: Path, name: str, number: int) -> list[str]:
+def command(image: Path, folder: Path, name: str, number: int, realtime: bool) -> list[str]:
+    """A host that boots Linux guests needs `realtime`: with the instruction clock, they hang at random."""
     options = [
         ("-machine", "pc"),
         ("-m", str(MEMORY_MIB)),
@@ -62,7 +67,7 @@ def command(image: Path, folder: Path, name: str, number: int) -> list[str]:
             ("-netdev", f"tap,id={network},ifname={switch.port(network, number)},script=no,downscript=no"),
             ("-device", f"virtio-net-pci,netdev={network},romfile=,mac=52:54:00:00:0{index}:0{number}"),
         ]
-    processor = KVM if accelerator() == "kvm" else EMULATION
+    processor = KVM if accelerator() == "kvm" else (*EMULATION, *(() if realtime else INSTRUCTION_CLOCK))
     return ["qemu-system-x86_64", "-nodefaults", "-S", *processor, *(word for option in options for word in option)]
 
 

@@ -28,9 +28,8 @@ class Lab:
     def __init__(self, release, folder):
         self.image = image.debian(release, package.dependencies(), on_the_machines_network())
         self.hosts = {name: Node(self.image, folder / name, name, number) for name, number in NUMBERS.items()}
-        hardware = digest(
-            *qemu.command(self.image.folder, "", "", 0), package.run("qemu-system-x86_64", "--version").decode()
-        )
+        command = qemu.command(self.image.folder, "", "", 0, realtime=False)
+        hardware = digest(*command, package.run("qemu-system-x86_64", "--version").decode())
         self.states = self.image.folder / f"states-{hardware}"
 
     def plain(self, name):
@@ -66,6 +65,35 @@ class Lab:
                 node.join(first)
 
         return self.restore_nodes(f"cluster-{size}", nodes, form)
+
+    def mixed_cluster(self):
+        """alpha on this lab's release, and beta on Debian 12."""
+        older = Lab(12, self.hosts["beta"].folder.parent)
+        self.hosts["beta"] = older.hosts["beta"]
+        alpha, beta = nodes = list(self.hosts.values())[:2]
+
+        def form():
+            in_parallel(lambda start: start(), [self.node, lambda: older.node("beta")])
+            alpha.create_cluster()
+            beta.join(alpha)
+
+        return self.restore_nodes(f"mixed-{older.image.folder.name}", nodes, form)
+
+    def realtime_node(self):
+        """A standalone node that can boot Linux guests. Its timeouts are real, so it needs an idle core."""
+        host = self.hosts["alpha"]
+
+        def reboot():
+            host.realtime = False
+            self.node().run("sync")
+            host.power_off()
+            host.realtime = True
+            host.power_on()
+            assert host.wait_until_booted() == "running", host.failed_units()
+            host.wait_for_api()
+
+        host.realtime = True
+        return self.restore_nodes("node-realtime", [host], reboot)[0]
 
     def cluster_with_nas(self):
         """Three nodes that have the storage `nas`, and the NAS."""

@@ -84,7 +84,7 @@ class Node(Host):
         path = f"{directory}/images/{vmid}/vm-{vmid}-disk-0.raw"
         self.write(path, disk.read_bytes())
         self.run("truncate", "--size", str(guest.COUNTER_SIZE), path)
-        defaults = {"memory": 32, "serial0": "socket", "vga": "none", "tablet": 0, "kvm": 0, "boot": "order=virtio0"}
+        defaults = {"memory": 32, "serial0": "socket", "vga": "none", "tablet": 0, "boot": "order=virtio0"}
         self.task("/qemu", vmid=vmid, virtio0=f"{storage}:{vmid}/vm-{vmid}-disk-0.raw", **(defaults | settings))
 
     def create_container(self, vmid, **settings):

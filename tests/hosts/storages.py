@@ -16,7 +16,7 @@ from tests.storage.driver import Driver
 APP = "/usr/lib/quire/app"
 TEMPLATE, IMAGE = "local:vztmpl/busybox.tar.zst", "local:import/notes.raw"
 CONTENT = "images,rootdir,backup,snippets"
-SMALL_VM = {"memory": 32, "serial0": "socket", "vga": "none", "tablet": 0, "kvm": 0, "boot": "order=virtio0"}
+SMALL_VM = {"memory": 32, "serial0": "socket", "vga": "none", "tablet": 0, "boot": "order=virtio0"}
 SMB_USER, SMB_PASSWORD = "alice", "p,a ss=wörd"
 SMB_CONF = """
 [global]

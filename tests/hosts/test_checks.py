@@ -20,11 +20,11 @@ FIXABLE = ("host-name", "lxcfs", "forward")
 
 
 def warnings(findings):
-    # The lab has no time server, and whether its hosts have KVM depends on the machine.
+    # The lab has no time server.
     return {
         each["code"]: each
         for each in findings
-        if each["severity"] == "warning" and "command" in each and each["code"] not in ("time-source", "kvm")
+        if each["severity"] == "warning" and "command" in each and each["code"] != "time-source"
     }
 
 
