@@ -1,5 +1,6 @@
 """A test host with Quire on it, used as an administrator would: through the REST API and a root shell."""
 
+import json
 import time
 import urllib.parse
 
@@ -94,6 +95,10 @@ class Node(Host):
     def counter(self, vmid):
         """The number that a running `counter.s` prints next."""
         return int(self.run("python3", "-IS", "-c", READ_COUNTER, f"/run/quire/guests/{vmid}/serial0"), 16)
+
+    def uses_kvm(self, vmid):
+        reply = self.run("virsh", "qemu-monitor-command", f"quire-{vmid}", '{"execute": "query-kvm"}')
+        return json.loads(reply)["return"]["enabled"]
 
     def container_state(self, vmid):
         """The state of the container's systemd once its boot has ended: `running` or `degraded`."""

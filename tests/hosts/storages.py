@@ -66,9 +66,13 @@ def write_note(node, vmid, note):
     node.run("python3", "-c", WRITE_NOTE, f"/run/quire/guests/{vmid}/serial0", note)
 
 
-def add_zfs(node, name="tank"):
+def install_zfs(node):
     node.run("tar", "x", "-C", "/", stdin=image.zfs(node.image, on_the_machines_network()).read_bytes())
     node.shell("modprobe zfs; dpkg -i /root/zfs/*.deb; udevadm control --reload")
+
+
+def add_zfs(node, name="tank"):
+    install_zfs(node)
     disks = ",".join(node.add_disk(f"{name}{number}") for number in range(2))
     node.task("/disks/zfs", name=name, devices=disks, raidlevel="mirror", add_storage=1)
     await_active(node, name)

@@ -6,13 +6,13 @@
 import json
 from collections import namedtuple
 
-import pytest
-
 from demo.visitor import ROOT, eventually
+from tests.hosts.lab import in_parallel
 from tests.hosts.lockstep import Lockstep, run_in_background
 from tests.hosts.node import WAIT_S, wait_for
+from tests.hosts.storages import install_zfs
 
-VMID, SID = 100, "vm:100"
+VMID, SID, MEMORY_MIB = 100, "vm:100", 640
 DISK = f"/mnt/pve/nas/images/{VMID}/vm-{VMID}-disk-0.raw"
 Heartbeat = namedtuple("Heartbeat", "boots beats conflicts")
 
@@ -54,12 +54,24 @@ def has_guest_process(node):
     return bool(node.run("pgrep", "--full", f"guest=quire-{VMID},", check=False))
 
 
-@pytest.fixture
-def hosts(lab):
-    """alpha, beta, gamma and the NAS. alpha runs the HA guest, with the default `max_restart` and `max_relocate`."""
-    alpha, *_ = hosts = lab.cluster_with_nas()
+def fill_zfs_cache(node):
+    install_zfs(node)
+    node.shell(f"""
+        zpool create -O compression=off -O checksum=off -O recordsize=1M cached {node.add_disk("cached")}
+        dd if=/dev/zero of=/cached/file bs=1M count=1200 status=none
+        zpool sync
+    """)
+
+
+def kernel_available_mib(node):
+    return int(node.run("grep", "MemAvailable", "/proc/meminfo").split()[1]) >> 10
+
+
+def start_ha_guest(hosts):
+    """On alpha, with the default `max_restart` and `max_relocate`."""
+    alpha = hosts[0]
     with Lockstep(hosts[:3]):
-        alpha.create_vm(VMID, "heartbeat.s", "nas")
+        alpha.create_vm(VMID, "heartbeat.s", "nas", cores=2, memory=MEMORY_MIB)
         alpha.api.post("/cluster/ha/resources", sid=SID)
         wait_for("HA has started the guest", lambda: resource(alpha)["state"] == "started" and start_results(alpha))
         wait_for("the guest writes to its disk", lambda: heartbeat(alpha).beats)
@@ -67,7 +79,6 @@ def hosts(lab):
     watchdog = alpha.shell("cd /sys/class/watchdog/watchdog0; cat identity state")
     assert watchdog.splitlines() == ["i6300ESB timer", "active"]
     assert has_guest_process(alpha)
-    return hosts
 
 
 def restarted_on(survivors, before):
@@ -97,17 +108,23 @@ def assert_only_writer(node, before):
     assert (now.boots, now.conflicts) == (before.boots + 1, 0)
 
 
-def test_the_guest_of_a_host_that_loses_power_restarts_elsewhere(hosts):
-    alpha, *survivors, nas = hosts
+def test_the_guest_of_a_host_that_loses_power_restarts_on_a_host_with_a_full_zfs_cache(lab):
+    alpha, *survivors, nas = hosts = lab.cluster_with_nas()
+    in_parallel(fill_zfs_cache, survivors)
+    wait_for("all nodes are online", lambda: len(alpha.api.online()) == 3)
+    start_ha_guest(hosts)
+    assert max(map(kernel_available_mib, survivors)) < MEMORY_MIB
     clocks, before = Lockstep([*survivors, nas]), heartbeat(alpha)
     alpha.power_off()
     with clocks:  # or the NAS would drop alpha's locks before the failover begins
         target = restarted_on(survivors, before)
     assert_only_writer(target, before)
+    assert target.uses_kvm(VMID)
 
 
-def test_the_guest_of_a_host_that_is_cut_off_ends_before_it_restarts_elsewhere(hosts):
-    alpha, *survivors, _ = hosts
+def test_the_guest_of_a_host_that_is_cut_off_ends_before_it_restarts_elsewhere(lab):
+    alpha, *survivors, _ = hosts = lab.cluster_with_nas()
+    start_ha_guest(hosts)
     run_in_background(alpha, REPORT_END)
     wait_for("the guest's process is watched", lambda: "guest runs;" in alpha.console())
     before = heartbeat(alpha)
