@@ -19,7 +19,7 @@ from datacenter.api.types import NodeName
 
 SAME = (
     "maxcpu", "cpu", "memtotal", "memused", "memavailable", "swaptotal", "swapused", "roottotal", "rootused",
-    "pressurecpusome", "pressureiosome", "pressureiofull", "pressurememorysome", "pressurememoryfull",
+    "pressurecpusome", "pressureiosome", "pressureiofull", "pressurememorysome", "pressurememoryfull", "arcsize",
 )  # fmt: skip
 OTHERWISE = {"loadavg": "loadavg1", "iowait": "wait", "netin": "netin_rate", "netout": "netout_rate"}
 METRICS = {**{name: name for name in SAME}, **OTHERWISE}

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from cluster.health.hosts.facts import HostFacts, Platform
 from cluster.health.hosts.findings import HostFinding, note, passed, warning
 from cluster.health.hosts.guest_support import check_guest_support
+from cluster.health.hosts.zfs import check_arc
 from cluster.message import Message
 
 INSTALLER_ADDRESS = "127.0.1.1"  # Debian's installer assigns it to the name of a host that uses DHCP
@@ -19,6 +20,8 @@ def check_host(facts: HostFacts) -> list[HostFinding]:
     found = (
         check_guest_support(facts.name, facts.guests) if facts.guests else [note("host-checks", facts.name, skipped)]
     )
+    if facts.guests and facts.arc:
+        found.append(check_arc(facts.name, facts.arc))
     return [*found, _clock(facts), _host_name(facts)]
 
 

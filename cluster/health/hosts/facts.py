@@ -60,6 +60,16 @@ class GuestSupport:
 
 
 @dataclass(frozen=True, slots=True)
+class ArcLimit:
+    """The bounds of ZFS's cache in bytes. `configured` is `zfs_arc_max`, which is 0 by default."""
+
+    host_memory: int
+    minimum: int
+    maximum: int
+    configured: int
+
+
+@dataclass(frozen=True, slots=True)
 class HostFacts:
     """`resolved` are the addresses of the node's name, and `in_hosts_file` those of them that /etc/hosts assigns to it.
     `synchronized` is None if the kernel does not report it. `guests` is None on a node that runs no guests."""
@@ -72,3 +82,4 @@ class HostFacts:
     installed_time_unit: str = ""
     synchronized: bool | None = True
     guests: GuestSupport | None = GuestSupport()
+    arc: ArcLimit | None = None

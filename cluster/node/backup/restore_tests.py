@@ -15,8 +15,6 @@ from dataclasses import replace
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
-import psutil
-
 from cluster.backup import contents
 from cluster.backup.contents import Restored
 from cluster.backup.record import ANSWERED, FAILED, RUNNING, STILL, Drill
@@ -39,6 +37,7 @@ from cluster.node.guests.assembly import Guests
 from cluster.node.guests.capacity import Room
 from cluster.node.guests.host import this_node
 from cluster.node.guests.tasks import Task
+from cluster.node.host.memory import read_memory
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage.names import is_vma
 
@@ -131,7 +130,7 @@ class RestoreTests:
             self._guests.admission.admit(proposal)
             if self._guests.hypervisor.opens_disks and plan.config.kind is Kind.MACHINE:
                 memory_mib = describe(plan.config, TEST_ID, Node(Source)).memory_mib
-                Room(lambda: int(psutil.virtual_memory().available)).check_memory(memory_mib)
+                Room(lambda: read_memory().available).check_memory(memory_mib)
         except QuireError as error:
             raise Busy(Message("The restore test was skipped. {reason}", reason=error.message)) from None
         needed = backup.size * (UNPACKED if plan.config.kind is Kind.CONTAINER or is_vma(backup.name) else 1)

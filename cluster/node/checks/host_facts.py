@@ -17,13 +17,24 @@ from pathlib import Path
 from cluster.deadline import within
 from cluster.errors import Unavailable
 from cluster.guests.firmware import OVMF
-from cluster.health.hosts.facts import FilterTable, GuestSupport, HostFacts, Kvm, Platform, Watchdog, WatchdogDevice
+from cluster.health.hosts import zfs
+from cluster.health.hosts.facts import (
+    ArcLimit,
+    FilterTable,
+    GuestSupport,
+    HostFacts,
+    Kvm,
+    Platform,
+    Watchdog,
+    WatchdogDevice,
+)
 from cluster.hypervisor.base import Abilities, Hypervisor
 from cluster.node.availability.watchdog import ENVIRONMENT, STANDARD
 from cluster.node.availability.watchdog import Watchdog as HaWatchdog
 from cluster.node.checks.surveyor import time_source
 from cluster.node.host.clock import synchronised
 from cluster.node.host.facts import read_facts
+from cluster.node.host.memory import read_memory
 from cluster.node.options import Options
 from cluster.storage.definition import Storage
 from cluster.storage.mount_table import MOUNTED, Mount, mounts
@@ -68,6 +79,12 @@ class HostFiles:
     def kvm(self, cpu_flags: Sequence[str]) -> Kvm:
         extension = next((flag for flag in ("vmx", "svm") if flag in cpu_flags), "")
         return Kvm(extension, in_vm="hypervisor" in cpu_flags, has_device=self._has("/dev/kvm"), works=None)
+
+    def arc_limit(self) -> ArcLimit | None:
+        memory, configured = read_memory(), self._read(zfs.PARAMETER)
+        if memory.arc is None:
+            return None
+        return ArcLimit(memory.total, memory.arc.minimum, memory.arc.maximum, int(configured or 0))
 
     def watchdog(self, path: str) -> WatchdogDevice:
         """`busy` also covers a device that Quire itself has open."""
@@ -187,6 +204,7 @@ class HostCollector:
                 installed_time_unit=self._files.installed_time_unit(),
                 synchronized=synchronised(),
                 guests=guests,
+                arc=self._files.arc_limit(),
             )
         )
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import psutil
-
 from cluster.control.guest_requests import UnmanagedGuest
 from cluster.errors import Conflict, NotFound
 from cluster.guests.adoption import is_adopted
@@ -16,6 +14,7 @@ from cluster.message import Message
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.provisioning import Provisioning
+from cluster.node.host.memory import read_memory
 
 PREFIX = "lxc:"  # followed by the name, in place of a VM's UUID
 
@@ -49,7 +48,7 @@ class ContainerAdoption:
                 raise NotFound(
                     Message("LXC on {node} has no unmanaged container with this name.", node=self._files.node)
                 )
-            config = config_of(found.name, found.text, psutil.virtual_memory().total)
+            config = config_of(found.name, found.text, read_memory().total)
             return await self._guests.adopt(config, guest_id, user)
 
     def give_back(self, guest_id: int, user: str) -> str:

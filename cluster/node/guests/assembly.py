@@ -9,8 +9,6 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
-import psutil
-
 from cluster.guests.identifiers import Identifiers
 from cluster.guests.keys import Kind
 from cluster.hypervisor.absent import NoHypervisor
@@ -48,6 +46,7 @@ from cluster.node.guests.snapshots import GuestSnapshots
 from cluster.node.guests.tasks import GuestTasks
 from cluster.node.guests.usage_history import UsageHistory
 from cluster.node.guests.watch import GuestWatch
+from cluster.node.host.memory import read_memory
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.assembly import Migration, Peers
@@ -114,7 +113,7 @@ class Guests(NodeService):
         self.admission = Admission(files, disks, rights)
         self.operations = operations = Operations(files, guest_tasks, disks, self.admission)
         is_real = isinstance(hypervisor, LibvirtHypervisor)
-        room = Room(lambda: int(psutil.virtual_memory().available) if is_real else None, storages.size)
+        room = Room(lambda: read_memory().available if is_real else None, storages.size)
         self.images = Images(
             downloads, volumes, lambda: (one for one in storages.all() if storages.room(one.name)), peer_images
         )

@@ -6,12 +6,11 @@ import asyncio
 import logging
 from collections.abc import Callable
 
-import psutil
-
 from cluster.errors import QuireError
 from cluster.guests.ballooning import Balloon, balloon_of, next_sizes
 from cluster.hypervisor.base import Hypervisor, Run, Usage
 from cluster.node.guests.files import GuestFiles
+from cluster.node.host.memory import read_memory
 
 ROUND_S = 10.0
 
@@ -20,7 +19,7 @@ log = logging.getLogger(__name__)
 
 def host_memory() -> tuple[int, int]:
     """Total and available bytes."""
-    memory = psutil.virtual_memory()
+    memory = read_memory()
     return memory.total, memory.available
 
 

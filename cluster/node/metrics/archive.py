@@ -121,6 +121,35 @@ class Archive(NodeService):
         return self._folder / f"{name}.rings"
 
 
+class NodeArchive(Archive):
+    """Adds the size of the ZFS cache. It has its own files, because a file's columns cannot change."""
+
+    def __init__(self, folder: Path, name_of: Callable[[int], str | None], now_s: Callable[[], float]) -> None:
+        super().__init__(folder, name_of, now_s)
+        self._arc = Archive(folder / "zfs", name_of, now_s, ("arcsize",))
+
+    def add(self, name: str, time_s: float, values: Mapping[str, float]) -> None:
+        super().add(name, time_s, values)
+        if "arcsize" in values:
+            self._arc.add(name, time_s, values)
+
+    def history(self, name: str, frame: str, *, maximum: bool) -> list[dict[str, float]]:
+        arc = {row["time"]: row for row in self._arc.history(name, frame, maximum=maximum)}
+        return [row | arc.get(row["time"], {}) for row in super().history(name, frame, maximum=maximum)]
+
+    def rename(self, former: str, name: str) -> None:
+        super().rename(former, name)
+        self._arc.rename(former, name)
+
+    def forget(self, name: str) -> None:
+        super().forget(name)
+        self._arc.forget(name)
+
+    def keep(self, shapes: tuple[Shape, ...]) -> None:
+        super().keep(shapes)
+        self._arc.keep(shapes)
+
+
 def _write(file: Any, shape: Shape, ring: Ring) -> None:
     """Each row has one place in the file, by its time; those that are there already are left alone."""
     for row in reversed(ring.rows):

@@ -14,6 +14,8 @@ from typing import Literal, Protocol
 
 import psutil
 
+from cluster.node.host.memory import read_memory
+
 SYSFS_NET = Path("/sys/class/net")
 PRESSURE = Path("/proc/pressure")
 
@@ -73,16 +75,19 @@ class MemorySampler:
         Metric("memused", "bytes"),
         Metric("memfree", "bytes"),
         Metric("memavailable", "bytes"),
+        Metric("arcsize", "bytes"),
         Metric("swaptotal", "bytes"),
         Metric("swapused", "bytes"),
         Metric("swapfree", "bytes"),
     )
 
     def read(self, values: dict[str, float]) -> None:
-        memory, swap = psutil.virtual_memory(), psutil.swap_memory()
+        memory, swap = read_memory(), psutil.swap_memory()
         values["memtotal"], values["memfree"] = memory.total, memory.free
         values["memavailable"] = memory.available
         values["memused"] = memory.total - memory.available
+        if memory.arc:
+            values["arcsize"] = memory.arc.size
         values["swaptotal"], values["swapused"], values["swapfree"] = swap.total, swap.used, swap.free
 
 

@@ -50,7 +50,7 @@ from cluster.node.membership.removed import Removed
 from cluster.node.membership.renaming import Renaming, lasting
 from cluster.node.membership.witness import Witness
 from cluster.node.membership.workflows import Workflows
-from cluster.node.metrics.archive import Archive
+from cluster.node.metrics.archive import NodeArchive
 from cluster.node.metrics.sampling import Sampling
 from cluster.node.metrics.trends import TrendBoard
 from cluster.node.migration.addresses import Endpoint
@@ -162,7 +162,7 @@ class Services:
         options = self.options
         self.publisher, self.refresh = Publisher(time.time), StateRefresh()
         self.board = Board(time.time, changed=self.refresh.soon, measured=self.refresh.before_long)
-        self.archive = Archive(options.state_dir / "archive", self.publisher.name_of, time.time)
+        self.archive = NodeArchive(options.state_dir / "archive", self.publisher.name_of, time.time)
         self.served = ServedCertificate(options.tls_dir, options.web_user)
         self.backend = make_backend(options)
         self.environment = Environment(options, self.backend, self.archive)
