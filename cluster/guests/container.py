@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 
 from cluster.errors import InvalidInput
+from cluster.formats.paths import normal_path
 from cluster.guests import creation
 from cluster.guests.config import Values
 from cluster.guests.drives import DriveWish, Wish, is_memory, new_size
@@ -33,7 +34,7 @@ def checked(
     values, faults = creation.checked(Kind.CONTAINER, given, before if stored is None else stored), {}
     for key, value in values.items():
         try:
-            if key != "description" and not (value.replace("\0", "") if key == "env" else value).isprintable():
+            if key != "description" and not _is_printable(key, value):
                 raise ValueError(Message("has a character that cannot be printed"))
             if is_mount(key):
                 values[key] = _mount(key, value)
@@ -55,6 +56,11 @@ def series(values: Values, name: str, default: str = "") -> dict[int, Properties
 
 def volume_of(value: str) -> str:
     return parse_properties(value, "volume").get("volume", "")
+
+
+def mount_point_of(value: str) -> str:
+    """The absolute path in the container. A config file may have a relative one."""
+    return normal_path("/" + parse_properties(value, "volume")["mp"])
 
 
 def mounted(values: Values) -> dict[str, str]:
@@ -87,6 +93,11 @@ def cloned(values: Values, random: creation.Random, mac_prefix: str = creation.M
 
 def words(text: str) -> list[str]:
     return [each for each in re.split(r"[,;\s]+", text) if each]
+
+
+def _is_printable(key: str, value: str) -> bool:
+    allowed = {"env": "\0\t", "entrypoint": "\t"}.get(key, "")
+    return value.translate(str.maketrans("", "", allowed)).isprintable()
 
 
 def _mount(key: str, value: str) -> str:

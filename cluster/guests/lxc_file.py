@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from cluster.guests.config import GuestConfig, Values
-from cluster.guests.container import MEMORY_MIB, SWAP_MIB, series
+from cluster.guests.container import MEMORY_MIB, SWAP_MIB, mount_point_of, series
 from cluster.guests.id_maps import id_map
 from cluster.guests.keys import Kind
 from cluster.guests.properties import Properties, is_true, parse_properties
@@ -133,9 +133,10 @@ def _mounts(values: Values, folder: str) -> Lines:
     yield "lxc.rootfs.path", f"dir:{folder}/rootfs"
     if "entrypoint" in values:  # an init system mounts this itself
         yield "lxc.mount.entry", "tmpfs dev/shm tmpfs nosuid,nodev,create=dir 0 0"
-    for number, mount in sorted(series(values, "mp", "volume").items(), key=lambda each: each[1].get("mp", "")):
-        mapped = ",idmap=container" if mount.get("idmap") == "passthrough" else ""
-        yield "lxc.mount.entry", f"{folder}/mp{number} {_inside(mount['mp'])} none bind,create=dir{mapped} 0 0"
+    mounts = series(values, "mp", "volume")
+    for point, number in sorted((mount_point_of(values[f"mp{number}"]), number) for number in mounts):
+        mapped = ",idmap=container" if mounts[number].get("idmap") == "passthrough" else ""
+        yield "lxc.mount.entry", f"{folder}/mp{number} {_inside(point)} none bind,create=dir{mapped} 0 0"
     for number, device in series(values, "dev", "path").items():
         yield "lxc.mount.entry", f"{folder}/dev/dev{number} {_inside(device['path'])} none bind,create=file 0 0"
 

@@ -6,10 +6,12 @@ and shown as they are written. Which changes make sense is `edits.py`.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
+from cluster.formats.paths import normal_path
 from cluster.formats.sections import Section, parse
 from cluster.storage.kinds import CONTENT, KINDS, Kind
 
@@ -53,7 +55,9 @@ class Storage:
     @property
     def can(self) -> Kind:
         """An unsupported type counts as a directory; it is refused before anything depends on that."""
-        return KINDS.get(self.kind, KINDS["dir"])
+        kind = KINDS.get(self.kind, KINDS["dir"])
+        block = block_bytes(self.properties.get("blocksize", "")) if self.kind == "zfspool" else 0
+        return replace(kind, size_step=block) if block > kind.size_step else kind
 
     def is_on(self, flag: str) -> bool:
         return Section(self.kind, self.name, dict(self.properties)).is_on(flag)
@@ -65,7 +69,7 @@ class Storage:
             return self.path
         said = self.properties.get("is_mountpoint")
         if said is None or said.startswith("/"):
-            return said or ""
+            return normal_path(said or "")
         return self.path if Section("", "", {"said": said}).is_on("said") else ""
 
     @property
@@ -84,7 +88,7 @@ def storages(data: bytes, local_path: str = LOCAL_PATH) -> tuple[Storage, ...]:
 def _local(data: bytes) -> Section:
     """As the file has it, unless that would be another storage on other nodes."""
     said = next((each for each in parse(data).sections if (each.kind, each.name) == ("dir", LOCAL)), None)
-    if said is None or said.properties.get("path", LOCAL_PATH) != LOCAL_PATH:
+    if said is None or normal_path(said.properties.get("path", LOCAL_PATH)) != LOCAL_PATH:
         return Section("dir", LOCAL, {"content": ",".join(CONTENT)})
     return Section("dir", LOCAL, {key: value for key, value in said.properties.items() if key not in ("nodes", "path")})
 
@@ -94,7 +98,7 @@ def _storage(section: Section, local_path: str) -> Storage:
     content = tuple(dict.fromkeys(section.listed("content")))
     if kind is not None:
         content = tuple(each for each in content if each in kind.content) or (() if content else kind.usual)
-    path = properties.get("path", "") if kind is not None and not kind.is_pool else ""
+    path = normal_path(properties.get("path", "")) if kind is not None and not kind.is_pool else ""
     if section.name == LOCAL:
         path = local_path
     elif kind is not None and kind.is_mounted and not path:
@@ -105,6 +109,19 @@ def _storage(section: Section, local_path: str) -> Storage:
         section.name, section.kind, path, content, tuple(section.listed("nodes")),
         is_shared, section.is_on("disable"), properties,
     )  # fmt: skip
+
+
+def block_bytes(text: str) -> int:
+    """A ZFS `blocksize` in bytes; 0 if it is invalid."""
+    found = re.fullmatch("([1-9][0-9]{0,7})([kKmM]?)", text)
+    size = int(found[1]) << {"": 0, "k": 10, "m": 20}[found[2].lower()] if found else 0
+    return size if 512 <= size <= 16 << 20 and size.bit_count() == 1 else 0
+
+
+def content_dirs(text: str) -> list[tuple[str, str]]:
+    """The content type and the directory of each entry. Even one with a leading slash is inside the storage."""
+    entries = (each.strip("; \t") for each in re.split(r",|[;\s](?=[a-z]+=)", text))
+    return [each.partition("=")[::2] for each in entries if each]
 
 
 def from_wire(fields: Mapping[str, Any]) -> Storage:

@@ -11,7 +11,7 @@ from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.storage.definition import LOCAL, LOCAL_PATH, MOUNTS
 from cluster.storage.kinds import CONTENT, KINDS
-from cluster.storage.settings import REQUIRED, SETTINGS
+from cluster.storage.settings import REQUIRED, SETTINGS, forbidding
 
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9_.-]*[A-Za-z0-9]")
 NAME_LENGTH_MAX = 100
@@ -30,7 +30,7 @@ def added(data: bytes, kind: str, name: str, given: Mapping[str, str]) -> bytes:
     if kind not in KINDS:
         known = ", ".join(KINDS)
         raise InvalidInput(f"The supported storage types are {known}.", fields={"type": f"must be one of {known}"})
-    settings = dict(given)
+    settings = _normal(kind, given)
     if KINDS[kind].is_mounted:
         settings.setdefault("path", f"{MOUNTS}/{name}")
     _check(kind, settings, REQUIRED[kind])
@@ -45,11 +45,14 @@ def changed(data: bytes, name: str, given: Mapping[str, str], delete: Iterable[s
         raise Conflict(
             Message("Storage {name} cannot be edited: type {kind} is not supported.", name=name, kind=section.kind)
         )
-    known = SETTINGS[section.kind]
-    wrong = {key: "is not a setting of this storage type" for key in delete if key not in known}
-    wrong |= {key: "cannot be changed" for key in (*given, *delete) if key in known and known[key].fixed
-              and given.get(key) != section.properties.get(key)}  # fmt: skip
+    known, stored = SETTINGS[section.kind], _normal(section.kind, section.properties)
+    wrong = {key: "is not a setting of this storage type" for key in delete if key not in known and key not in stored}
     wrong |= {key: "cannot be both set and deleted" for key in given if key in delete}
+    # Dialogs and API clients repeat the stored values, which must not block a change even if they are invalid.
+    given = {key: value for key, value in _normal(section.kind, given).items() if value != stored.get(key)}
+    wrong |= {
+        key: "cannot be changed" for key in (*given, *stored.keys() & delete) if key in known and known[key].fixed
+    }
     if name == LOCAL and "nodes" in given:
         wrong["nodes"] = Message("cannot be set, because local exists on every node")
     _check(section.kind, given, (), wrong)
@@ -74,16 +77,26 @@ def _found(data: bytes, name: str) -> Section:
     return found
 
 
+def _normal(kind: str, given: Mapping[str, str]) -> dict[str, str]:
+    known = SETTINGS[kind]
+    return {key: known[key].normal(value.strip(" ")) if key in known else value for key, value in given.items()}
+
+
+def _problem(kind: str, key: str, value: str) -> str:
+    setting = SETTINGS[kind].get(key)
+    if setting is None:
+        return "is not a setting of this storage type"
+    if len(value) > VALUE_LENGTH_MAX:
+        return Message("must have at most {count} characters", count=VALUE_LENGTH_MAX)
+    starts_comment = "#" in value and sections.read_property(kind, f"{key} {value}")[1] != value
+    return setting.problem(value) or (forbidding("#") if starts_comment else "")
+
+
 def _check(
     kind: str, given: Mapping[str, str], required: Iterable[str], wrong: Mapping[str, str] | None = None
 ) -> None:
-    problems: dict[str, str] = {key: Message("is required") for key in required if not given.get(key)}
-    for key, value in given.items():
-        setting = SETTINGS[kind].get(key)
-        if setting is None:
-            problems[key] = "is not a setting of this storage type"
-        elif key not in problems and (len(value) > VALUE_LENGTH_MAX or not setting.check(value)):
-            problems[key] = Message("must be {hint}", hint=setting.hint)
+    problems = {key: problem for key, value in given.items() if (problem := _problem(kind, key, value))}
+    problems |= {key: Message("is required") for key in required if not given.get(key)}
     if "content" not in problems and not set(given.get("content", "none").split(",")) <= {"none", *KINDS[kind].content}:
         problems["content"] = Message("can only be {types} on this storage type", types=", ".join(KINDS[kind].content))
     if "format" in SETTINGS[kind] and given.get("format", "raw") not in KINDS[kind].formats:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from cluster.errors import Unavailable
+from cluster.formats.paths import normal_path
 from cluster.message import Message
 from cluster.storage.definition import Storage
 
@@ -35,9 +37,7 @@ def mounts(text: str) -> list[Mount]:
 
 
 def _plain(text: str) -> str:
-    for code, character in (("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\")):
-        text = text.replace(code, character)
-    return text
+    return re.sub(r"\\([0-7]{3})", lambda code: chr(int(code[1], 8)), text)
 
 
 def why_not_mounted(storage: Storage, there: Sequence[Mount]) -> str:
@@ -56,11 +56,11 @@ def why_not_mounted(storage: Storage, there: Sequence[Mount]) -> str:
 def _is_other_share(storage: Storage, found: Mount) -> bool:
     """The server is not compared, because it has several names. An automounter's mount point matches any share."""
     if storage.kind == "nfs":
-        server, colon, exported = found.source.rpartition(":")
-        return bool(colon and server) and exported.rstrip("/") != storage.properties.get("export", "").rstrip("/")
+        _, colon, exported = found.source.partition(":/")
+        return bool(colon) and normal_path(f"/{exported}") != normal_path(f"/{storage.properties.get('export', '')}")
     if storage.kind == "cifs" and found.source.startswith("//"):
         wanted = storage.properties.get("share", "") + storage.properties.get("subdir", "")
-        return found.source[2:].partition("/")[2].rstrip("/").lower() != wanted.rstrip("/").lower()
+        return normal_path(f"/{found.source[2:].partition('/')[2]}").lower() != normal_path(f"/{wanted}").lower()
     return False
 
 

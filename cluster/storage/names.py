@@ -11,9 +11,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from cluster.errors import Conflict, InvalidInput
+from cluster.formats.paths import normal_path
 from cluster.formats.pool_names import pool_name
 from cluster.message import Message
-from cluster.storage.definition import Storage
+from cluster.storage.definition import Storage, content_dirs
 
 FOLDERS = {
     "backup": "dump",
@@ -64,8 +65,8 @@ class Place:
 
 
 def folder_of(storage: Storage, content: str) -> str:
-    said = dict(each.partition("=")[::2] for each in storage.properties.get("content-dirs", "").split(",") if each)
-    return f"{storage.path}/{said.get(content, FOLDERS[content])}"
+    folder = dict(content_dirs(storage.properties.get("content-dirs", ""))).get(content, FOLDERS[content])
+    return normal_path(f"{storage.path}/{folder}")
 
 
 def parse(name: str) -> Place:

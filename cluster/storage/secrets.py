@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from cluster.errors import wrong_field
+from cluster.formats import ceph_conf
 from cluster.formats.text import read_text
 from cluster.message import Message
 from cluster.storage.definition import REPOSITORY, Storage
@@ -64,7 +65,8 @@ def with_secrets(storage: Storage, read: Callable[[str], bytes | None], runtime:
             text = data.decode("utf-8-sig", errors="replace").rstrip("\r\n")
         found[key] = text.removeprefix("password=") if storage.kind == "cifs" else text
     if KEYRING in found and not storage.properties.get("monhost"):
-        found["monhost"] = _monitors_in(read_text(read(CEPH_CONF) or b"").text)
+        conf = ceph_conf.parse(read_text(read(CEPH_CONF) or b"").text)
+        found["monhost"] = ceph_conf.monitors_of(conf, ceph_user(storage.properties))
     return replace(storage, properties={**storage.properties, **found}, runtime=runtime)
 
 
@@ -73,19 +75,14 @@ def ceph_user(settings: Mapping[str, str]) -> str:
 
 
 def ceph_key(text: str, user: str) -> str:
-    """The user's key from a keyring, or the text itself if it is a bare key. Empty if there is none.
-
-    A keyring that was pasted into a single-line field has lost its line breaks."""
-    text = re.sub(r"(?m)^[^\S\n]*[#;].*", "", text)
-    own = re.search(rf"\[\s*client\.{re.escape(user)}\s*\]([^\[]*)", text)
-    if own is None and "[" in text:
-        return ""
-    named = re.search(r"\bkey\s*=\s*([A-Za-z0-9+/]+=*)", own[1] if own else text)
-    key = named[1] if named else text.strip("\ufeff \t\r\n")
-    try:
-        return key if len(base64.b64decode(key, validate=True)) >= _CEPH_KEY_BYTES else ""
-    except (binascii.Error, ValueError):
-        return ""
+    """The user's key from a keyring, or the text itself if it is a bare key. Empty if there is none."""
+    text = re.sub(r"\r\n?", "\n", text.lstrip("\ufeff"))
+    bare = " ".join(ceph_conf.lines(text)).strip()
+    # A keyring that was pasted into a single-line field has lost its line breaks.
+    repaired = "\n".join(re.findall(r"""\[[^\[\]]*\]|\bkey\s*=\s*(?:"[^"]*"|'[^']*'|[A-Za-z0-9+/]+=*)""", bare))
+    section = f"client.{user}" if "[" in bare else "global"
+    named = (ceph_conf.parse(each).get(section, {}).get("key", "") for each in (text, repaired))
+    return next(filter(_is_ceph_key, (*named, bare)), "")
 
 
 def checked_ceph_key(text: str, user: str) -> str:
@@ -95,6 +92,8 @@ def checked_ceph_key(text: str, user: str) -> str:
     raise wrong_field(KEYRING, Message("must be the output of 'ceph auth get client.{user}', or its key", user=user))
 
 
-def _monitors_in(conf: str) -> str:
-    found = re.search(r"(?m)^[^\S\n]*mon[ _]host\s*=\s*([^#\n]*)", conf)
-    return found[1].strip() if found else ""
+def _is_ceph_key(text: str) -> bool:
+    try:
+        return len(base64.b64decode(text, validate=True)) >= _CEPH_KEY_BYTES
+    except (binascii.Error, ValueError):
+        return False

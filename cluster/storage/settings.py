@@ -5,11 +5,13 @@ from __future__ import annotations
 import ipaddress
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from cluster.formats.ceph_monitors import monitors
+from cluster.formats.paths import normal_path
+from cluster.formats.sections import is_boolean, is_true
 from cluster.message import Message
-from cluster.storage.definition import REPOSITORY
+from cluster.storage.definition import REPOSITORY, block_bytes, content_dirs
 from cluster.storage.kinds import CONTENT
 
 REQUIRED = {
@@ -25,9 +27,9 @@ REQUIRED = {
 _NODE = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"
 _HOST = re.compile(rf"{_NODE}(?:\.{_NODE})*")
 _PATH = re.compile(r"(?:/[A-Za-z0-9_.@-]+)+")
-_EXPORT = r"/[^\s;()]*"
+_PARENT = r"(?<![^/=])\.\.(?![^/,])"
 _KEEP = r"keep-(?:all=[01]|(?:last|hourly|daily|weekly|monthly|yearly)=[0-9]{1,9})"
-_RATE = r"[0-9]{1,12}(?:\.[0-9]{1,3})?"
+_RATE = r"[0-9]{1,12}(?:\.[0-9]{1,18})?"
 
 
 def _fits(pattern: str) -> Callable[[str], bool]:
@@ -60,49 +62,91 @@ def _are_safe_options(text: str) -> bool:
 
 def _are_folders(text: str) -> bool:
     """`iso=isos,backup=old/dump`: other folders below the storage's own."""
-    pairs = [each.partition("=") for each in text.split(",")]
-    folders = [folder for _, _, folder in pairs]
+    pairs = content_dirs(text)
+    folders = {normal_path(f"/{folder}") for _, folder in pairs}
     return (
-        all(kind in CONTENT and _is_path(f"/{folder}") for kind, _, folder in pairs)
-        and len(set(folders)) == len(folders) == len({kind for kind, _, _ in pairs})
-    )  # fmt: skip
+        all(kind in CONTENT and folder for kind, folder in pairs)
+        and all(folder == "/" or _is_path(folder) for folder in folders)
+        and 0 < len(pairs) == len(folders) == len(dict(pairs))
+    )
+
+
+def _normal_folders(text: str) -> str:
+    return ",".join(map("=".join, content_dirs(text)))
+
+
+def _normal_list(text: str) -> str:
+    return ",".join(dict.fromkeys(filter(None, map(str.strip, text.split(",")))))
+
+
+def _normal_retention(text: str) -> str:
+    return re.sub(
+        r"(?<=keep-all=)\w+",
+        lambda word: f"{is_true(word[0]):d}" if is_boolean(word[0]) else word[0],
+        _normal_list(text),
+    )
 
 
 def _are_content(text: str) -> bool:
     found = text.split(",")
-    return text == "none" or (set(found) <= set(CONTENT) and len(set(found)) == len(found))
+    return text == "none" or set(found) <= set(CONTENT)
 
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """`hint` completes "must be …". A `fixed` one is given when the storage is added and never again."""
+    """`hint` completes "must be …". A `fixed` one is given when the storage is added and never again.
+
+    `forbidden` is a pattern for the characters that a refusal names. `normal` returns the form to check and store."""
 
     hint: str
     check: Callable[[str], bool]
     fixed: bool = False
+    forbidden: str = ""
+    normal: Callable[[str], str] = str
+
+    def problem(self, text: str) -> str:
+        """Completes the name of the setting. Empty if the value is valid."""
+        if not text.isprintable():
+            return Message("has a character that cannot be printed")
+        if self.forbidden and (found := re.search(self.forbidden, text)):
+            return forbidding(found[0])
+        return "" if self.check(text) else Message("must be {hint}", hint=self.hint)
+
+
+def forbidding(text: str) -> str:
+    return Message("must not contain spaces") if text == " " else Message('must not contain "{text}"', text=text)
 
 
 _TRUTH = _fits("[01]")
 _FLAG = Setting("0 or 1", _TRUTH)
-_PATH_SETTING = Setting(Message("an absolute path of letters, digits and . _ @ -"), _is_path, fixed=True)
+_PATH_SETTING = Setting(
+    Message("an absolute path of letters, digits and . _ @ -"),
+    _is_path,
+    fixed=True,
+    forbidden=f"[^/A-Za-z0-9_.@-]|{_PARENT}",
+    normal=normal_path,
+)
+_ANY_PATH = Setting(Message("an absolute path"), _fits("/.*"), forbidden=_PARENT, normal=normal_path)
 _REMOTE = _fits(r"sftp:(\w[\w.-]*@)?\w[\w.-]*:[\w./-]+|s3:(https?://)?\w[\w.:/-]+")
 _SERVER = Setting(Message("an IP address or a host name"), _is_server, fixed=True)
-_OPTIONS = Setting(Message("mount options without spaces or credentials"), _are_safe_options)
-_SUBDIR = Setting(Message("an absolute path"), _fits(r"(?!.*/\.\.(?:/|$))/(?:[^\x00-\x1f,#]*[^\s,#])?"), fixed=True)
+_OPTIONS = Setting(Message("mount options without spaces or credentials"), _are_safe_options, forbidden="[ #]")
+# mount.cifs passes the share, the subdirectory and the login to the kernel as options, without escaping commas.
+_SUBDIR = Setting(_ANY_PATH.hint, _ANY_PATH.check, fixed=True, forbidden=f",|{_PARENT}")
 _NAME_HINT = Message("a name of letters, digits and . _ -")
-_POOL = Setting(_NAME_HINT, _fits(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,126}"), fixed=True)
+_POOL = Setting(_NAME_HINT, _fits(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,126}"), fixed=True, forbidden="[^A-Za-z0-9_.-]")
 _LVM_NAME = Setting(_NAME_HINT, _fits(r"[A-Za-z0-9_+][A-Za-z0-9_.+-]{0,126}"), fixed=True)
 _CEPH = {
     "monhost": Setting(Message("a list of IP addresses or host names, with optional ports"), _are_monitors),
-    "username": Setting(_NAME_HINT, _POOL.check),
+    "username": replace(_POOL, fixed=False),
 }
 _COMMON = {
-    "content": Setting("a comma-separated list of content types, or none", _are_content),
+    "content": Setting("a comma-separated list of content types, or none", _are_content, normal=_normal_list),
     "nodes": Setting("a comma-separated list of node names", _fits(rf"{_NODE}(?:,{_NODE})*")),
     "disable": _FLAG,
     "bwlimit": Setting(
         "limits in KiB/s, like migration=1000",
         _fits(rf"{_RATE}|(?:(?:clone|default|migration|move|restore)={_RATE},?)+"),
+        normal=_normal_list,
     ),
 }
 _FILES = {
@@ -110,10 +154,15 @@ _FILES = {
     "path": _PATH_SETTING,
     "format": Setting("an image format", _fits("raw|qcow2|vmdk|subvol")),
     "preallocation": Setting("off, metadata, falloc or full", _fits("off|metadata|falloc|full")),
-    "prune-backups": Setting("like keep-last=3,keep-daily=7", _fits(f"{_KEEP}(?:,{_KEEP})*")),
+    "prune-backups": Setting("like keep-last=3,keep-daily=7", _fits(f"{_KEEP}(?:,{_KEEP})*"), normal=_normal_retention),
     "max-protected-backups": Setting("a whole number, or -1", _fits("-1|[0-9]{1,9}")),
     "maxfiles": Setting("a whole number", _fits("[0-9]{1,9}")),
-    "content-dirs": Setting("a list of subdirectories, like iso=isos", _are_folders),
+    "content-dirs": Setting(
+        "a list of different subdirectories, like iso=isos",
+        _are_folders,
+        forbidden=f"[^/A-Za-z0-9_.@=,-]|{_PARENT}",
+        normal=_normal_folders,
+    ),
     "create-base-path": _FLAG,
     "create-subdirs": _FLAG,
     "mkdir": _FLAG,
@@ -127,25 +176,28 @@ SETTINGS: dict[str, dict[str, Setting]] = {
             Message("an absolute path, sftp:user@host:/path or s3:host/bucket"),
             lambda text: _is_path(text) or _REMOTE(text),
             fixed=True,
+            normal=normal_path,
         ),
         "username": Setting(Message("an S3 access key ID"), _fits(r"[\w+=.@-]{1,128}")),
-        "is_mountpoint": Setting(
-            "yes, no or an absolute path", lambda text: text in ("yes", "no", "0", "1") or _is_path(text)
+        "is_mountpoint": replace(
+            _ANY_PATH, hint="yes, no or an absolute path", check=_fits("(?i)[01]|yes|no|on|off|true|false|/.+")
         ),
     },
     "nfs": {
         **_FILES,
         "server": _SERVER,
-        "export": Setting(Message("the absolute path that the server exports"), _fits(_EXPORT), fixed=True),
-        "options": Setting(Message("mount options without spaces"), _fits(r"[^\s#]+")),
+        "export": Setting(Message("the absolute path that the server exports"), _ANY_PATH.check, fixed=True),
+        "options": Setting(Message("mount options without spaces"), bool, forbidden="[ #]"),
     },
     "cifs": {
         **_FILES,
         "server": _SERVER,
-        "share": Setting(Message("a share name without slashes"), _fits(r"[^\s/\\,#](?: ?[^\s/\\,#])*"), fixed=True),
+        "share": Setting(
+            Message("a share name without the server"), _fits("[^/].*"), fixed=True, forbidden=rf"[\\,]|{_PARENT}"
+        ),
         "subdir": _SUBDIR,
-        "username": Setting(Message("a user name without a domain"), _fits(r"[^\s/\\,%#](?: ?[^\s/\\,%#])*")),
-        "domain": Setting(_NAME_HINT, _POOL.check),
+        "username": Setting(Message("a user name without a domain"), bool, forbidden=r"[/\\,%]"),
+        "domain": Setting(Message("a domain or workgroup name"), _fits(".{1,256}"), forbidden=r"[/\\,%#]"),
         "smbversion": Setting("default, 2.0, 2.1, 3, 3.0 or 3.11", _fits(r"default|2\.[01]|3|3\.0|3\.11")),
         "options": _OPTIONS,
     },
@@ -154,7 +206,7 @@ SETTINGS: dict[str, dict[str, Setting]] = {
         **_COMMON,
         **_CEPH,
         "pool": _POOL,
-        "data-pool": Setting(_NAME_HINT, _POOL.check),
+        "data-pool": replace(_POOL, fixed=False),
         "namespace": _POOL,
         "krbd": _FLAG,
     },
@@ -164,10 +216,13 @@ SETTINGS: dict[str, dict[str, Setting]] = {
             Message("a pool or dataset, like tank/guests"),
             _fits(r"(?!.*/\.\.?(?:/|$))[A-Za-z][A-Za-z0-9_.:-]*(?:/[A-Za-z0-9_.:-]+)*"),
             fixed=True,
+            forbidden="[^/A-Za-z0-9_.:-]",
         ),
-        "blocksize": Setting("4k, 8k, 16k, 32k, 64k or 128k", _fits("(?:4|8|16|32|64|128)[kK]")),
+        "blocksize": Setting(
+            Message("a power of two from 512 to 16M, like 16k"), lambda text: not text or block_bytes(text) > 0
+        ),
         "sparse": _FLAG,
-        "mountpoint": _PATH_SETTING,
+        "mountpoint": _ANY_PATH,
     },
     "lvmthin": {**_COMMON, "vgname": _LVM_NAME, "thinpool": _LVM_NAME},
 }

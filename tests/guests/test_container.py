@@ -23,6 +23,7 @@ def lines(text: str, **host: object) -> set[str]:
     ("key", "value"),
     [
         ("mp0", "local:8"), ("mp0", "local:8,mp=/a/../.."), ("mp0", "local:8,mp=/"), ("mp0", "local:0,mp=/a"),
+        ("mp0", "local:8,mp=../a"), ("mp0", "local:8,mp=.."), ("mp0", "local:8,mp=.//"),
         ("mp0", "local:8,mp=/a,mountoptions=suid"), ("mp0", "local:iso/a.iso,mp=/a"), ("mp0", "file=/etc,mp=/a"),
         ("net0", "bridge=vmbr0"), ("net0", "name=../x"), ("net0", "name=eth0,ip=300.0.0.1/24"), ("dev0", "/etc/shadow"),
         ("env", "A=b\u2028lxc.hook.start: x"), ("env", "HOME"), ("entrypoint", "sh -c 'a"), ("features", "nesting"),
@@ -129,3 +130,17 @@ def test_its_own_lines_stay_and_a_second_start_changes_nothing() -> None:
 def test_other_systems_get_a_file_for_each_card(network: str, line: str) -> None:
     (text,) = (text for path, text in files(WEB, {}, network, "").items() if "eth0" in path)
     assert line in text.splitlines()
+
+
+@pytest.mark.parametrize("path", ["mnt/dir", "./mnt/dir", "//mnt//dir"])
+def test_a_mount_point_may_be_relative_or_have_repeated_slashes(path: str) -> None:
+    given = {"mp3": f"/srv//data,mp={path}"}
+    assert container.checked(given, bytes, {}) == {"mp3": "/srv//data,mp=/mnt/dir"}
+    assert schema.warnings(Kind.CONTAINER, given) == []
+    text = lxc_file(100, GuestConfig(Kind.CONTAINER, given | {"mp0": "/srv,mp=/mnt/dir/inner"}), HOST)
+    assert text.index("/ct/mp3 mnt/dir none") < text.index("/ct/mp0 mnt/dir/inner none")
+
+
+def test_commands_and_variables_may_contain_tabs() -> None:
+    values = container.checked({"env": "A=b\tc", "entrypoint": "sleep\t9"}, bytes, {})
+    assert parse(render(GuestConfig(Kind.CONTAINER, values)), Kind.CONTAINER).main == values

@@ -110,7 +110,8 @@ def addresses(web: Container) -> list[str]:
 
 def test_one_made_as_terraform_asks_is_unprivileged_named_connected_and_limited(hosts: Visit, web: Container) -> None:
     web.make(
-        hostname="web", rootfs="size=67108864,volume=local:0.0625", mp0="mp=/srv/my data,volume=local:0.01", net0=CARD,
+        hostname="web", rootfs="size=67108864,volume=local:0.0625", net0=CARD,
+        mp0="mp=srv/my data,volume=local:0.01,acl=0,mountoptions=discard;lazytime;noatime",
         password="correct horse", nameserver="10.99.0.1", cores=1, **{"ssh-public-keys": KEY},
     )  # fmt: skip
     told = web.sh("hostname; cat /proc/self/uid_map /etc/resolv.conf /etc/shadow ~/.ssh/*; touch '/srv/my data/a'; df")

@@ -18,9 +18,9 @@ from cluster.backup.archives.programs import running
 from cluster.backup.archives.tars import DOES_NOT_FIT, SETTINGS, unpacker_of
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests.config import GuestConfig, parse
+from cluster.guests.container import mount_point_of
 from cluster.guests.id_maps import id_map, on_host
 from cluster.guests.keys import Kind
-from cluster.guests.properties import parse_properties
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
 from cluster.hypervisor.containers.worker import SCRATCH, mount_together
 from cluster.storage import file_systems
@@ -103,7 +103,7 @@ def _mount(paths: dict[str, str], *, is_running: bool) -> None:
 
 
 def _place(config: GuestConfig, key: str) -> str:
-    return "" if key == "rootfs" else parse_properties(config.main[key], "volume")["mp"].rstrip("/")
+    return "" if key == "rootfs" else mount_point_of(config.main[key])
 
 
 def _excluded(config: GuestConfig, paths: dict[str, str], left_out: list[str], anchor: str) -> Iterator[str]:

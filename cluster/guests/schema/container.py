@@ -25,12 +25,19 @@ from cluster.guests.schema.formats import Address, Choice, Integer, ListOf, MacA
 from cluster.guests.schema.setting import Options, Setting
 from cluster.message import Message
 
-_SEGMENTS = r"(?!(?s:.*)/(?:/|\.\.?(?:/|$)))/[^\\]+"  # none is empty, . or ..
+_SEGMENTS = r"(?!(?s:.*)/\.\.?(?:/|$))/+[^/\\][^\\]*"  # none is . or ..
 _PATH = NO_COMMENT + _SEGMENTS
 _OS_TYPES = "debian devuan ubuntu centos redhat fedora opensuse archlinux alpine gentoo nixos unmanaged"
 # What `shlex.split` accepts, which itself takes quadratic time
 _COMMAND = re.compile(r"""(?:[^'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")*""", re.DOTALL)
 _ID_RANGE = "[ug]:[0-9]+:[0-9]+:[1-9][0-9]*"
+
+
+class _MountPoint(Text):
+    """A relative path starts at the container's root. A trailing slash stays, because API clients compare values."""
+
+    def normal(self, text: str) -> str:
+        return super().normal(re.sub("//+", "/", f"/{text.removeprefix('./')}"))
 
 
 def _guarded(settings: dict[str, Setting]) -> dict[str, Setting]:
@@ -59,13 +66,15 @@ _MOUNT = {
         {
             "volume": Setting(_VOLUME, "The volume, or a directory of the host.", required=True),
             "mp": Setting(
-                Text(Message("an absolute path without . or .."), _PATH), "Path in the container.", required=True
+                _MountPoint(Message('a path below / without ".", "..", " # " or backslashes'), _PATH),
+                "Path in the container.",
+                required=True,
             ),
             "mountoptions": Setting(ListOf(Choice("discard lazytime noatime nodev noexec nosuid")), "Mount options."),
         }
     ),
     "size": informational(Setting(SIZE, "Size of the volume. Use resize to change it.")),
-    "acl": flag("Enable POSIX ACLs.", "1"),
+    "acl": informational(flag("POSIX ACLs are always enabled. Linux cannot disable them on ext4.", "1")),
     "backup": flag("Include the volume in backups."),
     "idmap": Setting(
         Text(Message("passthrough, or ranges like u:0:100000:1000"), f"passthrough|{_ID_RANGE}(;{_ID_RANGE})*"),

@@ -19,7 +19,7 @@ from typing import Any
 from cluster import message_table
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests.config import GuestConfig, Values, parse
-from cluster.guests.container import series, volume_of
+from cluster.guests.container import mount_point_of, series, volume_of
 from cluster.guests.id_maps import IdRange, id_map, on_host
 from cluster.guests.keys import Kind
 from cluster.guests.lxc_file import LXCFS, MARK, Surroundings, lxc_file, restricts_mounts
@@ -53,6 +53,8 @@ def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
                 file_systems.grow(path, 0)
             except TaskFailed as error:
                 warnings.append(f"{key} keeps its previous size: {error.message}")
+        if os.path.isdir(path) and not is_of_host and not is_true(parse_properties(config.main[key]).get("acl"), True):
+            warnings.append(f"{key}: acl=0 has no effect. To disable ACLs on a ZFS dataset, set its acltype to off.")
         file_systems.mount(path, place / key, _options(config.main[key]), any_type=is_of_host)
     sets_addresses, unset = _set_up({"hostname": f"CT{place.name}"} | config.main, ranges, place / "rootfs")
     host = Surroundings(
@@ -140,7 +142,7 @@ def mount_together(config: GuestConfig, paths: dict[str, str]) -> list[IdRange]:
     ranges = id_map(config)
     own_mounts()
     file_systems.mount(paths["rootfs"], SCRATCH, ["nodev"])
-    for place, key in sorted((parse_properties(config.main[key])["mp"], key) for key in paths if key != "rootfs"):
+    for place, key in sorted((mount_point_of(config.main[key]), key) for key in paths if key != "rootfs"):
         as_its_root(ranges, partial(os.makedirs, place, exist_ok=True), SCRATCH)
         file_systems.mount(paths[key], SCRATCH / place.lstrip("/"), ["nodev"])
     return ranges
@@ -195,7 +197,7 @@ def _lxcfs_paths() -> tuple[str, ...]:
 
 def _options(value: str) -> list[str]:
     given = parse_properties(value, "volume")
-    flags = {"ro": is_true(given.get("ro")), "noacl": not is_true(given.get("acl"), True), "nodev": True}
+    flags = {"ro": is_true(given.get("ro")), "nodev": True}
     return [*filter(None, given.get("mountoptions", "").split(";")), *(name for name in flags if flags[name])]
 
 

@@ -36,7 +36,10 @@ def change(draft: Draft, storage: Storage, given: Settings, delete: Collection[s
         draft.tree.read(PATH) or b"", name, _public(given, files), (each for each in delete if each not in optional)
     )
     after = next(each for each in storages(config) if each.name == name).properties
-    _check_login(storage.kind, {**after, secrets.PASSWORD: given.get(secrets.PASSWORD, "")})
+    if given.get(secrets.PASSWORD) or any(
+        after.get(key) != storage.properties.get(key) for key in ("username", "domain")
+    ):
+        _check_login(storage.kind, {**after, secrets.PASSWORD: given.get(secrets.PASSWORD, "")})
     is_other_user = secrets.KEYRING in files and secrets.ceph_user(after) != secrets.ceph_user(storage.properties)
     if is_other_user and not given.get(secrets.KEYRING) and secrets.KEYRING not in optional:
         raise wrong_field(secrets.KEYRING, Message("is required for another user"))

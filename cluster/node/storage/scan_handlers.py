@@ -110,8 +110,8 @@ class ScanHandlers:
 
     def _check(self, kind: str, **given: str) -> None:
         for key, value in given.items():
-            if (value or key == "server") and not SETTINGS[kind][key].check(value):
-                raise wrong_field(key, Message("must be {hint}", hint=SETTINGS[kind][key].hint))
+            if (value or key == "server") and (problem := SETTINGS[kind][key].problem(value)):
+                raise wrong_field(key, problem)
         if self._options.engine == "simulated" or self._options.simulated_hardware:
             raise Conflict(Message("A simulated node has no real storage."))
 
