@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from xml.etree import ElementTree as ET
 
+from cluster.guests.cpu import BEFORE_VISTA
 from cluster.guests.elements import add, add_address, add_arguments
 from cluster.guests.machine_type import WINDOWS, is_at_least, needs_native_hotplug
 from cluster.guests.properties import is_true, parse_properties
@@ -48,6 +49,7 @@ class Clock:
     catch_up: bool
     hyperv: bool
     hpet: bool
+    discard_pit_ticks: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +65,7 @@ class Board:
     native_hotplug: bool = False
 
 
-def describe_board(values: Mapping[str, str], q35: bool, warn: Warn) -> Board:
+def describe_board(values: Mapping[str, str], q35: bool, warn: Warn, *, hyperv: bool) -> Board:
     machine = parse_properties(values.get("machine", ""), "type")
     iommu = optional(machine, "viommu", "intel|virtio", warn, "machine")
     if iommu and not q35:
@@ -77,9 +79,10 @@ def describe_board(values: Mapping[str, str], q35: bool, warn: Warn) -> Board:
         clock=Clock(
             local=is_true(values.get("localtime"), is_windows),
             start_s=_start_s(values.get("startdate", "now"), warn),
-            catch_up=is_true(values.get("tdf"), is_windows),
-            hyperv=is_windows,
+            catch_up=is_true(values.get("tdf"), is_windows and is_true(values.get("acpi"), True)),
+            hyperv=hyperv,
             hpet=not (q35 or is_windows),
+            discard_pit_ticks=is_windows and values["ostype"] not in BEFORE_VISTA,
         ),
         iommu=iommu,
         iommu_bits=optional(machine, "aw-bits", "39|48", warn, "machine") if iommu == "intel" else "",
@@ -184,6 +187,8 @@ def _add_clock(domain: ET.Element, clock: Clock) -> None:
         element = add(domain, "clock", offset="absolute", start=str(clock.start_s))
     if clock.catch_up:
         add(element, "timer", name="rtc", tickpolicy="catchup")
+    if clock.discard_pit_ticks:
+        add(element, "timer", name="pit", tickpolicy="discard")
     if clock.hyperv:
         add(element, "timer", name="hypervclock", present="yes")
     if not clock.hpet:

@@ -40,7 +40,10 @@ _SPELLINGS = {
     "perfctr-nb": "perfctr_nb",
     "tsc-adjust": "tsc_adjust",
 }
-_HYPERV = ("relaxed", "vapic", "vpindex", "runtime", "synic", "stimer", "reset", "ipi", "spinlocks")
+BEFORE_VISTA, _VISTA = ("wxp", "w2k", "w2k3"), ("wvista", "w2k8")
+_VISTA_HYPERV = ("vapic", "vpindex", "runtime", "reset", "spinlocks")
+_HYPERV = ("relaxed", *_VISTA_HYPERV, "synic", "stimer", "ipi")
+_GPU_HYPERV_VENDOR = "quire"  # some GPU drivers refuse to load with the default ID
 _OPTIONAL_HYPERV = ("tlbflush", "evmcs", "frequencies", "reenlightenment")
 _PARAVIRTUAL = ("kvm-pv-eoi", "kvm-pv-unhalt")
 _CPU_LIST = r"[0-9]{1,4}(-[0-9]{1,4})?(,[0-9]{1,4}(-[0-9]{1,4})?)*"
@@ -85,8 +88,15 @@ def custom_models(data: bytes) -> dict[str, Properties]:
 
 
 def describe_cpu(
-    values: Mapping[str, str], memory_mib: int, models: Mapping[str, Properties], host: HostCpu, warn: Warn
+    values: Mapping[str, str],
+    memory_mib: int,
+    models: Mapping[str, Properties],
+    host: HostCpu,
+    warn: Warn,
+    *,
+    has_gpu: bool,
 ) -> Cpu:
+    """`has_gpu`: a passed-through GPU is the primary display."""
     given = parse_properties(values.get("cpu", ""), "cputype")
     name = given.get("cputype", DEFAULT_MODEL)
     custom = models.get(name)
@@ -95,11 +105,15 @@ def describe_cpu(
     options = (custom or {}) | given
     model = "qemu64" if name in MODELS else _REPLACED_MODELS.get(name, name)
     is_windows = values.get("ostype") in WINDOWS
-    flags = _default_flags(model, values) | dict.fromkeys(MODELS.get(name, ()), True)
+    hidden = is_true(options.get("hidden"), has_gpu)
+    hyperv_vendor = optional(options, "hv-vendor-id", "[a-zA-Z0-9]{1,12}", warn, "cpu")
+    flags = _default_flags(model, values, hidden) | dict.fromkeys(MODELS.get(name, ()), True)
     for source in (custom or {}, given):
         flags |= _flags(source.get("flags", ""), host, warn)
     features, hyperv, paravirtual = _split(flags, is_windows, warn)
-    hyperv_vendor = optional(options, "hv-vendor-id", "[a-zA-Z0-9]{1,12}", warn, "cpu")
+    if is_windows:  # enlightenments depend on each other, so requesting one enables the whole default set
+        defaults = _HYPERV if hyperv_vendor or any(hyperv.values()) else _default_hyperv(values)
+        hyperv = dict.fromkeys(defaults, True) | hyperv if defaults else {}
     if hyperv_vendor and not is_windows:
         warn("cpu: hv-vendor-id is ignored because the OS type is not Windows.")
     bits = optional(options, "phys-bits", "host|[0-9]{1,2}", warn, "cpu")
@@ -112,8 +126,8 @@ def describe_cpu(
         features=features,
         hyperv=hyperv,
         paravirtual=paravirtual,
-        hyperv_vendor=hyperv_vendor if is_windows else "",
-        hidden=is_true(options.get("hidden")),
+        hyperv_vendor=(hyperv_vendor or (_GPU_HYPERV_VENDOR if has_gpu else "")) if hyperv else "",
+        hidden=hidden,
         address_bits=host.address_bits if bits == "host" else int(bits or 0),
         limit=float(values.get("cpulimit", "0")),
         units=whole("cpuunits", values.get("cpuunits", "0")),
@@ -134,17 +148,27 @@ def _topology(values: Mapping[str, str]) -> tuple[int, int, int]:
     return sockets, cores, online
 
 
-def _default_flags(model: str, values: Mapping[str, str]) -> dict[str, bool]:
+def _default_flags(model: str, values: Mapping[str, str], hidden: bool) -> dict[str, bool]:
     flags = {}
+    if not hidden:  # QEMU drops the features of a hidden KVM, and libvirt would then refuse to start the VM
+        flags["kvm-pv-unhalt"] = True
     if model == "qemu64":  # libvirt's definition includes AMD's svm, which rules out every Intel host
         flags["svm"] = False
-    if model == "kvm64" and values.get("ostype") in ("win8", "win10", "win11"):
+    if model == "kvm64":
         flags["lahf_lm"] = True  # 64-bit Windows 8.1 and later do not boot without it
     if values.get("ostype") == "solaris":
         flags["x2apic"] = False
-    if values.get("ostype") in WINDOWS:
-        flags |= {f"hv-{name}": True for name in _HYPERV}
+    if model.startswith("Opteron"):
+        flags["rdtscp"] = False
     return flags
+
+
+def _default_hyperv(values: Mapping[str, str]) -> tuple[str, ...]:
+    """Windows 7 and older do not boot on OVMF with enlightenments."""
+    system = values.get("ostype")
+    if system in BEFORE_VISTA or (system in (*_VISTA, "win7") and values.get("bios") == "ovmf"):
+        return ()
+    return _VISTA_HYPERV if system in _VISTA else _HYPERV
 
 
 def _flags(text: str, host: HostCpu, warn: Warn) -> dict[str, bool]:

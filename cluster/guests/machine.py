@@ -7,7 +7,7 @@ into what the hypervisor reads. Pure: where volumes lie and what the node can do
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from cluster.guests import boot_order, machine_type
 from cluster.guests.board import Board, describe_board, standard_board
@@ -106,16 +106,16 @@ def describe(config: GuestConfig, guest_id: int, node: Node) -> Machine:
         for key, value in _drives(values)
     )
     disks = tuple(without_unsafe_iothread(disk, node.qemu, notices.append) for disk in disks)
-    layout, board = layout_of(values), describe_board(values, type_.q35, warn)
-    if layout is Layout.STANDARD:
-        disks = tuple(in_standard_layout(disk, hardware, type_.q35) for disk in disks)
-        board = standard_board(board, values, type_.q35, node.qemu)
     passthrough = describe_passthrough(values, node.assigned, type_.q35, warn)
     memory = parse_properties(values.get("memory", ""), "current")
     memory_mib = whole("memory", memory.get("current", str(MEMORY_MIB)))
     vga = parse_properties(values.get("vga", ""), "type")
     agent = parse_properties(values.get("agent", "0"), "enabled")
-    cpu = describe_cpu(values, memory_mib, node.cpu_models, node.cpu, warn)
+    cpu = describe_cpu(values, memory_mib, node.cpu_models, node.cpu, warn, has_gpu=passthrough.has_primary_gpu)
+    layout, board = layout_of(values), describe_board(values, type_.q35, warn, hyperv=bool(cpu.hyperv))
+    if layout is Layout.STANDARD:
+        disks = tuple(in_standard_layout(disk, hardware, type_.q35) for disk in disks)
+        board = standard_board(board, values, type_.q35, node.qemu)
     return Machine(
         guest_id=guest_id,
         name=values.get("name", f"vm{guest_id}"),
@@ -127,7 +127,7 @@ def describe(config: GuestConfig, guest_id: int, node: Node) -> Machine:
         layout=layout,
         firmware=describe_firmware(values, node.source_of),
         board=board,
-        cpu=replace(cpu, hidden=cpu.hidden or passthrough.has_primary_gpu),
+        cpu=cpu,
         memory_mib=memory_mib,
         balloon=whole("balloon", values.get("balloon", "1")) > 0,
         ksm=is_true(values.get("allow-ksm"), True),

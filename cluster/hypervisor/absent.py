@@ -28,7 +28,7 @@ class NoHypervisor:
     migrator: Migrator = _Refusing()
     backups: MachineBackups = _Refusing()
 
-    async def abilities(self) -> Abilities:
+    async def abilities(self, *, retest_kvm: bool = False) -> Abilities:
         return Abilities(problem=REASON)
 
     async def running(self) -> dict[int, Run]:

@@ -67,6 +67,7 @@ class Abilities:
     lacked: frozenset[str] = frozenset()
     simulated: bool = False
     host_memory: int = 0  # of a simulated host, in bytes; 0 if the host is real
+    expects_emulation: bool = False  # the administrator knows that KVM may be missing
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +93,8 @@ class Hypervisor(Protocol):
     migrator: Migrator
     backups: MachineBackups
 
-    async def abilities(self) -> Abilities: ...
+    async def abilities(self, *, retest_kvm: bool = False) -> Abilities:
+        """With `retest_kvm`, a failed KVM test is repeated first."""
 
     async def running(self) -> dict[int, Run]:
         """The managed VMs that run on this node."""

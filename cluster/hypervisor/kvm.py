@@ -5,7 +5,12 @@ from __future__ import annotations
 
 import subprocess
 import tempfile
+from pathlib import Path
 
+DEVICE = Path("/dev/kvm")
+# jmp f000:0000. After a reset, the base of CS is invalid in vm86 mode, so KVM would interpret the program on Intel CPUs
+# without "unrestricted guest".
+FAR_JUMP = bytes.fromhex("ea000000f0")
 # mov ecx, 20,000,000 · dec ecx · jnz back · mov al, 42 · out 0xf4, al: a few milliseconds on any processor.
 COUNTING = bytes.fromhex("66b9002d3101 6649 75fc b02a e6f4")
 COUNTED = 42 << 1 | 1  # what isa-debug-exit makes QEMU end with
@@ -14,10 +19,18 @@ PROCESSOR_S = 1  # and not the clock's time, which says how busy the host is
 TIMEOUT_S = 20.0
 
 
+def device_changed_ns() -> int:
+    """When the device appeared or its permissions last changed; 0 if it is missing."""
+    try:
+        return DEVICE.stat().st_ctime_ns
+    except OSError:
+        return 0
+
+
 def runs_guests(accelerator: str = "kvm", program: bytes = COUNTING) -> bool:
     """Blocking."""
     with tempfile.NamedTemporaryFile() as firmware:
-        firmware.write(program.ljust(RESET_BYTES, b"\0").rjust(FIRMWARE_BYTES, b"\0"))
+        firmware.write(program.ljust(FIRMWARE_BYTES - RESET_BYTES, b"\0") + FAR_JUMP.ljust(RESET_BYTES, b"\0"))
         firmware.flush()
         command = [
             "prlimit", f"--cpu={PROCESSOR_S}", "qemu-system-x86_64", "-accel", accelerator, "-nodefaults", "-display",

@@ -8,7 +8,9 @@ import contextlib
 import json
 import logging
 import threading
+import time
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from socket import socket as Socket
@@ -44,6 +46,7 @@ SOCKETS = (Path("/run/libvirt/libvirt-sock"), Path("/run/libvirt/virtqemud-sock"
 START_TIMEOUT_S = 120.0
 LONG_TIMEOUT_S = 3600.0
 AGENT_TIMEOUT_S = 5
+RETEST_KVM_S = 300.0
 MIRROR_S, MIRROR_LOOK_S = 6 * 3600.0, 0.2
 _LONG_COMMANDS = ("transaction", "blockdev-snapshot-delete-internal-sync")  # they go through all tables of a disk
 
@@ -55,26 +58,28 @@ class LibvirtHypervisor:
 
     opens_disks = True
 
-    def __init__(self, uri: str = URI) -> None:
-        self._uri = uri
+    def __init__(self, uri: str = URI, *, expects_emulation: bool = False) -> None:
+        self._uri, self._expects_emulation = uri, expects_emulation
         self._libvirt = Connection(uri, self._tell, self._forget_abilities)
         self.migrator: Migrator = LibvirtMigrator(self._libvirt, SOCKETS, self.monitor)
         self.backups: MachineBackups = LibvirtBackups(self._libvirt, uri, self.monitor, self.ask_agent)
         self._callbacks: list[Callable[[RunEvent], None]] = []
         self._known: Abilities | None = None  # of this connection
+        self._probed_s, self._probed_device_ns = 0.0, 0
         self._probing = threading.Lock()
 
     # --- calls ------------------------------------------------------------------------------------------------------
 
-    async def abilities(self) -> Abilities:
+    async def abilities(self, *, retest_kvm: bool = False) -> Abilities:
         if self._uri == URI and not any(socket.exists() for socket in SOCKETS):
             return Abilities(
                 problem=Message(
                     "libvirt is not running on this node: install libvirt-daemon-system and qemu-system-x86."
                 )
             )
+        oldest_s = time.monotonic() - (0 if retest_kvm else RETEST_KVM_S)
         try:
-            return await self._libvirt.call(self._abilities, START_TIMEOUT_S)
+            return await self._libvirt.call(partial(self._abilities, oldest_s), START_TIMEOUT_S)
         except QuireError as error:
             return Abilities(problem=error.message)
 
@@ -308,9 +313,15 @@ class LibvirtHypervisor:
     def _forget_abilities(self) -> None:
         self._known = None
 
-    def _abilities(self, lib: c.Libvirt, connection: Any) -> Abilities:
+    def _abilities(self, oldest_s: float, lib: c.Libvirt, connection: Any) -> Abilities:
+        """A KVM test that failed before `oldest_s` is repeated, because the host may only have been busy."""
         with self._probing:
-            self._known = known = self._known or _probed(lib, connection)
+            known, device_ns = self._known, kvm.device_changed_ns()
+            is_due = self._probed_s < oldest_s and not self._expects_emulation
+            has_changed = device_ns != self._probed_device_ns
+            if known is None or (has_changed and not device_ns if known.kvm else has_changed or is_due):
+                self._known = known = replace(_probed(lib, connection), expects_emulation=self._expects_emulation)
+                self._probed_s, self._probed_device_ns = time.monotonic(), device_ns
         return known
 
     def _running(self, lib: c.Libvirt, connection: Any) -> dict[int, Run]:

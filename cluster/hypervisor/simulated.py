@@ -47,7 +47,7 @@ class SimulatedHypervisor:
         self.migrator: Migrator = SimulatedMigrator(self)
         self.backups: MachineBackups = SimulatedBackups(self.monitor)
 
-    async def abilities(self) -> Abilities:
+    async def abilities(self, *, retest_kvm: bool = False) -> Abilities:
         return Abilities(kvm=True, version="7.2.0", simulated=True, host_memory=self._host_memory)
 
     async def running(self) -> dict[int, Run]:

@@ -39,6 +39,7 @@ class Options:
     hypervisor: str = ""
     watchdog: str = ""
     simulated_system: bool = False
+    expects_emulation: bool = False
 
     @property
     def machines_by(self) -> str:

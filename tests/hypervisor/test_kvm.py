@@ -17,3 +17,8 @@ def test_one_that_is_not_there_does_not():
 
 def test_one_on_which_the_guest_gets_nowhere_does_not():
     assert not runs_guests("tcg", program=bytes.fromhex("ebfe"))
+
+
+def test_the_guest_runs_in_a_code_segment_that_is_valid_in_vm86_mode():
+    # call next · pop ax · mov al, ah · xor al, 42 · out 0xf4, al: 42 only below offset 0x100, where the far jump leads
+    assert runs_guests("tcg", program=bytes.fromhex("e80000 58 88e0 342a e6f4"))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from datetime import UTC, datetime
 from pathlib import Path, PurePath
 
@@ -53,7 +52,7 @@ REFUSED_ELSEWHERE = {
 # CPU options that are not passed on, because they would change the CPU of existing VMs or are the default anyway.
 # `level` and `guest-phys-bits` are reported as unsupported.
 OTHER_CPU_OPTIONS = (
-    *("enforce", "+sep", "+kvm_pv_eoi", "+kvm_pv_unhalt", "vendor=", "-cet-", "-vmx-mbec", "hv_evmcs"),
+    *("enforce", "+sep", "+kvm_pv_eoi", "vendor=", "-cet-", "-vmx-mbec", "hv_evmcs"),
     *("level=", "guest-phys-bits="),
 )
 DISPLAYS = {"VGA": "std", "qxl-vga": "qxl", "virtio-gpu": "virtio", "virtio-vga": "virtio"}
@@ -115,8 +114,6 @@ def test_a_config_asks_for_the_same_cpu(name):
     )
     host_bits = f"phys-bits={HOST['defaults']['physical_address_bits']}"
     flags = {flag.replace("host-phys-bits=true", host_bits) for flag in wanted["flags"]}
-    if not re.search("ostype: win(8|10|11)", CASES[name]["config"]):
-        flags.discard("+lahf_lm")  # other systems boot without it, and existing VMs keep their CPU
     assert cpu_flags(machine) == {flag for flag in flags if not flag.startswith(OTHER_CPU_OPTIONS)}
 
 
@@ -172,7 +169,7 @@ def cpu_flags(machine):
     """As on Proxmox VE's QEMU command line."""
     cpu = machine.cpu
     flags = {f"{'+' if is_on else '-'}{name}" for name, is_on in cpu.features.items()}
-    flags |= {f"-{name.replace('-', '_')}" for name, is_on in cpu.paravirtual.items() if not is_on}
+    flags |= {f"{'+' if is_on else '-'}{name.replace('-', '_')}" for name, is_on in cpu.paravirtual.items()}
     flags |= {f"hv_{name}" if is_on else f"-hv-{name}" for name, is_on in cpu.hyperv.items()}
     flags |= {"hv_time"} if machine.board.clock.hyperv else set()
     flags |= {f"hv_vendor_id={cpu.hyperv_vendor}"} if cpu.hyperv_vendor else set()

@@ -63,9 +63,9 @@ from cluster.node.tasks.task_runner import TaskRunner
 from cluster.storage.bandwidth import BandwidthLimits
 
 
-def make_hypervisor(kind: str, host_memory: int = 0) -> Hypervisor:
+def make_hypervisor(kind: str, host_memory: int, *, expects_emulation: bool) -> Hypervisor:
     if kind == "libvirt":
-        return LibvirtHypervisor()
+        return LibvirtHypervisor(expects_emulation=expects_emulation)
     return SimulatedHypervisor(time.time, host_memory=host_memory) if kind == "simulated" else NoHypervisor()
 
 

@@ -21,7 +21,7 @@ from cluster.guests.firmware import Firmware
 from cluster.guests.keys import is_drive
 from cluster.guests.layout import record_layout
 from cluster.guests.machine import Node, describe
-from cluster.guests.properties import parse_properties
+from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.source import Source
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
@@ -167,7 +167,10 @@ class PowerControl:
                 record_layout(config.main)
                 ensure_uuid(config.main)
 
-        abilities = await self._hypervisor.abilities()
+        stored = self._files.here(guest_id).config
+        abilities = await self._hypervisor.abilities(
+            retest_kvm=is_true((stored.main | stored.pending).get("kvm"), True)
+        )
         async with self._operations.mutex(guest_id):
             await self._files.change(guest_id, begin, task.user)
         if abilities.problem:
@@ -179,6 +182,9 @@ class PowerControl:
             async with self.devices.assigning(task, guest_id, config, memory_only=bool(memory)) as assigned:
                 node = replace(this_node(self._files, abilities, Source), assigned=assigned)
                 await self._launch(task, guest_id, config, node, memory=memory, paused=paused)
+        needs_kvm = is_true(config.main.get("kvm"), True) and not memory and not adoption.is_adopted(config)
+        if needs_kvm and not abilities.kvm and not abilities.expects_emulation:
+            task.warn(f"KVM is not available on {self._files.node}. Run pvecm check there, then reboot the VM.")
 
     async def _wake(self, task: Task, guest_id: int) -> None:
         """An interrupted resume may have restored the VM already."""

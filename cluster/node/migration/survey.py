@@ -8,8 +8,6 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-import psutil
-
 from cluster.devices.mappings import available_on
 from cluster.errors import InvalidInput, NotFound, Unavailable
 from cluster.guests import adoption
@@ -25,6 +23,7 @@ from cluster.netconfig import iproute
 from cluster.node.guests.disks import Volumes
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.listing import cores_and_memory
+from cluster.node.host.memory import read_memory
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.messages import Survey
 from cluster.node.storage.watch import StorageWatch
@@ -37,7 +36,7 @@ async def this_host(
     storages: StorageWatch,
     endpoint: Endpoint,
 ) -> Host:
-    abilities, memory = await hypervisor.abilities(), psutil.virtual_memory()
+    abilities, memory = await hypervisor.abilities(), read_memory()
     spaces = {
         each.name: Space(
             each.shared,

@@ -268,7 +268,9 @@ class Services:
         self.firewall = Firewall(
             options, store, self.publisher.current, self.cluster_log.write, self.guest_networks.addresses.current
         )
-        self.hypervisor = make_hypervisor(options.machines_by, self.environment.simulated_memory)
+        self.hypervisor = make_hypervisor(
+            options.machines_by, self.environment.simulated_memory, expects_emulation=options.expects_emulation
+        )
         self.ha_files = Files(lambda: store.tree)
         self.guest_starting: AsyncSignal[[int]] = AsyncSignal()
         self.endpoint = Endpoint(options.address, options.port, has_host=options.engine == "corosync")

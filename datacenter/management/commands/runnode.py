@@ -50,6 +50,7 @@ class Command(BaseCommand):
         opt.add_flag(parser, "simulated-hardware", "report simulated CPU, memory and storage sizes, for demos")
         opt.add(parser, "seed", "random seed for simulated load and failures", "1")
         opt.add(parser, "hypervisor", "libvirt, simulated or none (default: depends on the engine)")
+        opt.add_flag(parser, "expect-emulation", "start VMs without a warning if KVM is not available")
         opt.add(parser, "watchdog", "watchdog device for high availability, or none", "none")
         opt.add(parser, "address", "address for the web server and other nodes (default: the node name's address)")
         opt.add(parser, "port", "HTTPS port", str(opt.PORT))
@@ -100,6 +101,7 @@ def read_options(given: dict[str, Any]) -> Options:
         simulated_stable=given["simulated_stable"],
         simulated_hardware=given["simulated_hardware"],
         simulated_system=given["simulated_system"],
+        expects_emulation=given["expect_emulation"] or given["simulated_system"],
         hypervisor=opt.choice("hypervisor", given["hypervisor"], ("", *HYPERVISORS)),
         watchdog="" if given["watchdog"] == "none" else str(opt.path(given["watchdog"]) or ""),
         seed=opt.whole("seed", given["seed"], 0, 2**31),
