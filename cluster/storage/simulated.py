@@ -51,6 +51,9 @@ class SimulatedVolumes:
     def drop_snapshots(self, name: str, prefix: str) -> None:
         self.snapshots[name] = [each for each in self.snapshot_names(name) if not each.startswith(prefix)]
 
+    def foreign_data(self, name: str, known: Sequence[str]) -> dict[str, Sequence[str]]:
+        return {}
+
     def measure(self, path: str, format: str) -> tuple[int, int]:
         raise NotFound(f"{path} is not a file.")
 

@@ -42,14 +42,17 @@ async def write_content(target: Source, stream: socket.socket) -> None:
 
 
 async def send_dataset(snapshot: str, since: str, sink: socket.socket) -> None:
-    """`snapshot` is a full name, and `since` is `@SNAPSHOT`, `#BOOKMARK` or empty."""
-    command = ("zfs", "send", "--large-block", "--compressed", *(("-i", since) if since else ()), snapshot)
+    """`snapshot` is a full name, and `since` is `@SNAPSHOT`, `#BOOKMARK` or empty.
+
+    A stream since a snapshot includes all snapshots in between."""
+    base = ("-I" if since.startswith("@") else "-i", since) if since else ()
+    command = ("zfs", "send", "--large-block", "--compressed", *base, snapshot)
     await _run(command, snapshot, programs.ENVIRONMENT, sink=sink)
 
 
-async def receive_dataset(dataset: str, stream: socket.socket, *, is_incremental: bool) -> None:
-    """A full stream never replaces an existing dataset."""
-    command = ("zfs", "receive", "-u", *(("-F",) if is_incremental else ()), dataset)
+async def receive_dataset(dataset: str, stream: socket.socket, *, force: bool) -> None:
+    """`force` is for incremental streams: it discards the changes and snapshots that are newer than their base."""
+    command = ("zfs", "receive", "-u", *(("-F",) if force else ()), dataset)
     await _run(command, dataset, programs.ENVIRONMENT, stream=stream)
 
 

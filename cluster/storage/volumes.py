@@ -171,7 +171,8 @@ ACTS = (
 )  # fmt: skip
 POOL_ACTS = (  # of the classes in `pools/`
     "usage", "release_idle", "note_clients", "fence", "finish_receiving", "drop_snapshots", "begin_replication",
-    "settle_replicas", "activate_replica", "replica_guests", "set_aside",
+    "settle_replicas", "activate_replica", "replica_guests", "set_aside", "foreign_data", "properties",
+    "defer_properties", "rewind_replica", "replica_snapshots",
 )  # fmt: skip
 
 

@@ -33,6 +33,7 @@ from cluster.node.guests import permissions
 from cluster.node.guests.admission import Proposal, disk_work, storages_of
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.files import Found, Store, firewall_path, written
+from cluster.node.guests.foreign_data import log_deletion
 from cluster.node.guests.provisioning import Claim
 from cluster.node.guests.tasks import Task
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
@@ -187,6 +188,7 @@ class Restores:
         going = {*own_volumes(old.config, guest_id), *volumes.values()} - set(kept)
         async with self._locks.locked(task, guest_id, {unfinished.BACKUP: RESTORING}, sorted(going), old.digest):
             await self._check_stopped(guest_id)
+            await log_deletion(task, self._guests.disks, old.config, going - {*volumes.values()})
             is_live = await self._fill(task, guest_id, backup, plan, volumes, request)
             named = {volume for _, volume in snapshots.volumes(plan.config, plan.config.main)}
             for volume in dict.fromkeys(each for each in kept if each not in named and owner_of(each) == guest_id):

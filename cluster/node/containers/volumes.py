@@ -22,6 +22,7 @@ from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.admission import disk_work
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
+from cluster.node.guests.foreign_data import check_move
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.ownership import only
 from cluster.node.guests.tasks import Task
@@ -77,6 +78,7 @@ class ContainerVolumes:
             kept = {} if delete else {snapshots.free_unused(found.config.main): volume}
             if delete and owner_of(volume) == guest_id:
                 self._disks.ownership.check("delete", guest_id, volume, ignoring=only(guest_id, disk))
+            await check_move(task, self._disks, found.config, volume, delete=delete and owner_of(volume) == guest_id)
             async with self.locked(task, guest_id, digest or found.digest, "disk", [volume, copies[volume]]):
                 if await self._power.is_up(guest_id):
                     raise Conflict(Message("cannot move volumes of a running container"))

@@ -29,6 +29,7 @@ from cluster.node.guests.address_changes import FULL, unchanged
 from cluster.node.guests.admission import Proposal
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles, Store, path_of
+from cluster.node.guests.foreign_data import log_deletion
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Account, Task
 from cluster.replica.operations import Write
@@ -97,6 +98,7 @@ class DeletedGuests:
         async with self._operations.mutex(guest_id):
             await ensure_stopped()
             gone = await self.delete(guest_id, task.user, for_good=for_good, purge=purge)
+        await log_deletion(task, self._disks, gone.config, own_volumes(gone.config, guest_id))
         if for_good:
             await self._free(task, gone)
         else:

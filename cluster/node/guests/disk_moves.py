@@ -24,6 +24,7 @@ from cluster.node.guests.admission import disk_work
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.firmware import FirmwareState
+from cluster.node.guests.foreign_data import check_move
 from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.operations import DISK_LOCK, Operations
 from cluster.node.guests.ownership import only
@@ -66,6 +67,7 @@ class DiskMoves:
             self._disks.ownership.check("delete", guest_id, volume, ignoring=only(guest_id, disk))
 
         async def work(task: Task) -> None:
+            await check_move(task, self._disks, found.config, volume, delete=delete and owner_of(volume) == guest_id)
             copy = await self._disks.free_name(guest_id, storage, format)
             await self._operations.lock(
                 task,

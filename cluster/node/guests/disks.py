@@ -10,7 +10,9 @@ from typing import Any, Protocol
 import msgspec
 
 from cluster.errors import InvalidInput, NotFound, QuireError, wrong_field
+from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish, owner_of
+from cluster.guests.foreign_data import ForeignData
 from cluster.guests.keys import is_mount
 from cluster.guests.source import RbdImage, Source
 from cluster.guests.volume_ids import file_of, format_of, on_pool
@@ -254,6 +256,9 @@ class Disks:
     async def empty(self, guest_id: int, volume: str, size: int) -> None:
         await self.act(volume, "allocate", guest=guest_id, size=size, format=format_of(volume), name=file_of(volume))
 
+    async def foreign_data(self, volume: str, config: GuestConfig) -> ForeignData:
+        return await foreign_data(self._volumes, volume, config)
+
     async def used(self, volume: str) -> int:
         """Bytes in use on the storage; 0 if the volume is missing or unavailable."""
         storage, _, name = volume.partition(":")
@@ -265,6 +270,14 @@ class Disks:
     async def size(self, volume: str) -> int:
         storage, _, name = volume.partition(":")
         return int((await self._volumes.look(storage, "look", name=name))["size"])
+
+
+async def foreign_data(volumes: Volumes, volume: str, config: GuestConfig) -> ForeignData:
+    if not on_pool(volume):
+        return ForeignData()
+    storage, _, name = volume.partition(":")
+    found = await volumes.look(storage, "foreign_data", name=name, known=[*config.snapshots])
+    return msgspec.convert(found, ForeignData)
 
 
 def _storages_of(volumes: Iterable[str]) -> list[str]:

@@ -122,10 +122,10 @@ class Arrival:
             receive = partial(self._transfers.receive, source, request.ticket, request.pickup)
             await pool_copies.receive_state(self._disks, request, receive)
 
-    async def finish_volume(self, request: FinishVolume) -> None:
+    async def finish_volume(self, request: FinishVolume) -> list[str]:
         async with self._leftovers.turn(request.guest_id):
             await self._coming(request)
-            await pool_copies.finish_volume(self._disks, request)
+            return await pool_copies.finish_volume(self._disks, request)
 
     async def connect(self, request: Connect) -> None:
         source = (await self._coming(request)).node

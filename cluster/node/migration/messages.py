@@ -119,11 +119,14 @@ class FetchState(OfMigration, frozen=True, tag="fetch-state"):
 
 
 class FinishVolume(OfMigration, frozen=True, tag="finish-volume"):
-    """Follows the last `FetchState` of a volume."""
+    """Follows the last `FetchState` of a volume. Returns warnings.
+
+    `properties` are as in `zfs_properties.py`. Release 0.3.0 ignores them, and returns None."""
 
     volume: str
     size: int
     by_zfs: bool
+    properties: dict[str, dict[str, str]] = {}
 
 
 class Connect(OfMigration, frozen=True, tag="connect"):

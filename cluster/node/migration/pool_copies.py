@@ -55,19 +55,21 @@ class PoolCopy:
         if not self._sent:
             if self._transfer.by_zfs:
                 await self._disks.act(volume, "drop_snapshots", prefix=SNAPSHOTS)
-            for name in await self._disks.act(volume, "snapshot_names") if has_snapshots(volume) else ():
-                if name in self._found.config.snapshots:
-                    await self._send_state(name)
+            names = await self._disks.act(volume, "snapshot_names") if has_snapshots(volume) else []
+            own = [each for each in names if each in self._found.config.snapshots]
+            for name in names[:1] if self._transfer.by_zfs else own:  # ZFS's next stream includes all later ones
+                await self._send_state(name)
         current = f"{SNAPSHOTS}{len(self._sent)}__" if self._transfer.by_zfs else ""
         if current:
             await self._disks.act(volume, "snapshot", act="create", snapshot=current)
         await self._send_state(current)
 
-    async def finish(self) -> None:
-        transfer = self._transfer
-        await self._call(
-            FinishVolume(self._found.guest_id, self._upid, transfer.to, transfer.image.size, transfer.by_zfs)
-        )
+    async def finish(self) -> list[str]:
+        """Returns the target's warnings."""
+        transfer, by_zfs = self._transfer, self._transfer.by_zfs
+        properties = await self._disks.act(transfer.volume, "properties", with_snapshots=True) if by_zfs else {}
+        request = FinishVolume(self._found.guest_id, self._upid, transfer.to, transfer.image.size, by_zfs, properties)
+        return await self._call(request) or []
 
     async def close(self) -> None:
         self._digests.close()
@@ -113,7 +115,7 @@ async def receive_state(disks: Disks, request: FetchState, receive: Callable[[Re
     if request.is_first and cloud_init.is_disc(volume):
         await disks.free(request.guest_id, [volume], lambda line: None)
     if request.by_zfs:
-        await receive(partial(streams.receive_dataset, dataset_of(disks, volume), is_incremental=not request.is_first))
+        await receive(partial(streams.receive_dataset, dataset_of(disks, volume), force=not request.is_first))
         return
     if request.is_first:
         await disks.empty(request.guest_id, volume, request.size)
@@ -122,9 +124,11 @@ async def receive_state(disks: Disks, request: FetchState, receive: Callable[[Re
         await disks.act(volume, "snapshot", act="create", snapshot=request.snapshot)
 
 
-async def finish_volume(disks: Disks, request: FinishVolume) -> None:
+async def finish_volume(disks: Disks, request: FinishVolume) -> list[str]:
+    warnings: list[str] = []
     if request.by_zfs:
         await disks.act(request.volume, "drop_snapshots", prefix=SNAPSHOTS)
-        await disks.act(request.volume, "finish_receiving", size=request.size)
+        warnings = await disks.act(request.volume, "finish_receiving", size=request.size, properties=request.properties)
     if is_base(request.volume):
         await disks.act(request.volume, "become_base")
+    return warnings

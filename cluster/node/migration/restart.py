@@ -34,6 +34,7 @@ class Restart:
         task, guest_id, tunnel = sending.task, sending.found.guest_id, sending.tunnel
         if await self.power.is_up(guest_id) != (run is not None):
             raise Changed("The container has just started or stopped. Try again.")
+        sending.log_warnings()
         mounted = images_of(sending.found.config.main)
         paths = await sending.disks.paths(mounted)
 

@@ -12,6 +12,7 @@ from typing import Any
 from cluster.control.line import Line
 from cluster.errors import TaskFailed
 from cluster.guests.forecast import wanted_pause_s
+from cluster.guests.foreign_data import Loss
 from cluster.guests.migration import Plan, Transfer, is_of_host
 from cluster.guests.source import Source
 from cluster.guests.volume_ids import format_of, on_pool
@@ -56,8 +57,7 @@ class Sending:
 
     async def send(self, hand_over: HandOver, *, live: bool) -> None:
         """Calls `hand_over` as soon as the target has all data and the VM can no longer run on this node."""
-        for warning in self.plan.warnings:
-            self.task.log(str(warning))
+        self.log_warnings()
         mirrored = [each for each in self.plan.transfers if each.mirrored and self.hypervisor.opens_disks]
         reporting = self.tunnel.start(self.report_progress())
         for each in self.plan.transfers:
@@ -92,6 +92,10 @@ class Sending:
         }
         await self._send_machine(Outgoing(paths, images, shared, chosen.direct, chosen.target, converted), hand_over)
 
+    def log_warnings(self) -> None:
+        for warning in self.plan.warnings:
+            (self.task.warn if isinstance(warning, Loss) else self.task.log)(str(warning))
+
     async def _choose_path(self, disks: int) -> DataPath:
         if not self.hypervisor.opens_disks:
             return DataPath()
@@ -122,7 +126,8 @@ class Sending:
 
     async def finish_copies(self) -> None:
         for each in self._pool_copies.values():
-            await self.tunnel.run(each.finish())
+            for warning in await self.tunnel.run(each.finish()):
+                self.task.warn(warning)
 
     async def aclose(self) -> None:
         await self.tunnel.aclose()

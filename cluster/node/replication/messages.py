@@ -46,12 +46,15 @@ class PrepareDatasets(OfCopy, frozen=True, tag="prepare-datasets"):
 
 
 class ReceiveDataset(OfCopy, frozen=True, tag="receive-dataset"):
-    """Returns when the `zfs send` stream of `ticket` is on the target's disks."""
+    """Returns when the `zfs send` stream of `ticket` is on the target's disks, with lines for the job's log.
+
+    The replica gets the ZFS `properties` at a failover. Release 0.3.0 ignores them, and returns None."""
 
     volume: str
     is_incremental: bool
     ticket: str
     pickup: Pickup | None = None
+    properties: dict[str, str] = {}
 
 
 class SettleCopy(OfCopy, frozen=True, tag="settle-copy"):

@@ -7,7 +7,6 @@ import contextlib
 import logging
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from functools import partial
 from typing import Any
 from weakref import WeakValueDictionary
 
@@ -19,18 +18,17 @@ from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, written
-from cluster.node.migration.pool_copies import dataset_of
 from cluster.node.migration.transfers import Transfers
 from cluster.node.proposals import propose
 from cluster.node.replication import messages
+from cluster.node.replication.dataset_receiver import DatasetReceiver
 from cluster.node.replication.replicas import present_disks, shared
 from cluster.node.storage.volumes import LOOK_S
 from cluster.node.storage.watch import StorageWatch
 from cluster.replica.operations import AnyOperation, Remove
 from cluster.replication import moves, records, volumes
 from cluster.replication.records import Copy
-from cluster.storage import names, streams
-from cluster.storage.pools.zfs_names import INCOMING, REPLICA
+from cluster.storage import names
 from cluster.storage.replicas import process
 
 BEHIND_S, POLL_S = 10.0, 0.05  # how far this node's tree may lag behind the source's
@@ -55,6 +53,7 @@ class Receiver:
         self._files, self._store, self._storages, self._disks = files, store, storages, disks
         self._transfers, self._run_of, self._is_simulated = transfers, run_of, is_simulated
         self._locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
+        self._datasets = DatasetReceiver(disks, transfers)
         self._receiving: dict[int, asyncio.Task[Any]] = {}
         self._swept: dict[str, set[int]] = {}  # by storage, the guests that it may have copies of
 
@@ -80,7 +79,7 @@ class Receiver:
                 self._swept.get(request.storage, set()).add(guest_id)
                 return await self._settle_datasets(request.storage, guest_id, request.counting)
             if isinstance(request, messages.ReceiveDataset):
-                return await self._receive_dataset(request)
+                return await self._datasets.receive(request)
             for storage in {storage_of(volume) for volume in (copy.disks if copy else ()) if on_pool(volume)}:
                 await self._settle_datasets(storage, guest_id, request.counting)
             return await process.ask("settle", disks=held, generation=request.counting)
@@ -94,11 +93,6 @@ class Receiver:
             ) as worker:
                 await worker.answer()
 
-        await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
-
-    async def _receive_dataset(self, request: messages.ReceiveDataset) -> None:
-        dataset = dataset_of(self._disks, request.volume, REPLICA if request.is_incremental else INCOMING)
-        consume = partial(streams.receive_dataset, dataset, is_incremental=request.is_incremental)
         await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
 
     async def _settle_datasets(self, storage: str, guest_id: int, generation: str) -> Any:
@@ -169,7 +163,7 @@ class Receiver:
                         names=", ".join(lacking),
                     )
                 )
-            for moved in await self._place(guest_id, copy, needed):
+            for moved in await self._place(guest_id, copy, needed, log_line):
                 log_line(f"An older image of the same name was renamed to {moved}.")
             losses: list[str] = []
             await propose(self._store, lambda: self._recovering(guest_id, copy, losses))
@@ -179,7 +173,7 @@ class Receiver:
             for storage in {storage_of(volume) for volume in copy.disks}:
                 self._swept.get(storage, set()).add(guest_id)
 
-    async def _place(self, guest_id: int, copy: Copy, needed: set[str]) -> list[str]:
+    async def _place(self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None]) -> list[str]:
         sizes = {volume: copy.disks[volume].size for volume in sorted(needed)}
         if self._is_simulated:
             for volume, size in sizes.items():
@@ -188,8 +182,7 @@ class Receiver:
             return []
         try:
             if any(map(on_pool, sizes)):
-                activate = partial(self._disks.act, generation=copy.generation)
-                return [*filter(None, [await activate(each, "activate_replica", size=sizes[each]) for each in sizes])]
+                return await self._datasets.activate(sizes, copy.generation, log_line)
             moved: list[str] = await process.ask(
                 "place", disks=self._disks_of(guest_id, sizes), generation=copy.generation
             )

@@ -61,6 +61,10 @@ class PoolVolumes:
     def snapshot_names(self, name: str) -> Sequence[str]:
         return [each for each in self._pool.snapshots(self._existing(name).name) if not is_internal(each)]
 
+    def foreign_data(self, name: str, known: Sequence[str]) -> dict[str, Sequence[str]]:
+        """The fields of `ForeignData`. `known` are the snapshots in the guest's config."""
+        return {"snapshots": [each for each in self.snapshot_names(name) if each not in known]}
+
     def dump(self, name: str) -> str:
         entry = self._existing(name)
         if entry.size > DUMP_BYTES_MAX or _volume(entry).format != "raw":

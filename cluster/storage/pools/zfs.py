@@ -32,7 +32,7 @@ class ZfsPool:
         pool = self._parent.partition("/")[0]
         health = dict(_table("zpool", "list", "-H", "-o", "name,health")).get(pool)
         if health is None:
-            run("zpool", "import", "-o", "cachefile=none", "--", pool)
+            _import(pool)
         elif health not in ("ONLINE", "DEGRADED"):  # the next command would hang
             raise Unavailable(Message("The ZFS pool {pool} is {state}.", pool=pool, state=health))
         ((used, available, mount_point),) = _table("zfs", "list", "-Hp", "-o", "used,avail,mountpoint", self._parent)
@@ -88,7 +88,10 @@ class ZfsPool:
         _when_idle("zfs", "destroy", "-r", self.dataset(name))
 
     def resize(self, name: str, size: int) -> None:
-        setting = f"refquota={size}" if is_file_system(name) else f"volsize={self._rounded(size)}"
+        if is_file_system(name):
+            setting = f"refquota={size}"
+        else:
+            setting = f"volsize={rounded_up(self._rounded(size), int(self.value(name, 'volblocksize')))}"
         run("zfs", "set", setting, self.dataset(name))
 
     def rename(self, name: str, new: str) -> None:
@@ -121,6 +124,15 @@ class ZfsPool:
         _when_idle("zfs", "rollback", "-r", self.dataset(f"{name}@{snapshot}"))
         if is_file_system(name):
             run("zfs", "set", f"refquota={self._quota(name, snapshot)}", self.dataset(name))
+            if self._get(name, "mounted") == ["yes"]:  # the kernel's caches are stale now (openzfs/zfs#10931)
+                with contextlib.suppress(Conflict):  # a process on the host is using it
+                    run("zfs", "unmount", self.dataset(name))
+
+    def children(self, name: str) -> Sequence[str]:
+        return [each.name for each in self._entries("-d", "1", self.dataset(name))[1:]]
+
+    def value(self, name: str, property: str) -> str:
+        return self._get(name, property)[0]
 
     def dataset(self, name: str) -> str:
         return f"{self._parent}/{name}"
@@ -174,6 +186,15 @@ class ZfsPool:
 def is_file_system(name: str) -> bool:
     """Also for the names of replicas and views, which have a prefix that ends with an underscore."""
     return name.partition("-")[0].endswith("vol")
+
+
+def _import(pool: str) -> None:
+    """These directories have stable names, and no zvols or RBD devices, on which a guest may have such a pool."""
+    try:
+        run("zpool", "import", "-d", "/dev/disk/by-id", "-d", "/dev/disk/by-path", "-o", "cachefile=none", "--", pool)
+    except (Conflict, Unavailable):
+        if [pool] not in _table("zpool", "list", "-H", "-o", "name"):  # otherwise another process was faster
+            raise
 
 
 def _table(*command: str) -> list[list[str]]:

@@ -1,0 +1,63 @@
+"""The target's side of ZFS replication, which preserves the foreign snapshots of a replica where ZFS allows it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+
+from cluster.errors import TaskFailed
+from cluster.guests.foreign_data import NAMED_MAX
+from cluster.message import listed
+from cluster.node.guests.disks import Disks
+from cluster.node.migration.pool_copies import dataset_of
+from cluster.node.migration.transfers import Transfers
+from cluster.node.replication.messages import ReceiveDataset
+from cluster.storage import streams
+from cluster.storage.pools.zfs_names import INCOMING, REPLICA
+
+
+class DatasetReceiver:
+    def __init__(self, disks: Disks, transfers: Transfers) -> None:
+        self._disks, self._transfers = disks, transfers
+        # Without force, ZFS rejects a stream if the replica is snapshotted or changed meanwhile. The retry is forced,
+        # because frequent snapshots would otherwise stop the replication.
+        self._rejected: set[str] = set()
+
+    async def receive(self, request: ReceiveDataset) -> list[str]:
+        """Returns lines for the job's log."""
+        volume, prefix = request.volume, REPLICA if request.is_incremental else INCOMING
+        act, force = partial(self._disks.act, volume), request.is_incremental
+        before = await act("replica_snapshots")
+        if before and request.is_incremental and volume not in self._rejected:
+            newer, _ = await act("rewind_replica", generation=request.counting)
+            force = not newer
+        consume = partial(streams.receive_dataset, dataset_of(self._disks, volume, prefix), force=force)
+        try:
+            await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
+        except TaskFailed as error:
+            if before and ("modified" in error.message or await act("replica_snapshots") != before):
+                self._rejected.add(volume)
+            raise
+        self._rejected.discard(volume)
+        lines = [
+            f"WARN: {each}" for each in await act("defer_properties", prefix=prefix, properties=request.properties)
+        ]
+        kept = await act("replica_snapshots") if before and request.is_incremental else []
+        if lost := [each for each in before if each not in kept]:
+            lines.append(f"WARN: {volume}: this run deletes snapshots of the replica: {listed(lost, NAMED_MAX)}")
+        if kept:
+            lines.append(
+                f"{volume}: a migration to the target, a full transfer or removing the job deletes the replica "
+                f"with its snapshots: {listed(kept, NAMED_MAX)}"
+            )
+        return lines
+
+    async def activate(self, sizes: Mapping[str, int], generation: str, log: Callable[[str], None]) -> list[str]:
+        """Returns the new names of the volumes that were in the way."""
+        renamed = []
+        for volume, size in sizes.items():
+            moved, warnings = await self._disks.act(volume, "activate_replica", generation=generation, size=size)
+            renamed += [moved] if moved else []
+            for warning in warnings:
+                log(f"WARN: {warning}")
+        return renamed
