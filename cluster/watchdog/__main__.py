@@ -4,7 +4,7 @@ At that time it kills the guests that it was told. It feeds on only if they are 
 It imports nothing of Quire's and is locked in memory, so that neither an upgrade nor a full host holds it up.
 
 An order is a datagram `{until_s, marks, reset}` by CLOCK_BOOTTIME; the answer is `{watchdog_s, problem}`. Without
-`until_s` it lets the watchdog go, and ends.
+`until_s` it lets the watchdog go, and ends. The last order is saved in `SOCKET.order`, for a restarted process.
 """
 
 from __future__ import annotations
@@ -22,11 +22,13 @@ import struct
 import sys
 import time
 from collections.abc import Iterator
+from typing import Any
 
 TIMEOUT_S = 4  # asked of a device; whoever reads a pipe keeps to it
 FEED_S, LOOK_S, ORPHAN_S = 1.0, 0.2, 60.0
 ORDER_BYTES_MAX = 1 << 18
 GET_SUPPORT, SET_TIMEOUT, GET_TIMEOUT, MAGIC_CLOSE = 0x80285700, 0xC0045706, 0x80045707, 0x100  # linux/watchdog.h
+BOOT_ID = "/proc/sys/kernel/random/boot_id"
 MONITOR = b"[lxc monitor] "
 IPMI, INTEL_TCO = b"IPMI", b"iTCO_wdt"  # the drivers' identities
 IPMI_PARAMETERS = "/sys/module/ipmi_watchdog/parameters"
@@ -126,32 +128,64 @@ def have_ended(marks: set[bytes], dying: dict[int, int]) -> bool:
     return not dying
 
 
+def saved_order(path: str) -> Any:
+    boot_id, _, data = read_attribute(path).partition(b" ")
+    return json.loads(data) if data and boot_id == read_attribute(BOOT_ID) else None
+
+
+def save_order(path: str, data: bytes) -> None:
+    try:
+        with open(f"{path}.new", "wb") as file:
+            file.write(read_attribute(BOOT_ID) + b" " + data)
+        os.replace(file.name, path)
+    except OSError:
+        remove(path)  # an older order may lack guests, so a reset is safer than resuming it
+
+
+def remove(path: str) -> None:
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(path)
+
+
+def enforce(order: Any, now_s: float, dying: dict[int, int]) -> tuple[bool, float]:
+    """Returns whether to feed the watchdog, and how long to wait afterwards."""
+    if order["until_s"] is None:
+        return True, FEED_S
+    if now_s < order["until_s"]:
+        return True, min(FEED_S, order["until_s"] - now_s)
+    if not have_ended({each.encode() for each in order["marks"]}, dying):
+        return False, LOOK_S
+    return not order["reset"], FEED_S
+
+
 def serve(line: socket.socket, device_path: str) -> None:
     device: Device | None = None
-    until_s, marks, reset, dying = None, set[bytes](), False, dict[int, int]()
+    order, dying = saved_order(order_path := f"{line.getsockname()}.order"), dict[int, int]()
     began_s = time.clock_gettime(time.CLOCK_BOOTTIME)
     while True:
-        now_s, wait_s = time.clock_gettime(time.CLOCK_BOOTTIME), FEED_S
-        if device is None:
-            if now_s > began_s + ORPHAN_S:
-                return
-        elif until_s is None or now_s < until_s:
+        now_s = time.clock_gettime(time.CLOCK_BOOTTIME)
+        if order is None and now_s > began_s + ORPHAN_S:
+            return
+        feeds, wait_s = enforce(order, now_s, dying) if order else (False, FEED_S)
+        # Opening or closing the device restarts its timer, so neither may happen while a reset is due.
+        if feeds:
+            device = device or Device(device_path)
             device.feed()
-            wait_s = FEED_S if until_s is None else min(FEED_S, until_s - now_s)
-        elif not have_ended(marks, dying):
-            wait_s = LOOK_S
-        elif not reset:
-            device.feed()
+        is_resetting = not feeds and device is not None and device.timeout_s
+        signal.pthread_sigmask(signal.SIG_SETMASK, [signal.SIGTERM] if is_resetting else [])
         if not select.select([line], [], [], wait_s)[0]:
             continue
         data, sender = line.recvfrom(ORDER_BYTES_MAX)
+        if order and device is None:  # an earlier process left it armed
+            device = Device(device_path)
         order = json.loads(data)
-        until_s, marks, reset = order["until_s"], {each.encode() for each in order["marks"]}, order["reset"]
-        ends = until_s is None and (device is None or device.lets_go)
+        save_order(order_path, data)
+        ends = order["until_s"] is None and (device is None or device.lets_go)
         if ends:
             os.unlink(line.getsockname())
             if device is not None:
                 device.close()
+            remove(order_path)
         elif device is None or not device.timeout_s:
             if device is not None:
                 device.close()
@@ -167,8 +201,7 @@ def main(path: str, device_path: str = "") -> None:
     os.umask(0o077)
     with open(f"{path}.lock", "w") as lock, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as line:
         fcntl.flock(lock, fcntl.LOCK_EX)  # one that is ending has it a moment longer
-        with contextlib.suppress(FileNotFoundError):
-            os.unlink(path)
+        remove(path)
         line.bind(path)
         ctypes.CDLL(None).mlockall(3)  # MCL_CURRENT | MCL_FUTURE; where it is refused, a late feeding only resets
         with contextlib.suppress(OSError):

@@ -3,14 +3,16 @@
 import asyncio
 import os
 import select
+import signal
 import subprocess
 import sys
 
+import psutil
 import pytest
 
 from cluster.availability.effects import Guard
 from cluster.availability.timing import WATCHDOG_S
-from cluster.node.availability.watchdog import HostWatchdog, clock_s
+from cluster.node.availability.watchdog import PROGRAM, HostWatchdog, clock_s
 from cluster.watchdog import __main__ as program
 
 pytestmark = pytest.mark.slow
@@ -78,3 +80,56 @@ def test_its_numbers_are_those_of_the_kernels_header(tmp_path) -> None:
     ours = program.GET_SUPPORT, program.SET_TIMEOUT, program.GET_TIMEOUT, program.MAGIC_CLOSE
     assert tuple(map(int, subprocess.check_output([tmp_path / "a"]).split())) == ours
     assert program.TIMEOUT_S == WATCHDOG_S
+
+
+def process_of(folder) -> psutil.Process:
+    (found,) = (each for each in psutil.process_iter(["cmdline"]) if f"{folder}/w.sock" in (each.info["cmdline"] or ()))
+    return found
+
+
+def end(folder, pipe: int, how: int = signal.SIGKILL) -> None:
+    with open(os.pidfd_open(process_of(folder).pid), "rb") as handle:
+        signal.pidfd_send_signal(handle.fileno(), how)
+        assert select.select([handle], [], [], SOON_S)[0]
+    assert b"V" not in fed(pipe, 0)
+
+
+def start_again(folder) -> None:
+    subprocess.run(["setsid", "--fork", *PROGRAM, folder / "w.sock", folder / "device"], check=True)
+
+
+@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL])
+async def test_a_restarted_process_feeds_without_a_new_order(host, tmp_path, how) -> None:
+    watchdog, pipe, (own, _) = host
+    await watchdog.tell(Guard(clock_s() + 600, frozenset({"vm:100"})))
+    end(tmp_path, pipe, how)
+    start_again(tmp_path)
+    assert fed(pipe).startswith(b".") and own.poll() is None
+    await watchdog.tell(Guard())
+    assert fed(pipe).endswith(b"V")
+
+
+async def test_the_device_of_a_dead_process_is_disarmed(host, tmp_path) -> None:
+    watchdog, pipe, _ = host
+    await watchdog.tell(Guard(clock_s() + 600))
+    end(tmp_path, pipe)
+    await watchdog.tell(Guard())
+    assert fed(pipe).endswith(b"V")
+
+
+async def test_a_restart_does_not_postpone_fencing(host, tmp_path) -> None:
+    """The kernel restarts the timer whenever the device is opened or closed."""
+    watchdog, pipe, guests = host
+    await watchdog.tell(expired := Guard(clock_s(), frozenset({"vm:100"}), reset=True))
+    await watchdog.tell(expired)
+    (first := process_of(tmp_path)).terminate()
+    await watchdog.tell(expired)
+    assert process_of(tmp_path) == first
+    end(tmp_path, pipe)
+    guests.append(survivor := guest(f"guest=test-{os.getpid()}-100"))
+    start_again(tmp_path)
+    assert await asyncio.to_thread(survivor.wait, SOON_S) == -9
+    opened = f"/proc/{process_of(tmp_path).pid}/fd"
+    assert f"{tmp_path}/device" not in subprocess.run(["ls", "-l", opened], capture_output=True, text=True).stdout  # noqa: ASYNC221
+    await watchdog.tell(Guard())
+    assert fed(pipe) == b"V"

@@ -27,8 +27,14 @@ ANSWER_S, START_S, LOOK_S = 2.0, 10.0, 0.05
 STANDARD = "/dev/watchdog"
 NOT_CONFIGURED = Message("No watchdog is configured. Set QUIRE_WATCHDOG.")  # the process reports it as plain text
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
-# Not stopped with the host: its guests may take minutes to shut down, and it is told when they have.
-UNIT = ("systemd-run", "--quiet", "--collect", "--unit=quire-watchdog", "--property=DefaultDependencies=no")
+PROPERTIES = (
+    "DefaultDependencies=no",  # not stopped with the host: its guests may take minutes to shut down
+    "RefuseManualStop=yes",  # the host resets seconds after the process has stopped
+    "IgnoreOnIsolate=yes",
+    "Restart=always",
+    "RestartPreventExitStatus=0",
+)
+UNIT = ("systemd-run", "--quiet", "--collect", "--unit=quire-watchdog", *(f"--property={each}" for each in PROPERTIES))
 
 
 def clock_s() -> float:
@@ -56,7 +62,7 @@ class HostWatchdog:
             with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as line:
                 line.bind("")
                 if not self._connects(line):
-                    if order.until_s is None:
+                    if order.until_s is None and not self._was_left_armed():
                         return 0.0
                     await self._start(line)
                 async with time_limit(ANSWER_S):
@@ -67,6 +73,9 @@ class HostWatchdog:
         problem = answer.get("problem", "")
         self.problem = NOT_CONFIGURED if problem == NOT_CONFIGURED else problem
         return float(answer.get("watchdog_s", 0))
+
+    def _was_left_armed(self) -> bool:
+        return Path(f"{self._path}.order").exists()
 
     def _connects(self, line: socket.socket) -> bool:
         try:
