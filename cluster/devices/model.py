@@ -16,7 +16,8 @@ class MediatedType:
 
 @dataclass(frozen=True, slots=True)
 class PciDevice:
-    """`group` is the IOMMU group, or -1. `host_use` names a disk or network interface on it that the host uses."""
+    """`group` is the IOMMU group, or -1. `host_use` names a disk or network interface on it that the host uses,
+    and `use_reason` explains the use of a disk. `virtual_functions` are the addresses of its SR-IOV functions."""
 
     address: str
     id: str
@@ -28,6 +29,8 @@ class PciDevice:
     driver: str = ""
     host_use: str = ""
     mediated: tuple[MediatedType, ...] = ()
+    use_reason: str = ""
+    virtual_functions: tuple[str, ...] = ()
 
     @property
     def is_bridge(self) -> bool:
@@ -48,3 +51,4 @@ class UsbDevice:
     product: str = ""
     serial: str = ""
     host_use: str = ""
+    use_reason: str = ""

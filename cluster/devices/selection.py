@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from cluster.devices.model import USB_HUB, PciDevice, UsbDevice
 from cluster.errors import Conflict, NotFound
-from cluster.message import Message
+from cluster.message import Message, joined
 
 _FUNCTIONS_MAX = 8
 
@@ -43,21 +43,35 @@ def mapped_functions(devices: Sequence[PciDevice], entry: Mapping[str, str]) -> 
 
 
 def group_of(devices: Sequence[PciDevice], functions: Sequence[PciDevice]) -> list[PciDevice]:
-    """All that the host loses with these functions."""
+    """These functions and the other members of their IOMMU groups."""
     groups = {each.group for each in functions} - {-1}
     return [each for each in devices if each in functions or (each.group in groups and not each.is_bridge)]
 
 
+def virtual_functions_of(devices: Sequence[PciDevice], functions: Sequence[PciDevice]) -> list[PciDevice]:
+    """Those that vanish when the host's drivers release the functions' groups. They have IOMMU groups of their own."""
+    addresses = {one for each in group_of(devices, functions) for one in each.virtual_functions}
+    return [each for each in devices if each.address in addresses]
+
+
+def lost_with(devices: Sequence[PciDevice], functions: Sequence[PciDevice]) -> list[PciDevice]:
+    """All that the host loses with these functions."""
+    return group_of(devices, functions) + virtual_functions_of(devices, functions)
+
+
 def host_conflict(devices: Sequence[PciDevice], functions: Sequence[PciDevice]) -> str:
     """Why the host cannot give these functions up; empty if it can."""
-    for each in group_of(devices, functions):
-        if each.host_use:
-            return Message(
-                "{address} cannot be passed through: its IOMMU group holds {name}, which the host uses.",
-                address=functions[0].address,
-                name=each.host_use,
-            )
-    return ""
+    used = next((each for each in lost_with(devices, functions) if each.host_use), None)
+    if used is None:
+        return ""
+    if used not in group_of(devices, functions):
+        return joined([_removes_function(used, used.host_use), used.use_reason])
+    refusal = Message(
+        "{address} cannot be passed through: its IOMMU group holds {name}, which the host uses.",
+        address=functions[0].address,
+        name=used.host_use,
+    )
+    return joined([refusal, used.use_reason])
 
 
 def check_passable(devices: Sequence[PciDevice], functions: Sequence[PciDevice], holders: Mapping[str, int]) -> None:
@@ -68,8 +82,26 @@ def check_passable(devices: Sequence[PciDevice], functions: Sequence[PciDevice],
         )
     if reason := host_conflict(devices, functions):
         raise Conflict(reason)
-    for address in (each.address for each in group_of(devices, functions) if each.address in holders):
+    for address in (each.address for each in lost_with(devices, functions) if each.address in holders):
         raise Conflict(Message("VM {guest_id} is using {address}.", guest_id=holders[address], address=address))
+    for each in virtual_functions_of(devices, functions):
+        if "vfio" in each.driver:  # for a VM that Quire does not manage
+            raise Conflict(_removes_function(each, each.driver))
+
+
+def check_combination(devices: Sequence[PciDevice], functions: Sequence[PciDevice], guest_id: int) -> None:
+    """`functions` are all that one VM gets. Raises Conflict."""
+    for each in virtual_functions_of(devices, functions):
+        if each in functions:
+            raise Conflict(_removes_function(each, f"VM {guest_id}"))
+
+
+def _removes_function(function: PciDevice, user: str) -> str:
+    return Message(
+        "Passing the device through would remove its virtual function {address}, which is in use ({user}).",
+        address=function.address,
+        user=user,
+    )
 
 
 def check_mediated(device: PciDevice, type_: str) -> None:
@@ -96,7 +128,8 @@ def matching_usb(devices: Sequence[UsbDevice], entry: Mapping[str, str]) -> list
 
 
 def usb_conflict(device: UsbDevice) -> str:
-    return device.host_use and Message("The host uses this USB device as {name}.", name=device.host_use)
+    refusal = Message("The host uses this USB device as {name}.", name=device.host_use)
+    return device.host_use and joined([refusal, device.use_reason])
 
 
 def _plain(id_: str) -> str:

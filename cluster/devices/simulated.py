@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 
 from cluster.devices.model import PciDevice, UsbDevice
@@ -22,10 +23,10 @@ class SimulatedSysfs(Sysfs):
     def __init__(self) -> None:
         super().__init__(Path("/nonexistent"))
 
-    def pci(self) -> list[PciDevice]:
+    def pci(self, guest_paths: Mapping[str, int]) -> list[PciDevice]:
         return list(_PCI)
 
-    def usb(self, *, with_use: bool = True) -> list[UsbDevice]:
+    def usb(self, guest_paths: Mapping[str, int], *, with_use: bool = True) -> list[UsbDevice]:
         return list(_USB)
 
     def has_pages(self, size_kib: int) -> bool:

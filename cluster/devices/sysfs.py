@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import errno
-import os
+import contextlib
 import re
 import socket
 from collections.abc import Mapping
@@ -14,19 +13,22 @@ from typing import Any
 import psutil
 
 from cluster.devices.model import MediatedType, PciDevice, UsbDevice
+from cluster.host_disks import usage
+from cluster.host_disks.facts import read_device, usage_facts
+from cluster.message import Message
 
 PCI_NAMES = Path("/usr/share/misc/pci.ids")
 
 
 class Sysfs:
-    """Changes raise OSError."""
+    """Changes raise OSError. `guest_paths` has the guest of each path below /dev that a config names."""
 
     def __init__(self, root: Path = Path("/sys")) -> None:
         self._root, self._pci = root, root / "bus/pci/devices"
 
-    def pci(self) -> list[PciDevice]:
+    def pci(self, guest_paths: Mapping[str, int]) -> list[PciDevice]:
         ids = {each: _id(each, "vendor", "device") for each in sorted(self._pci.glob("*"))}
-        names, used = _pci_names(frozenset(ids.values())), self._in_use()
+        names, used = _pci_names(frozenset(ids.values())), self._in_use(guest_paths)
         return [
             PciDevice(
                 address=path.name,
@@ -37,7 +39,9 @@ class Sysfs:
                 vendor_name=names.get(id_[:4], ""),
                 name=names.get(id_, ""),
                 driver=_link(path / "driver"),
-                host_use=_use_below(path, used),
+                host_use=(use := _use_below(path, used))[0],
+                use_reason=use[1],
+                virtual_functions=tuple(sorted(map(_link, path.glob("virtfn*")))),
                 mediated=tuple(
                     MediatedType(each.name, int(_read(each / "available_instances") or 0), _read(each / "description"))
                     for each in sorted(path.glob("mdev_supported_types/*"))
@@ -46,9 +50,9 @@ class Sysfs:
             for path, id_ in ids.items()
         ]
 
-    def usb(self, *, with_use: bool = True) -> list[UsbDevice]:
+    def usb(self, guest_paths: Mapping[str, int], *, with_use: bool = True) -> list[UsbDevice]:
         """Without the root hubs. Finding the host's use opens every disk, so a poll leaves it out."""
-        used = self._in_use() if with_use else {}
+        used = self._in_use(guest_paths) if with_use else {}
         return [
             UsbDevice(
                 port=path.name,
@@ -60,7 +64,8 @@ class Sysfs:
                 manufacturer=_read(path / "manufacturer"),
                 product=_read(path / "product"),
                 serial=_read(path / "serial"),
-                host_use=_use_below(path, used),
+                host_use=(use := _use_below(path, used))[0],
+                use_reason=use[1],
             )
             for path in sorted(self._root.glob("bus/usb/devices/*-*"))
             if (number := _read(path / "devnum"))
@@ -100,36 +105,33 @@ class Sysfs:
         parent = f"devices/system/node/node{node}" if node else "kernel/mm"
         return self._root / parent / f"hugepages/hugepages-{size_kib}kB"
 
-    def _in_use(self) -> dict[Path, str]:
-        """The names of the disks and network interfaces that the host uses, by their device."""
-        used: dict[Path, str] = {}
-        for device in self._root.glob("block/*/device"):
-            if _is_held(self._root.parent / "dev" / device.parent.name):
-                # With NVMe multipath, the device is a subsystem that links to its controllers.
-                used |= {each.resolve(): device.parent.name for each in (device, *device.glob("nvme*"))}
+    def _in_use(self, guest_paths: Mapping[str, int]) -> dict[Path, tuple[str, str]]:
+        """The disks and network interfaces that the host uses, by their device: the name, and for a disk the reason."""
+        used: dict[Path, tuple[str, str]] = {}
+        disks = {each: read_device(each.parent) for each in self._root.glob("block/*/device")}
+        facts = usage_facts(list(disks.values()), guest_paths)
+        for device, disk in disks.items():
+            with contextlib.suppress(OSError):  # a hidden disk has no device file
+                if reason := usage.obstacle(disk, facts, self._root.parent / "dev"):
+                    # With NVMe multipath, the device is a subsystem that links to its controllers.
+                    used |= {each.resolve(): (disk.name, reason) for each in (device, *device.glob("nvme*"))}
+        for interfaces in self._pci.glob("*/net"):
+            if not any(interfaces.glob("*")):  # sysfs lists only those of this namespace
+                used[interfaces.parent.resolve()] = Message("a NIC in another network namespace"), ""
         addressed = {name for name, found in psutil.net_if_addrs().items() if any(map(_is_configured, found))}
         for device in self._root.glob("class/net/*/device"):
             if device.parent.name in addressed or any(device.parent.glob("upper_*")):
-                used[device.resolve()] = device.parent.name
+                used[device.resolve()] = device.parent.name, ""
         return used
-
-
-def _is_held(disk: Path) -> bool:
-    """File systems, swap, LVM, MD RAID and ZFS all open a disk or its partition exclusively."""
-    try:
-        os.close(os.open(disk, os.O_RDONLY | os.O_EXCL | os.O_NONBLOCK))
-    except OSError as error:
-        return error.errno == errno.EBUSY
-    return False
 
 
 def _is_configured(address: Any) -> bool:
     return address.family in (socket.AF_INET, socket.AF_INET6) and not address.address.startswith("fe80:")
 
 
-def _use_below(device: Path, used: Mapping[Path, str]) -> str:
+def _use_below(device: Path, used: Mapping[Path, tuple[str, str]]) -> tuple[str, str]:
     real = device.resolve()
-    return min((name for path, name in used.items() if path.is_relative_to(real)), default="")
+    return min((use for path, use in used.items() if path.is_relative_to(real)), default=("", ""))
 
 
 @lru_cache(maxsize=1)

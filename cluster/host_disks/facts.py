@@ -8,12 +8,13 @@ import json
 import os
 import shutil
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import TypeVar
 
 from cluster.control.disk_requests import Smart
 from cluster.errors import Unavailable
-from cluster.host_disks import inventory, smart
+from cluster.host_disks import inventory, smart, usage
 from cluster.host_disks.inventory import Device, Facts
 from cluster.storage import fstab, mount_table, programs
 from cluster.storage.scanning import Scanner
@@ -52,8 +53,8 @@ class Collector:
         mounted = {
             each.source: each.place for each in reversed(mount_table.current()) if each.source.startswith("/dev/")
         }
-        disks, mounts, guests = await asyncio.to_thread(lambda: (_disks(), _resolved(mounted), _resolved(guest_paths)))
-        return Facts(disks, groups, pools, mounts, types, guests, osds)
+        found, mounts = await asyncio.to_thread(lambda: (usage_facts(_disks(), guest_paths), _resolved(mounted)))
+        return replace(found, groups=groups, pools=pools, mounts=mounts, types=types, osds=osds)
 
     async def smart(self, path: str) -> Smart:
         """A disk in standby is not woken. The exit status is a mask of findings, and no sign of failure."""
@@ -73,6 +74,11 @@ class Collector:
         return dict(zip(paths, await asyncio.gather(*map(one, paths)), strict=True))
 
 
+def usage_facts(disks: list[Device], guest_paths: Mapping[str, int]) -> Facts:
+    """The facts that need no storage tool. Blocking."""
+    return Facts(disks, guests=_resolved(guest_paths), users=usage.users_of(disks))
+
+
 def _resolved(by_path: Mapping[str, T]) -> dict[str, T]:
     return {os.path.realpath(path): value for path, value in by_path.items()}
 
@@ -80,7 +86,9 @@ def _resolved(by_path: Mapping[str, T]) -> dict[str, T]:
 def _disks() -> list[Device]:
     names = sorted((each for each in BLOCK.iterdir() if inventory.DISK_NAME.fullmatch(each.name)), key=_natural)
     return [
-        each for each in map(_device, names) if each.files.get("size", "0") != "0" and each.files.get("hidden") != "1"
+        each
+        for each in map(read_device, names)
+        if each.files.get("size", "0") != "0" and each.files.get("hidden") != "1"
     ]
 
 
@@ -88,7 +96,7 @@ def _natural(path: Path) -> tuple[str, int, str]:
     return path.name[:2], len(path.name), path.name
 
 
-def _device(directory: Path) -> Device:
+def read_device(directory: Path) -> Device:
     files = {name: text for name in _FILES if (text := _text(directory / name).strip())}
     return Device(
         name=directory.name,
@@ -96,7 +104,7 @@ def _device(directory: Path) -> Device:
         udev=inventory.udev_properties(_text(UDEV / f"b{files.get('dev')}")),
         holders=[each.name for each in directory.glob("holders/*")],
         partitions=[
-            _device(each.parent)
+            read_device(each.parent)
             for each in sorted(directory.glob("*/partition"), key=lambda each: _natural(each.parent))
         ],
     )

@@ -38,7 +38,7 @@ class Device:
 @dataclass(frozen=True, slots=True)
 class Facts:
     """All by device path: the volume group of each physical volume, the pool of each ZFS device, the mount point, the
-    partition type and signature, the guest that has the device as a disk, and the Ceph OSDs on it."""
+    partition type and signature, the guest that has the device as a disk, the Ceph OSDs on it, and any other user."""
 
     disks: Sequence[Device]
     groups: Mapping[str, str] = field(default_factory=dict)
@@ -47,6 +47,7 @@ class Facts:
     types: Mapping[str, tuple[str, str]] = field(default_factory=dict)
     guests: Mapping[str, int] = field(default_factory=dict)
     osds: Mapping[str, Sequence[int]] = field(default_factory=dict)
+    users: Mapping[str, str] = field(default_factory=dict)
 
 
 def udev_properties(text: str) -> dict[str, str]:
@@ -105,8 +106,8 @@ def obstacle(disk: Device, facts: Facts) -> str:
             return Message("{device} belongs to the volume group {group}.", device=each.path, group=group)
         if guest_id := facts.guests.get(each.path):
             return Message("{device} is a disk of guest {guest_id}.", device=each.path, guest_id=guest_id)
-        if each.holders:
-            return Message("{device} is in use by {holder}.", device=each.path, holder=each.holders[0])
+        if holder := next(iter(each.holders), facts.users.get(each.path)):
+            return Message("{device} is in use by {holder}.", device=each.path, holder=holder)
     return ""
 
 
@@ -164,7 +165,7 @@ def _use(device: Device, facts: Facts) -> str:
         return named
     if device.path in facts.mounts or device.path in facts.guests:
         return "mounted" if device.path in facts.mounts else "guest"
-    return "Device Mapper" if device.holders else ""
+    return "Device Mapper" if device.holders else "in use" if device.path in facts.users else ""
 
 
 def _osds(devices: Sequence[Device], facts: Facts) -> list[int]:

@@ -43,7 +43,7 @@ class HostDevices:
     def __init__(self, files: GuestFiles, hypervisor: Hypervisor, folder: Path) -> None:
         self._files, self._hypervisor = files, hypervisor
         self.sysfs = Sysfs() if isinstance(hypervisor, LibvirtHypervisor | NoHypervisor) else SimulatedSysfs()
-        self.resolver = Resolver(files.node, files.read, self.sysfs)
+        self.resolver = Resolver(files, self.sysfs)
         self._claims, self._lock, self._claimed = Claims(folder), asyncio.Lock(), asyncio.Event()
         self._failures: dict[int, str] = {}
 
@@ -127,7 +127,7 @@ class HostDevices:
         claim, others = self._claims[guest_id], self._claims.pci_holders()
         devices, taken = list[PciDevice](), list[PciDevice]()
         for each in resources:
-            devices = await asyncio.to_thread(self.sysfs.pci)
+            devices = await self.resolver.pci()
             functions = self.resolver.free_functions(each, devices, others, [one.address for one in taken])
             if type_ := each.options.get("mdev"):
                 uuid = claim.assigned.mdev[each.key] = f"{each.number:08}-0000-0000-0000-{guest_id:012}"
@@ -136,6 +136,7 @@ class HostDevices:
             else:
                 claim.assigned.pci[each.key] = [one.address for one in functions]
                 taken += functions
+        selection.check_combination(devices, taken, guest_id)
         for device in selection.group_of(devices, taken):
             if device not in taken and device.driver not in _HARMLESS_DRIVERS:
                 task.log(f"Unbinding {device.address} from {device.driver}: it is in IOMMU group {device.group}.")
@@ -151,7 +152,7 @@ class HostDevices:
             self._claims[guest_id].assigned.usb,
             {one.key: self.resolver.entries(one) for one in resources},
         )
-        devices = await asyncio.to_thread(self.sysfs.usb, with_use=False)
+        devices = await asyncio.to_thread(self.sysfs.usb, {}, with_use=False)
         found = {
             key: [(one.bus, one.number) for one in selection.matching_usb(devices, each[0])]
             for key, each in entries.items()
@@ -162,7 +163,7 @@ class HostDevices:
         }
         missing = [key for key in found if key not in wanted]
         if any(set(found[key]) - busy for key in missing):
-            busy |= {(one.bus, one.number) for one in await asyncio.to_thread(self.sysfs.usb) if one.host_use}
+            busy |= {(one.bus, one.number) for one in await self.resolver.usb() if one.host_use}
         for key in missing:
             if free := [each for each in found[key] if each not in busy and each not in wanted.values()]:
                 wanted[key] = free[0]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
@@ -50,12 +49,12 @@ class DeviceHandlers:
 
     @handles(requests.PciDevices, _may_list)
     async def pci(self, request: requests.PciDevices) -> Rows:
-        devices = await asyncio.to_thread(self.devices.sysfs.pci)
+        devices = await self.devices.resolver.pci()
         return [_pci_row(each, devices) for each in devices]
 
     @handles(requests.MediatedTypes, _may_list)
     async def mediated_types(self, request: requests.MediatedTypes) -> Rows:
-        devices, name = await asyncio.to_thread(self.devices.sysfs.pci), request.device
+        devices, name = await self.devices.resolver.pci(), request.device
         entries = self.devices.resolver.entries(HostResource("", "pci", "" if ":" in name else name, name, {}))
         types = [one for each in entries for one in selection.mapped_functions(devices, each)[0].mediated]
         return [
@@ -65,7 +64,7 @@ class DeviceHandlers:
 
     @handles(requests.UsbDevices, _may_list)
     async def usb(self, request: requests.UsbDevices) -> Rows:
-        return [_usb_row(each) for each in await asyncio.to_thread(self.devices.sysfs.usb)]
+        return [_usb_row(each) for each in await self.devices.resolver.usb()]
 
     @handles(requests.ListMappings, require.active_user)
     async def list_mappings(self, request: requests.ListMappings) -> list[requests.MappingRow]:
@@ -143,7 +142,7 @@ def _pci_row(device: PciDevice, devices: Sequence[PciDevice]) -> dict[str, str |
         "device_name": device.name,
         "iommugroup": device.group,
         "mdev": 1 if device.mediated else "",
-        "used-by-host": max(each.host_use for each in selection.group_of(devices, [device])),
+        "used-by-host": max(each.host_use for each in selection.lost_with(devices, [device])),
     }
     return {name: value for name, value in row.items() if value != ""}
 

@@ -8,20 +8,29 @@ from collections.abc import Collection, Mapping, Sequence
 
 from cluster.devices import mappings, selection
 from cluster.devices.mappings import ResourceMapping
-from cluster.devices.model import PciDevice
+from cluster.devices.model import PciDevice, UsbDevice
 from cluster.devices.sysfs import Sysfs
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, wrong_field
 from cluster.guests.host_resources import HostResource, host_resources
 from cluster.guests.properties import Properties, is_true
 from cluster.message import Message, joined
+from cluster.node.guests.device_paths import device_paths
+from cluster.node.guests.files import GuestFiles
 from cluster.storage.subprocesses import Subprocesses
 
 DIRECTORY_S = 10.0
 
 
 class Resolver:
-    def __init__(self, node: str, read: mappings.Read, sysfs: Sysfs) -> None:
-        self._node, self._read, self._sysfs, self._processes = node, read, sysfs, Subprocesses(4)
+    def __init__(self, files: GuestFiles, sysfs: Sysfs) -> None:
+        self._files, self._node, self._read = files, files.node, files.read
+        self._sysfs, self._processes = sysfs, Subprocesses(4)
+
+    async def pci(self) -> list[PciDevice]:
+        return await asyncio.to_thread(self._sysfs.pci, device_paths(self._files, with_snapshots=False))
+
+    async def usb(self) -> list[UsbDevice]:
+        return await asyncio.to_thread(self._sysfs.usb, device_paths(self._files, with_snapshots=False))
 
     def entries(self, resource: HostResource) -> list[Properties]:
         """The candidates, in order. Raises NotFound."""
@@ -65,13 +74,13 @@ class Resolver:
             if resource.mapping and resource.mapping not in mappings.parse(self._read(mappings.PATHS[resource.kind])):
                 raise wrong_field(resource.key, no_mapping(resource.mapping).message)
             with contextlib.suppress(NotFound):
-                if reason := await asyncio.to_thread(self._conflict, resource, self.entries(resource)):
+                if reason := await self._conflict(resource, self.entries(resource)):
                     raise InvalidInput(reason, fields={resource.key: reason})
 
     async def problems(self, kind: str, found: Mapping[str, ResourceMapping]) -> dict[str, list[str]]:
         """By mapping, why its entries for this node cannot be used."""
-        pci = await asyncio.to_thread(self._sysfs.pci) if found and kind == "pci" else []
-        usb = await asyncio.to_thread(self._sysfs.usb) if found and kind == "usb" else []
+        pci = await self.pci() if found and kind == "pci" else []
+        usb = await self.usb() if found and kind == "usb" else []
         problems: dict[str, list[str]] = {name: [] for name in found}
         for name, entry in ((name, entry) for name, each in found.items() for entry in each.on(self._node)):
             try:
@@ -87,12 +96,12 @@ class Resolver:
                 problems[name].append(error.message)
         return problems
 
-    def _conflict(self, resource: HostResource, entries: list[Properties]) -> str:
+    async def _conflict(self, resource: HostResource, entries: list[Properties]) -> str:
         reasons = []
         if resource.kind == "usb":
-            reasons = [selection.usb_conflict(each) for each in selection.matching_usb(self._sysfs.usb(), entries[0])]
+            reasons = [selection.usb_conflict(each) for each in selection.matching_usb(await self.usb(), entries[0])]
         elif resource.kind == "pci" and "mdev" not in resource.options:
-            pci = self._sysfs.pci()
+            pci = await self.pci()
             reasons = [
                 selection.host_conflict(pci, selection.functions_at(pci, one.get("path", ""))) for one in entries
             ]

@@ -7,7 +7,6 @@ import asyncio
 from cluster.control import disk_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import Conflict, NotFound, wrong_field
-from cluster.guests.ownership import references
 from cluster.host_disks import inventory, pools
 from cluster.host_disks.facts import Collector, is_installed, mount_units
 from cluster.host_disks.inventory import Facts
@@ -16,6 +15,7 @@ from cluster.node.access import require
 from cluster.node.access.directory import Directory
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
+from cluster.node.guests.device_paths import device_paths
 from cluster.node.guests.files import GuestFiles
 from cluster.node.host_disks import simulated
 from cluster.node.host_disks.provisioning import DiskProvisioning
@@ -117,8 +117,4 @@ class HostDiskHandlers:
     async def _facts(self) -> Facts:
         if not self._is_real:
             return simulated.FACTS
-        files = self._guest_files
-        named = (each for guest_id in files.own_ids() for each in references(files.here(guest_id).config, guest_id))
-        return await self._collector.facts(
-            {each.volume: each.guest_id for each in named if each.volume.startswith("/dev/")}
-        )
+        return await self._collector.facts(device_paths(self._guest_files, with_snapshots=True))

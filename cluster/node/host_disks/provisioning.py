@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import errno
 import os
 import uuid
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -12,7 +11,7 @@ from pathlib import Path
 
 from cluster.control import disk_requests as requests
 from cluster.errors import Conflict, TaskFailed, wrong_field
-from cluster.host_disks import commands, inventory
+from cluster.host_disks import commands, inventory, usage
 from cluster.host_disks.commands import Command
 from cluster.host_disks.facts import is_installed
 from cluster.host_disks.inventory import Device, Facts
@@ -162,7 +161,7 @@ class DiskProvisioning:
                 raise wrong_field(
                     field, Message("{device} is not a whole disk of this node, or is listed twice", device=path)
                 )
-            if reason := inventory.obstacle(disk, facts) or await asyncio.to_thread(_claimed, disk):
+            if reason := await asyncio.to_thread(_obstacle, disk, facts):
                 raise Conflict(reason, fields={field: reason})
             disks.append(disk)
         return disks
@@ -190,17 +189,11 @@ def _same(before: Sequence[Device], now: Sequence[Device]) -> Sequence[Device]:
     return now
 
 
-def _claimed(disk: Device) -> str:
-    """The kernel knows of uses that no tool lists, such as swap, or a mount in another namespace."""
+def _obstacle(disk: Device, facts: Facts) -> str:
     try:
-        os.close(os.open(disk.path, os.O_RDONLY | os.O_EXCL))
+        return usage.obstacle(disk, facts)
     except OSError as error:
-        return (
-            Message("{device} is in use.", device=disk.path)
-            if error.errno == errno.EBUSY
-            else f"{disk.path}: {error.strerror}."
-        )
-    return ""
+        return f"{disk.path}: {error.strerror}."
 
 
 def _has_entries(path: str) -> bool:

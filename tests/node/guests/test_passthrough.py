@@ -9,6 +9,7 @@ from cluster.devices import mappings
 from cluster.devices.sysfs import Sysfs
 from cluster.errors import Conflict, InvalidInput
 from cluster.guests.config import parse
+from cluster.guests.keys import Kind
 from cluster.guests.layout import Layout, layout_of
 from cluster.guests.migration import Host, Migrant, plan
 from cluster.membership import references
@@ -148,3 +149,39 @@ async def test_a_clone_has_the_layout_of_its_source(office, meta, layout):
     await office.provisioning.clone(100, ROOT, 101)
     assert await office.tasks.outcome() == "OK"
     assert layout_of(office.files.settings(101)) is layout
+
+
+@pytest.mark.parametrize(
+    ("function", "other", "reason"),
+    [("03:00.1", "", "eno1"), ("01:00.0", "hostpci0: 01:00.0", "VM 100 is using 0000:01:00.0")],
+)
+async def test_a_physical_function_is_refused_while_a_virtual_function_is_in_use(office, sys, function, other, reason):
+    (sys / "bus/pci/devices/0000:02:00.0/virtfn0").symlink_to(f"../0000:{function}")
+    assert await start(office, 100, other) == "OK"
+    assert reason in await start(office, 101, "hostpci0: 02:00.0")
+
+
+async def test_a_physical_function_is_passed_through_only_with_idle_virtual_functions(office, sys):
+    function = sys / "bus/pci/devices/0000:01:00.0"
+    (sys / "bus/pci/devices/0000:02:00.0/virtfn0").symlink_to(function)
+    assert "virtual function" in await start(office, 100, "hostpci0: 01:00.0\nhostpci1: 02:00.0")
+    write(function / "net")
+    assert "network namespace" in await start(office, 101, "hostpci0: 02:00.0")
+    write(function / "net/eno2v0")
+    (function / "driver").unlink()
+    (function / "driver").symlink_to(sys / "vfio-pci")
+    assert "vfio-pci" in await start(office, 101)
+    (function / "driver").unlink()
+    assert await start(office, 101) == "OK"
+
+
+@pytest.mark.parametrize(
+    ("kind", "setting"), [(Kind.MACHINE, b"scsi1: /dev/sdzz1"), (Kind.CONTAINER, b"dev0: /dev/sdzz,mode=0660")]
+)
+async def test_the_controller_of_a_guests_disk_is_refused(office, sys, kind, setting):
+    write(sys / "block/sdzz/sdzz1", partition=1)
+    (sys / "block/sdzz/device").symlink_to(sys / "bus/pci/devices/0000:02:00.0")
+    await office.files.create(100, parse(setting, kind), ROOT)
+    assert "is a disk of guest 100" in await start(office, 101, "hostpci0: 02:00.0")
+    with pytest.raises(InvalidInput, match="is a disk of guest 100"):
+        await office.settings.change(Account(""), 101, Wanted({"hostpci0": "02:00"}))
