@@ -67,6 +67,9 @@ class SimulatedSystem:
     def boot_id(self) -> str:
         return self._boot_id
 
+    async def reboot_obstacle(self) -> str:
+        return ""
+
     async def power(self, command: str) -> None:
         if command != "reboot":
             raise Unavailable(NO_POWER)

@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Protocol
 
 from cluster.control.host_requests import Clock, PackageRow
-from cluster.errors import Unavailable
+from cluster.errors import Conflict, Unavailable
 from cluster.message import Message
-from cluster.node.host import apt, ceph_daemons, packages, settings, wake_on_lan
+from cluster.node.host import apt, ceph_daemons, kernel_modules, packages, settings, wake_on_lan
 from cluster.node.power import systemd
 from cluster.storage.subprocesses import Subprocesses
 
@@ -40,8 +40,11 @@ class System(Protocol):
 
     def boot_id(self) -> str: ...
 
+    async def reboot_obstacle(self) -> str:
+        """Why the host would not work after a reboot, if so."""
+
     async def power(self, command: str) -> None:
-        """Begins a `reboot` or `shutdown`."""
+        """Begins a `reboot` or `shutdown`. Call it through `checked_power`."""
 
     def wake(self, target: wake_on_lan.Target) -> None: ...
 
@@ -52,6 +55,13 @@ class System(Protocol):
     def dns(self) -> dict[str, str]: ...
 
     def set_dns(self, values: Mapping[str, str]) -> None: ...
+
+
+async def checked_power(system: System, command: str) -> None:
+    """A shutdown is never refused: a UPS may have requested it. Raises Conflict."""
+    if command == "reboot" and (obstacle := await system.reboot_obstacle()):
+        raise Conflict(obstacle)
+    await system.power(command)
 
 
 class RealSystem:
@@ -87,6 +97,9 @@ class RealSystem:
 
     def boot_id(self) -> str:
         return Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+
+    async def reboot_obstacle(self) -> str:
+        return await asyncio.to_thread(kernel_modules.reboot_obstacle, Path("/"))
 
     async def power(self, command: str) -> None:
         _require_systemd()

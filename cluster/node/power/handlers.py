@@ -18,7 +18,7 @@ from cluster.node.dispatch import handles
 from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.guests.assembly import Guests
 from cluster.node.host import ceph_daemons, node_config, wake_on_lan
-from cluster.node.host.system import System
+from cluster.node.host.system import System, checked_power
 from cluster.updates import rolling
 
 RETURNS = Message("Shuts down, and starts when the node is back.")
@@ -53,6 +53,7 @@ class HostPowerHandlers:
                 required=required,
             )
         warnings = [self.system.apt_obstacle(), await ceph_daemons.obstacle(await self.system.ceph_daemons())]
+        warnings.append(await self.system.reboot_obstacle())
         if risk and self.ha.resources and not self.ha.status.disarm:
             warnings.append(Message("Without quorum, the HA guests of all nodes are stopped. Disarm HA first."))
         if (run := rolling.read(self.ha.tree)) and run.is_working:
@@ -72,7 +73,7 @@ class HostPowerHandlers:
     async def power(self, request: HostPower) -> None:
         self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.PowerMgmt")
         self.cluster_log.write(f"{request.command} of {self.node} requested", user=request.user)
-        await self.system.power(request.command)
+        await checked_power(self.system, request.command)
 
     @handles(WakeNode, require.on_node("Sys.PowerMgmt"))
     async def wake(self, request: WakeNode) -> str:

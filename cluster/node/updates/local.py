@@ -6,7 +6,7 @@ import asyncio
 import secrets
 
 from cluster.control.update_requests import NodePlan
-from cluster.message import joined
+from cluster.message import Message, joined
 from cluster.node.guests.tasks import Task
 from cluster.node.host import ceph_daemons, packages
 from cluster.node.host.system import System
@@ -33,7 +33,7 @@ class LocalUpdates(NodeService):
             "security": sum("Security" in each for each in pending),
             "reboot_required": is_required,
             "reboot_expected": is_required or any(packages.needs_reboot(each["Package"]) for each in pending),
-            "warning": joined([system.apt_obstacle(), ceph]),
+            "warning": joined([system.apt_obstacle(), ceph, await system.reboot_obstacle()]),
             "error": "",
             "guests": await self._maintenance.preview(Selection(restart=request.restart)) if request.plan else [],
         }
@@ -45,6 +45,7 @@ class LocalUpdates(NodeService):
         async def work(task: Task) -> None:
             try:
                 await self._system.upgrade(owner or f"{MANUAL} {user} {secrets.token_hex(4)}", task.log)
+                await self._check_result(task)
             except asyncio.CancelledError:
                 if not self.is_exiting:
                     task.log("apt continues in the background: interrupting it could damage the system.")
@@ -52,6 +53,17 @@ class LocalUpdates(NodeService):
                 task.warn("Quire is restarting. apt continues, and a new task will report the result.")
 
         return self._tasks.start("aptupgrade", "", user, work)
+
+    async def _check_result(self, task: Task) -> None:
+        if kept := [each["Package"] for each in await self._system.updates()]:
+            task.warn(
+                Message(
+                    "apt kept back these packages: {packages}. To see why, run apt install with their names.",
+                    packages=", ".join(kept),
+                )
+            )
+        if obstacle := await self._system.reboot_obstacle():
+            task.warn(obstacle)
 
     async def watch(self) -> None:
         """Continues a manual upgrade that has restarted the daemon."""

@@ -20,7 +20,7 @@ from cluster.message import Message, joined
 from cluster.model import ClusterState
 from cluster.node.guests.assembly import Guests
 from cluster.node.host import ceph_daemons
-from cluster.node.host.system import System
+from cluster.node.host.system import System, checked_power
 from cluster.node.migration.maintenance import MOVE_S, Selection
 from cluster.node.polling import until
 from cluster.node.storage.watch import StorageWatch
@@ -108,7 +108,7 @@ class Steps:
             turn = replace(turn, stopped=tuple(sorted(running)))
             await self.record.change(run, partial(rolling.with_turn, turn=turn))
             await self._wait(run, self._stop_obstacle)  # the write may have taken a while
-            await self.system.power("reboot")
+            await checked_power(self.system, "reboot")
             still_up = Message("The node did not reboot.")
             await until(lambda: self.system.boot_id() != turn.boot_id, rolling.REBOOT_S, still_up)
         return replace(turn, step="health")

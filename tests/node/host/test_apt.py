@@ -9,8 +9,11 @@ import pytest
 
 from cluster.errors import Busy, TaskFailed
 from cluster.node.host import apt, packages
+from cluster.node.host.system import RealSystem
 from cluster.node.polling import until
+from cluster.node.updates.local import LocalUpdates
 from lab.apt_repository import add_package, source_line
+from tests.node.alone import alone
 
 pytestmark = pytest.mark.slow
 
@@ -126,3 +129,13 @@ async def test_an_upgrade_outlives_its_follower_and_only_its_owner_collects_the_
     with pytest.raises(TaskFailed, match="Installing tool failed"):
         await run(root)
     assert (root / "began").read_text() == "once\n"
+
+
+async def test_a_package_that_is_kept_back_is_named_in_a_warning(root, monkeypatch):
+    monkeypatch.setattr("cluster.node.power.systemd.SYSTEMD", root / "none")
+    offer(root, "tool", "2", fields="Depends: missing\n")
+    async with alone(root / "node") as node:
+        tasks = node.daemon.tasks
+        upid = LocalUpdates("alpha", RealSystem(root), tasks, None).upgrade("root@pam")
+        ended = await tasks.wait(upid, 120)
+        assert (ended.status, ended.failed) == ("WARNINGS: 1", False)
