@@ -8,10 +8,11 @@ from collections.abc import Iterator, Mapping
 from itertools import islice
 from typing import Any
 
+from cluster.appliances.accounting import disk_warnings
 from cluster.appliances.model import Appliance, SourceDisk, SourceNic
+from cluster.appliances.plan import SLOTS, no_slot
 from cluster.errors import InvalidInput
 
-_SLOTS = {"ide": 4, "sata": 6, "scsi": 31}
 _NICS_MAX, _SERIAL_PORTS_MAX, _WARNINGS_MAX = 32, 4, 100
 _NIC_MODELS = {"vlance": "pcnet", "pcnet32": "pcnet", "virtio-net": "virtio"} | {
     name: name for name in ("e1000", "e1000e", "vmxnet3", "virtio")
@@ -53,16 +54,16 @@ def to_metadata(appliance: Appliance) -> dict[str, Any]:
         "net": {f"net{number}": _nic(each) for number, each in enumerate(appliance.nics)},
         "secure-boot": int(appliance.uefi and appliance.secure_boot),
         "tpm": int(appliance.tpm),
-        "warnings": list(islice(_warnings(appliance, placed, settings), _WARNINGS_MAX)),
+        "warnings": [*disk_warnings(appliance), *islice(_warnings(appliance, placed, settings), _WARNINGS_MAX)],
     }
 
 
 def _placed(disks: list[SourceDisk]) -> dict[str, SourceDisk]:
     placed: dict[str, SourceDisk] = {}
     for disk in disks:
-        keys = (f"{bus}{number}" for bus in (disk.bus, "scsi") for number in range(_SLOTS.get(bus, 0)))
+        keys = (f"{bus}{number}" for bus in (disk.bus, "scsi") for number in range(SLOTS.get(bus, 0)))
         if (key := next((each for each in keys if each not in placed), None)) is None:
-            raise InvalidInput(f"The VM has more than {_SLOTS['scsi']} SCSI disks.")
+            raise no_slot(disk.reference)
         placed[key] = disk
     return placed
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Hashable
 from dataclasses import dataclass, field
 
 from cluster.errors import InvalidInput
@@ -13,7 +14,10 @@ DESCRIPTION_BYTES_MAX = 4 << 20
 
 @dataclass(slots=True)
 class SourceDisk:
-    """`bus` is ide, sata, scsi or nvme, and `model` that of its controller. A disk without a `file` starts empty."""
+    """`bus` is ide, sata, scsi or nvme, and `model` that of its controller. A disk without a `file` starts empty.
+
+    `reference` is its name in the description, which may state the file's size and that it is split into chunks.
+    Once the disk is located, `parts` has the names of all its files by their identity."""
 
     bus: str
     controller: int
@@ -21,6 +25,11 @@ class SourceDisk:
     file: str
     size: int = 0
     model: str = ""
+    reference: str = ""
+    stated_bytes: int = 0
+    is_chunked: bool = False
+    found_bytes: int = 0
+    parts: dict[Hashable, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +42,8 @@ class SourceNic:
 @dataclass(slots=True)
 class Appliance:
     """`os` is VMware's or VirtualBox's name, and `os_id` the CIM number. `cdroms` has each drive's image, if any.
-    `skipped` names the devices that are not imported."""
+    `skipped` names the devices that are not imported. `named_disks` has the reference of every disk that the
+    description mentions, attached or not."""
 
     name: str
     cpus: int = 1
@@ -50,6 +60,7 @@ class Appliance:
     has_properties: bool = False
     serial_ports: int = 0
     disks: list[SourceDisk] = field(default_factory=list)
+    named_disks: list[str] = field(default_factory=list)
     cdroms: list[str] = field(default_factory=list)
     nics: list[SourceNic] = field(default_factory=list)
     skipped: list[str] = field(default_factory=list)

@@ -15,10 +15,11 @@ from cluster.guests.properties import is_true
 
 DEPTH_MAX, ELEMENTS_MAX = 32, 50_000
 # CIM's resource types
-_CPU, _MEMORY, _NIC, _SERIAL, _CDROMS, _DISKS = "3", "4", "10", "21", ("15", "16"), ("17", "31")
+_CPU, _MEMORY, _NIC, _SERIAL, _CDROMS, _DISKS = "3", "4", "10", "21", ("15", "16"), ("17", "19", "31")
 _BUSES = {"5": "ide", "6": "scsi", "20": "sata"}
 _SKIPPED = {"14": "floppy", "22": "parallel", "35": "sound"}
 _ITEMS = ("Item", "StorageItem", "EthernetPortItem")
+_DISK_FILE = re.compile(r"\.(vmdk|a?vhdx?|vdi|qcow2?|img|raw)(\.gz)?\Z", re.IGNORECASE)
 _UNITS = re.compile(r"bytes?(?:\*(2|10)\^([0-9]{1,2}))?|([kmgt])(?:i?b|[a-z]{3}bytes?)")
 
 Item = defaultdict[str, str]
@@ -44,6 +45,7 @@ def read_ovf(data: bytes) -> Appliance:
         configuration=chosen,
         has_properties=system.find("ProductSection/Property") is not None,
         disks=list(_disks(root, items, chosen)),
+        named_disks=list(_named_disks(root)),
     )
     adapters = system.iterfind("Machine//Adapter[@enabled='true']")  # VirtualBox keeps the MAC addresses here
     for item in items:
@@ -73,8 +75,20 @@ def _add_device(appliance: Appliance, item: Item) -> None:
         appliance.skipped.append(_SKIPPED.get(type_) or model.split(".")[1])
 
 
+def _named_disks(root: ET.Element) -> Iterator[str]:
+    disks, files = list(root.iter("Disk")), list(root.iter("File"))
+    used, defined = {each.get("fileRef") for each in disks}, {each.get("id") for each in files}
+    for file in files:
+        if file.get("id") in used or _DISK_FILE.search(file.get("href", "")):
+            yield _reference(file)
+    yield from (each.get("diskId", "") for each in disks if each.get("fileRef") not in defined)
+    exported = {each.get("uuid") for each in disks}  # VirtualBox also lists the disks that it did not export
+    images = (each.get("uuid", "").strip("{}") for each in root.iterfind(".//AttachedDevice[@type='HardDisk']/Image"))
+    yield from (each for each in images if each not in exported)
+
+
 def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceDisk]:
-    files = {each.get("id"): each.get("href", "") for each in root.iterfind("References/File")}
+    files = {each.get("id"): each for each in root.iterfind("References/File") if each.get("href")}
     disks = {each.get("diskId"): each for each in root.iterfind("DiskSection/Disk")}
     controllers = {each["InstanceID"]: each for each in items if each["ResourceType"] in _BUSES}
     properties = {
@@ -82,28 +96,36 @@ def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceD
         for each in root.iter("Property")
     }
     for item in (each for each in items if each["ResourceType"] in _DISKS):
-        disk = disks.get(item["HostResource"].rpartition("/")[2])
+        disk = disks.get(item["HostResource"].rpartition("/")[2] or item["InstanceID"])
         if disk is None and not item["HostResource"] and item["VirtualQuantity"]:
             disk = ET.Element("", capacity=item["VirtualQuantity"], capacityAllocationUnits=item["AllocationUnits"])
-        if disk is None or (disk.get("fileRef") and not files.get(disk.get("fileRef"))):
+        if disk is None or (disk.get("fileRef") and disk.get("fileRef") not in files):
             raise InvalidInput(f"The OVF file does not define the disk {item['HostResource'][:80]!r}.")
         if disk.get("parentRef"):
             raise InvalidInput("The OVF file has a disk with a parent. Merge the snapshots and export the VM again.")
         capacity, parent = disk.get("capacity", "0"), controllers.get(item["Parent"], Item(str))
         capacity = properties[capacity].get("value", "") if capacity in properties else capacity
         model = parent["ResourceSubType"].lower()
+        file = files[disk.get("fileRef")] if disk.get("fileRef") else ET.Element("")
         yield SourceDisk(
             bus="nvme" if "nvme" in model else _BUSES.get(parent["ResourceType"], "sata"),
             controller=number_in("A controller's address", parent["Address"] or "0"),
             unit=number_in("A disk's address", item["AddressOnParent"] or "0"),
-            file=_file_name(files[disk.get("fileRef")]) if disk.get("fileRef") else "",
+            file=_file_name(file) if disk.get("fileRef") else "",
             size=number_in("A disk's capacity", capacity) * _unit(disk.get("capacityAllocationUnits") or "byte"),
             model=model,
+            reference=_reference(file) or disk.get("diskId", ""),
+            stated_bytes=int(size) if re.fullmatch(r"[0-9]{1,19}", size := file.get("size", "")) else 0,
+            is_chunked="chunkSize" in file.attrib,
         )
 
 
-def _file_name(reference: str) -> str:
-    name = unquote(reference).removeprefix("./")
+def _reference(file: ET.Element) -> str:
+    return unquote(file.get("href", "")).removeprefix("./")
+
+
+def _file_name(file: ET.Element) -> str:
+    name = _reference(file)
     if not re.fullmatch(r"[^/\\\x00-\x1f]{1,255}", name) or name in (".", ".."):
         raise InvalidInput(f"The OVF file refers to {name[:80]!r}, which is not a file beside it.")
     return name

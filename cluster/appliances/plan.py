@@ -5,11 +5,18 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from cluster.errors import InvalidInput
 from cluster.message import Message, joined
 
 COMPATIBLE, VIRTIO, ORIGINAL = HARDWARE = ("compatible", "virtio", "original")
-_SATA_PORTS = 6
+SLOTS = {"ide": 4, "sata": 6, "scsi": 31}
+_SATA_PORTS = SLOTS["sata"]
 _WARNINGS = {
+    "disk-ignored": Message("A disk is not imported:"),
+    "disk-relocated": Message("A file of the same name beside the .vmx file is used. Check that it is a copy of:"),
+    "disk-size-differs": Message(
+        "A file's size differs from the OVF file. Check that it is complete and from this VM:"
+    ),
     "efi-state-lost": Message(
         "The UEFI boot entries are not imported. If the VM does not boot, add one in its firmware."
     ),
@@ -32,6 +39,18 @@ def differences(metadata: Metadata) -> list[str]:
         for each in metadata["warnings"]
     )
     return list(dict.fromkeys(joined([text, subject]) if text.endswith(":") else text for text, subject in found))
+
+
+def replaced_disks(metadata: Metadata, settings: Mapping[str, str]) -> list[str]:
+    """A warning for each disk whose place the user's own settings have taken."""
+    kept = (value for key, value in settings.items() if key != "ide2" or "cdrom" not in settings)
+    options = {each for value in kept for each in value.split(",")}
+    sources = (disk["volid"] for key, disk in metadata["disks"].items() if key != "efidisk0")
+    return [joined([_WARNINGS["disk-ignored"], each]) for each in sources if f"import-from={each}" not in options]
+
+
+def no_slot(disk: str) -> InvalidInput:
+    return InvalidInput(f"The VM has more than {SLOTS['scsi']} SCSI disks, so {disk[-255:]} cannot be attached.")
 
 
 def disk_sizes(metadata: Metadata) -> dict[str, int]:
@@ -66,6 +85,8 @@ def import_settings(
             else f"{size / 2**30:.30f}".rstrip("0").rstrip(".")
         )
         order.append(_disk_key(key, number, hardware))
+        if order[-1].startswith("scsi") and int(order[-1].removeprefix("scsi")) >= SLOTS["scsi"]:
+            raise no_slot(metadata["disks"].get(key, {}).get("volid", key))
         values[order[-1]] = f"{storage}:{content}" + (f",format={formats[storage]}" if formats.get(storage) else "")
     if order:
         values["boot"] = f"order={';'.join(order)}"

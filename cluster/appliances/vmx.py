@@ -17,8 +17,9 @@ _BUS_ORDER = ("scsi", "nvme", "sata", "ide")
 
 def read_vmx(data: bytes) -> Appliance:
     """Raises InvalidInput."""
-    pairs = filter(None, (_PAIR.match(line.strip()) for line in decoded(data).split("\n")))
-    values = {each[1].lower(): _unescaped(each[2] or each[3] or "").strip() for each in pairs}
+    lines = filter(None, (_PAIR.match(line.strip()) for line in decoded(data).split("\n")))
+    pairs = [(each[1].lower(), _unescaped(each[2] or each[3] or "").strip()) for each in lines]
+    values = dict(pairs)
     if "memsize" not in values:
         raise InvalidInput("The file has no memSize. It is not a .vmx file, or the VM is encrypted.")
     present = [key.removesuffix(".present") for key in values if key.endswith(".present") and is_true(values[key])]
@@ -37,6 +38,7 @@ def read_vmx(data: bytes) -> Appliance:
         vmgenid=_generation_id(values),
         serial_ports=sum(each.startswith("serial") for each in present),
         nics=[_nic(values, each) for each in present if re.fullmatch(r"ethernet[0-9]+", each)],
+        named_disks=[value for key, value in pairs if key.endswith(".filename") and value.lower().endswith(".vmdk")],
         skipped=[each for each in present if each.startswith(("floppy", "parallel", "sound", "pcipassthru"))],
     )
     for drive in filter(None, map(_DRIVE.fullmatch, present)):
@@ -51,15 +53,17 @@ def read_vmx(data: bytes) -> Appliance:
 def _add_drive(appliance: Appliance, values: Mapping[str, str], drive: re.Match[str]) -> None:
     """A disk on another datastore is expected beside the file, so no path leads elsewhere."""
     type_ = values.get(f"{drive[0]}.devicetype", "").lower()
-    file = re.split(r"[/\\]", values.get(f"{drive[0]}.filename", ""))[-1]
+    path = values.get(f"{drive[0]}.filename", "")
+    file = re.split(r"[/\\]", path)[-1]
     if "cdrom" in type_:
         if not is_true(values.get(f"{drive[0]}.clientdevice")):  # that is a drive of VMware's remote console
             appliance.cdroms.append(file if file.lower().endswith(".iso") else "")
     elif file.lower().endswith(".vmdk"):
         model = values.get(f"{drive[1]}{drive[2]}.virtualdev", "").lower()
-        appliance.disks.append(SourceDisk(drive[1], int(drive[2]), int(drive[3]), file, model=model))
+        appliance.disks.append(SourceDisk(drive[1], int(drive[2]), int(drive[3]), file, model=model, reference=path))
     else:
         appliance.skipped.append(drive[0])
+        appliance.named_disks += [path] if path else []
 
 
 def _nic(values: Mapping[str, str], name: str) -> SourceNic:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from cluster.errors import InvalidInput
@@ -71,9 +71,34 @@ def restored(
     if saved.kind is Kind.CONTAINER:
         wishes = _of_container(config, given, storage_for, before, random, unique, mac_prefix)
     else:
-        wishes = _of_machine(config, sizes, given, storage_for, before, notes)
+        wishes = _of_machine(config, sizes, given, storage_for, before)
         _renew(config.main, random, unique, mac_prefix)
+    notes += _unrestored(saved, sizes, before, config.main, {each.key for each in wishes})
     return Restored(config, wishes, [*notes, *schema.warnings(saved.kind, config.main)])
+
+
+def _unrestored(
+    saved: GuestConfig, sizes: Mapping[str, int], before: Values, after: Values, created: set[str]
+) -> Iterator[str]:
+    """Names each disk whose data the restore does not write, unless the replaced guest still has that disk."""
+    is_container = saved.kind is Kind.CONTAINER
+    stored = saved_disks(saved).keys() if is_container else sizes.keys()
+    for key in sorted(stored - created):
+        yield Message("{key} is in the backup, but is not restored to a disk of its own.", key=key)
+    named = {*(container.mounted(saved.main) if is_container else _disks(saved.main))}
+    for key in sorted(named.union(each for each in saved.main if each.startswith("unused")) - stored):
+        if key in created:
+            yield Message("{key} is not in the backup and is created empty.", key=key)
+        elif volume_in(key, before.get(key, "")) == volume_in(key, saved.main[key]):
+            continue
+        elif key in after:
+            yield Message(
+                "{key} is not in the backup, so the data of {volume} is not restored.",
+                key=key,
+                volume=volume_in(key, saved.main[key]),
+            )
+        else:
+            yield Message("{key} is not in the backup and is skipped.", key=key)
 
 
 def with_new_uuid(values: Values, random: creation.Random) -> None:
@@ -115,7 +140,6 @@ def _of_machine(
     given: Values,
     storage_for: StorageFor,
     before: Values,
-    notes: list[str],
 ) -> list[DriveWish]:
     medium = volume_in("ide2", given.get("cdrom", ""))
     if drives := [key for key in given if is_drive(key) or (key == "cdrom" and (is_new(medium) or is_address(medium)))]:
@@ -134,7 +158,6 @@ def _of_machine(
             values[key] = before[key]
         elif key in _disks(values):
             del values[key]
-            notes.append(Message("{key} is not in the backup and is skipped.", key=key))
     config.main = values
     return wishes
 

@@ -128,7 +128,7 @@ def import_appliance(values: Values, daemon: BlockingClient) -> int:
         unique=bool(values.get("unique")),
     ) | dict(values["given"])
     skipped = [f"{key} is not imported without --bridge." for key in metadata["net"] if key not in settings]
-    for warning in (*plan.differences(metadata), *skipped):
+    for warning in (*plan.differences(metadata), *plan.replaced_disks(metadata, settings), *skipped):
         print_error(f"WARN: {warning}")
     if values.get("dryrun"):
         show(settings, Style(values.get("output-format", "json-pretty")))

@@ -55,8 +55,10 @@ def obstacles(xml: str, live_xml: str) -> list[str]:
     """Why it cannot be adopted. `xml` is what it starts from, `live_xml` what it is now."""
     domain = ET.fromstring(xml)
     found: list[str] = [sentence for path, sentence in _BEYOND_US.items() if domain.find(path) is not None]
-    if not all(_is_plain(key, disk) for key, disk in _disks(domain)):
-        found.append(Message("It has a disk with an unsupported type or name."))
+    for key, disk in _disks(domain):
+        if not _is_plain(key, disk):
+            name = _first(disk, "target").get("dev", key)
+            found.append(Message("Its disk {name} has an unsupported type or name.", name=name))
     if any(each.get("type") not in ("bridge", "network", "user") for each in domain.iterfind("devices/interface")):
         found.append(Message("It has a NIC that is not on a bridge."))
     if _drives(domain) != _drives(ET.fromstring(live_xml)):
@@ -112,6 +114,14 @@ def own_files(config: GuestConfig) -> dict[str, str]:
     drives = (parse_properties(value, "file") for key, value in config.main.items() if is_drive(key))
     files = {each["file"]: each.get("format", "raw") for each in drives if each.get("file", "").startswith("/")}
     return {path: format for path, format in files.items() if is_adopted(config) and not path.startswith("/dev/")}
+
+
+def unlisted_disks(config: GuestConfig) -> list[str]:
+    """Storage that only the XML has: persistent memory, and files in custom QEMU arguments. Raises Conflict."""
+    domain = ET.fromstring(own_xml(config, {}))
+    arguments = ",".join(each.get("value", "") for each in domain.iterfind("{*}commandline/{*}arg"))
+    memory = [each.text or "" for each in domain.iterfind("devices/memory/source/path")]
+    return memory + re.findall(r'\bfile(?:name)?(?:=|": ?")([^,"]+)', arguments)
 
 
 def _first(parent: ET.Element, path: str) -> ET.Element:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.appliances.metadata import to_metadata
-from cluster.appliances.model import DESCRIPTION_BYTES_MAX
+from cluster.appliances.model import DESCRIPTION_BYTES_MAX, SourceDisk
 from cluster.appliances.ovf import read_ovf
 from cluster.appliances.vmx import read_vmx
 from cluster.errors import InvalidInput
@@ -31,26 +31,40 @@ def import_metadata(path: Path, prefix: str) -> dict[str, Any]:
             appliance, locate = read(file.read(DESCRIPTION_BYTES_MAX + 1)), partial(_beside, path)
         for disk in appliance.disks:
             if disk.file:
-                name, start = locate(disk.file)
+                name, start = locate(disk)
                 disk.file, disk.size = f"{prefix}/{name}", _size(disk.file, start) or disk.size
     return to_metadata(appliance) | {"source": f"{prefix}/{path.name}"}
 
 
-def _inside(archive: Ova, name: str, file: str) -> tuple[str, bytes]:
-    return f"{name}/{names.safe_name(file)}", archive.start(archive.parts(file)[0], detection.START_BYTES)
+def _inside(archive: Ova, name: str, disk: SourceDisk) -> tuple[str, bytes]:
+    """Records the disk's files, and returns the name and the start of the first."""
+    members = archive.parts(disk.file)
+    disk.parts, disk.found_bytes = {each.offset: each.name for each in members}, sum(each.size for each in members)
+    if disk.is_chunked and disk.found_bytes < disk.stated_bytes:
+        raise archive.incomplete(disk.file)
+    return f"{name}/{names.safe_name(disk.file)}", archive.start(members[0], detection.START_BYTES)
 
 
-def _beside(path: Path, file: str) -> tuple[str, bytes]:
+def _beside(path: Path, disk: SourceDisk) -> tuple[str, bytes]:
+    """Like `_inside`. Files are identified by inode, because a share may ignore the case of names."""
+    file = _find(path, disk.file.replace(",", "_"))  # a volume ID cannot have a comma
+    with file.open("rb") as opened:
+        start, disk.found_bytes = opened.read(detection.START_BYTES), file.stat().st_size
+    extents = detection.extents_of(disk.file, start) if detection.is_descriptor(start) else []
+    disk.parts = {each.stat().st_ino: each.name for each in (file, *(_find(file, one.file) for one in extents))}
+    return file.name, start
+
+
+def _find(path: Path, file: str) -> Path:
     """An upload may have renamed it."""
     for name in (file, names.safe_name(file), *names.stored_names("import", names.safe_name(file))):
-        if "," not in name and os.path.isfile(disk := path.parent / name) and not disk.is_symlink():
-            with disk.open("rb") as opened:
-                return name, opened.read(detection.START_BYTES)
+        if os.path.isfile(found := path.parent / name) and not found.is_symlink():
+            return found
     raise InvalidInput(
         Message(
             "{name} needs the file {file} in the same directory. Copy or upload it too.",
             name=path.name,
-            file=file.replace(",", "_"),
+            file=file,
         )
     )
 

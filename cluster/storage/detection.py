@@ -123,6 +123,8 @@ def extents_of(name: str, descriptor: bytes) -> list[Extent]:
     extents = []
     for line in map(str.strip, descriptor.partition(b"\0")[0].decode(errors="replace").splitlines()):
         if re.match(r"(?:RW|RDONLY|NOACCESS)\s", line):
+            if re.match(r"\w+\s+[0-9]+\s+VMFS(?:RDM|RAW)", line):
+                raise _refused(name, "is a raw device mapping, which holds no data. Clone it to a virtual disk first.")
             found = _EXTENT.fullmatch(line)
             if found is None or not _EXTENT_FILE.fullmatch(found[3]):
                 raise _refused(name, "refers to another file that is not a NAME-flat.vmdk or NAME-s001.vmdk beside it.")

@@ -59,8 +59,11 @@ class Ova:
             return [self._members[name]]
         chunks = [self._members[each] for each in sorted(self._members) if re.sub(r"\.[0-9]{9}\Z", "", each) == name]
         if not chunks or int(chunks[-1].name[-9:]) != len(chunks) - 1:
-            raise InvalidInput(f"{self._name} does not contain the whole disk {file}. Export or copy it again.")
+            raise self.incomplete(file)
         return chunks[-1:] if all(self.start(each, 4) == b"KDMV" for each in chunks) else chunks
+
+    def incomplete(self, file: str) -> InvalidInput:
+        return InvalidInput(f"{self._name} does not contain the whole disk {file}. Export or copy it again.")
 
     def start(self, member: Member, size: int) -> bytes:
         return os.pread(self._file.fileno(), min(size, member.size), member.offset)

@@ -45,3 +45,16 @@ def test_a_drill_has_no_network_and_nothing_of_the_node() -> None:
     machine, container = (contents.isolated(restored(each, {"scsi0": 4096})) for each in (MACHINE, CONTAINER))
     assert machine.config.main == {"reboot": "0", "vga": "std"} and [each.key for each in machine.wishes] == ["scsi0"]
     assert container.config.main == {"tty": "2"} and container.config.raw == {"": [("lxc.init.cwd", "/app")]}
+
+
+def test_a_restore_names_every_disk_whose_data_it_does_not_bring() -> None:
+    def named(config, sizes, before):
+        notes = contents.restored(config, sizes, {}, lambda former: "local", before, os.urandom, unique=False).notes
+        return {each.split()[0] for each in notes if "backup" in each}
+
+    container = CONTAINER.copy()
+    container.main["mp2"] = "zfs:subvol-101-disk-2,mp=/media,size=2G"
+    assert named(container, {}, {}) == {"mp0", "mp2"}
+    assert named(container, {}, container.main) == set()
+    assert named(MACHINE, {"scsi0": 512, "virtio3": 512}, {}) == {"scsi1", "unused0", "virtio3"}
+    assert named(MACHINE, {"scsi0": 512}, MACHINE.main | {"scsi1": "local:100/vm-100-disk-7.raw"}) == {"scsi1"}

@@ -39,3 +39,15 @@ def test_what_would_be_lost_or_shown_keeps_it_from_being_adopted(old: str, new: 
 def test_settings_cannot_make_a_machine_an_adopted_one() -> None:
     config = parse(b"libvirt-uuid: 1-2\nscsi0: /etc/shadow\n#[special:adopted]\n")
     assert not adoption.is_adopted(config) and adoption.own_files(config) == {}
+
+
+def test_a_disk_that_prevents_adoption_is_named() -> None:
+    xml = XML.replace('<target bus="virtio"/>', '<target dev="sdb" bus="usb"/>')
+    assert "sdb" in adoption.obstacles(xml, xml)[0]
+
+
+def test_storage_that_a_conversion_leaves_behind_is_named() -> None:
+    more = """<memory model="nvdimm"><source><path>/srv/pmem</path></source></memory></devices>
+    <commandline xmlns="urn:qemu"><arg value="-drive"/><arg value="file=/srv/nvme.img,if=none"/></commandline>"""
+    xml = XML.replace("</devices>", more)
+    assert adoption.unlisted_disks(adoption.config_of(xml, xml, autostart=False)) == ["/srv/pmem", "/srv/nvme.img"]

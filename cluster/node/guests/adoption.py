@@ -100,6 +100,8 @@ class Adoption:
                     raise TaskFailed(
                         Message("VM {guest_id} is running. Shut it down before converting it.", guest_id=guest_id)
                     )
+                for path in adoption.unlisted_disks(self._files.here(guest_id).config):
+                    task.warn(joined([Message("A disk is not imported:"), path]))
                 for number, (path, volume) in enumerate(copies.items()):
                     task.step(f"copying to {volume}", number / len(copies))
                     await self._disks.copy(guest_id, path, volume, source_format=files[path])
