@@ -157,11 +157,12 @@ async def test_a_backup_gives_nobody_what_only_root_may_set(office: Office) -> N
         office, f"{settings}features: fuse=1\nlxc.hook.pre-start: /bin/true\n", **{"etc/motd": b"hi"}
     )
     await office.grant(ALICE, {"/vms/300": "PVEVMAdmin", "/storage/local": "PVEDatastoreUser"})
-    assert await office.outcome(ask.RestoreBackup(volume, "lxc", 300, user=ALICE)) == "WARNINGS: 3"
+    assert await office.outcome(ask.RestoreBackup(volume, "lxc", 300, user=ALICE)) == "WARNINGS: 4"
     config = office.daemon.guests.files.here(300).config
     assert sorted(config.main) == ["hostname", "rootfs", "unprivileged"] and not config.raw
     assert (await office.ask(ask.BackupFileChunk(volume, "/etc/motd", user=ALICE)))["data"] == b"hi"
-    await office.done(ask.RestoreBackup(volume, "lxc", 301))
+    assert await office.outcome(ask.RestoreBackup(volume, "lxc", 301)) == "WARNINGS: 1"
+    assert "mp0 is not in the backup" in office.log()
     assert office.values(301)["mp0"] == "/etc,mp=/host"
     others = await office.back_up()
     for request in (
