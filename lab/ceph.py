@@ -70,7 +70,8 @@ keyring = {folder}/$name/keyring
 class Ceph:
     """`store` is the OSD's backend. The default keeps the data in memory, and starts fastest."""
 
-    def __init__(self, folder: Path, address: str, *, store: str = "memstore") -> None:
+    def __init__(self, folder: Path, address: str, *, store: str = "memstore", msgr1: bool = True) -> None:
+        self._msgr1 = msgr1
         self.folder, self.address, self._store = folder, address, store
         self.keys = {name: _new_key() for name in _CAPABILITIES}
         self.conf = folder / "ceph.conf"
@@ -138,7 +139,7 @@ class Ceph:
 
     def _start(self) -> None:
         fsid, osd_id, folder = str(uuid.uuid4()), str(uuid.uuid4()), self.folder
-        addresses = f"[v2:{self.address}:3300,v1:{self.address}:6789]"
+        addresses = f"[v2:{self.address}:3300,v1:{self.address}:6789]" if self._msgr1 else f"[v2:{self.address}:3300]"
         for name in ("modules", "mgr.x", "mds.a", "osd.0"):
             (folder / name).mkdir(parents=True)
         values = {"fsid": fsid, "mon_host": addresses, "folder": folder, "store": self._store, "size": 8 << 30}

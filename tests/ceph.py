@@ -12,12 +12,12 @@ from tests.places import own_network
 
 
 @contextlib.contextmanager
-def running_ceph(address=""):
+def running_ceph(address="", **options):
     if missing := [name for name in ("ceph-mon", "ceph-osd", "ceph-mgr", "ceph-mds") if not shutil.which(name)]:
         pytest.skip(f"needs {', '.join(missing)}")
     with (
         tempfile.TemporaryDirectory(prefix="quire-ceph-") as folder,
-        Ceph(Path(folder), address or f"{own_network()}.1") as ceph,
+        Ceph(Path(folder), address or f"{own_network()}.1", **options) as ceph,
     ):
         yield ceph
 

@@ -1,10 +1,12 @@
 """Creates, grows and mounts the ext4 on a container's raw image or block device. Blocking, and for root.
 
-An image is locked for as long as it is mounted, for its loop device keeps the open file that has the lock.
+An image is locked for as long as it is mounted, for its loop device keeps the open file that has the lock. RBD and
+SMB have no such lock between nodes, so volumes on shared storage also get multi-mount protection.
 """
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import fcntl
 import os
@@ -12,11 +14,12 @@ import stat
 import struct
 import subprocess
 import time
-from collections.abc import Iterable
+from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Any
 
 from cluster.errors import TaskFailed
+from cluster.storage import multi_mount
 
 RELEASE_S = 30
 # linux/loop.h: struct loop_config, of which the file and lo_flags are set.
@@ -47,8 +50,38 @@ def grow(image: str, holder: int) -> None:
         run("nsenter", "--mount", "--target", str(holder), "resize2fs", device)
         return
     with locked(image):
+        check_unused(image)
         run("e2fsck", "-f", "-p", "--", image, good=(0, 1))
         run("resize2fs", "--", image)
+
+
+def protect(image: str) -> str:
+    """Prepare a shared volume for a writable mount. Returns why it has no multi-mount protection, if it has none."""
+    if os.path.isdir(image) or (not os.path.isfile(image) and mounted_device(image)):
+        return ""
+    with locked(image):
+        check_unused(image)
+        try:
+            if multi_mount.heartbeat(image) is None:
+                run("tune2fs", "-O", "mmp", "-E", f"mmp_update_interval={multi_mount.UPDATE_S}", "--", image)
+        except TaskFailed as error:
+            return error.message
+        return "" if multi_mount.heartbeat(image) else "Check it with 'pct fsck'."
+
+
+def check_unused(image: str, *, writable: bool = True, despite_fsck: bool = False) -> None:
+    """Raises TaskFailed if another host uses the volume. The caller holds the lock of an image file.
+
+    The heartbeat that a crash or a snapshot has left is cleared, so that the kernel does not wait for it again."""
+    last = multi_mount.heartbeat(image)
+    if last is None or last.sequence == multi_mount.CLEAN:
+        return
+    is_stale = multi_mount.is_own(image, last) and not mounted_device(image)
+    if not is_stale and not (despite_fsck and last.sequence == multi_mount.FSCK):
+        multi_mount.check_stopped(image, last)
+    if writable:
+        with contextlib.suppress(TaskFailed):  # the kernel or e2fsck then waits, and reports any damage
+            run("tune2fs", "-f", "-E", "clear_mmp", "--", image)
 
 
 def mounted_device(image: str) -> str:
@@ -75,15 +108,19 @@ def can_grow(image: str) -> bool:
     return bool(magic == MAGIC and size - ((high << 32 | low) << 10 + min(shift, 6)) >= SLACK_BYTES)
 
 
-def mount(source: str, place: Path, options: Iterable[str], *, any_type: bool = False) -> None:
+def mount(source: str, place: Path, options: Sequence[str], *, any_type: bool = False) -> None:
     """An image, a block device or a folder. A guest may have written a volume, so its type is not detected."""
     place.mkdir(exist_ok=True)
     if not stat.S_ISREG(os.stat(source).st_mode):
+        if not (any_type or os.path.isdir(source) or mounted_device(source)):
+            check_unused(source, writable="ro" not in options)
         kind, how = ((), "bind") if os.path.isdir(source) else (() if any_type else ("-t", "ext4"), "defaults")
         run("mount", *kind, "-o", ",".join([how, *options]), source, str(place))
         return
-    with locked(source) as image, _loop_device(image.fileno()) as device:
-        run("mount", "-t", "ext4", "-o", ",".join(["defaults", *options]), device.name, str(place))
+    with locked(source) as image:
+        check_unused(source, writable="ro" not in options)
+        with _loop_device(image.fileno()) as device:
+            run("mount", "-t", "ext4", "-o", ",".join(["defaults", *options]), device.name, str(place))
 
 
 def mount_again(source: str, place: Path) -> None:

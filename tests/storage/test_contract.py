@@ -5,9 +5,12 @@ import os
 
 import pytest
 
+from cluster.errors import Unavailable
 from cluster.storage import definition, secrets
+from cluster.storage.ceph.protocol import needs_msgr2, with_msgr2_ports
 from cluster.storage.shares import mounting
 from cluster.storage.subprocesses import Subprocesses
+from demo.visitor import eventually
 from tests.ceph import cephfs_settings, rbd_settings, running_ceph
 from tests.node.guests.volume_sequences import Sequence
 from tests.storage.contract import DiskContract, FileContract
@@ -49,6 +52,31 @@ class TestRbd(DiskContract):
     def driver(ceph, folder):
         with Driver(storage_of(rbd_settings(ceph), folder / "run"), folder) as driver:
             yield driver
+
+
+def test_a_full_rbd_pool_is_named_and_space_can_be_freed(ceph, tmp_path):
+    def is_full():
+        return any("full" in each["flags_names"] for each in ceph.command("osd dump")["pools"])
+
+    ceph.add_pool("small")
+    storage = storage_of(rbd_settings(ceph, pool="small"), tmp_path)
+    with Driver(storage, tmp_path) as driver:
+        name = driver.new_disk("write 0 4M")
+        driver("snapshot", name=name, act="create", snapshot="old")
+    ceph.command("osd pool set-quota", pool="small", field="max_bytes", val="1024")
+    eventually("the pool is full", is_full, 120, 0.2)
+    with Driver(storage, tmp_path) as driver:
+        with pytest.raises(Unavailable, match="pool is full"):
+            driver.new_disk()
+        driver("snapshot", name=name, act="delete", snapshot="old")
+        assert driver("snapshot_names", name=name) == [] and driver("usage")["available"] == 0
+        driver("free", name=name)
+        assert driver("list") == []
+
+
+def test_the_kernel_keeps_msgr1_unless_the_monitors_are_listed_with_msgr2(ceph):
+    assert [needs_msgr2(ceph.address + port) for port in ("", ":6789", ":3300")] == [False, False, True]
+    assert with_msgr2_ports("[::1],[::1]:3301,localhost") == "[::1]:3300,[::1]:3301,localhost:3300"
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to mount")

@@ -57,6 +57,7 @@ class GuestSupport:
     watchdog: Watchdog = Watchdog()
     filter_tables: tuple[FilterTable, ...] = ()
     nfs3_storages: tuple[str, ...] = ()
+    scanned_by_lvm: tuple[str, ...] = ()  # storages
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,10 +1,11 @@
-"""Checks of everything that guests need on a host: packages, KVM, the watchdog, bridged traffic and NFS."""
+"""Checks of everything that guests need on a host: packages, KVM, the watchdog, bridged traffic, NFS and LVM."""
 
 from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Sequence
 
+from cluster.formats.lvm_filter import REJECT_GUESTS
 from cluster.health.hosts.facts import FilterTable, GuestSupport, Kvm, Watchdog
 from cluster.health.hosts.findings import HostFinding, note, passed, warning
 from cluster.health.hosts.iptables import ForwardChain
@@ -34,7 +35,22 @@ def check_guest_support(name: str, facts: GuestSupport) -> list[HostFinding]:
         _watchdog(name, facts.watchdog),
         *_bridged_traffic(name, facts.filter_tables),
         *(_nfs3(name, storage) for storage in facts.nfs3_storages),
+        *([_lvm_filter(name, facts.scanned_by_lvm)] if facts.scanned_by_lvm else []),
     ]
+
+
+def _lvm_filter(name: str, storages: Sequence[str]) -> HostFinding:
+    return warning(
+        "lvm-filter",
+        name,
+        Message("LVM on {name} scans the guest disks on {storages}.", name=name, storages=listed(storages)),
+        why=Message("LVM commands on the host fail if a guest has a volume group of the same name."),
+        advice=Message(
+            "In /etc/lvm/lvm.conf, put {pattern} first in global_filter, "
+            "and remove any pattern that accepts all devices.",
+            pattern=REJECT_GUESTS,
+        ),
+    )
 
 
 def _software(name: str, facts: GuestSupport) -> Iterator[HostFinding]:

@@ -77,6 +77,9 @@ class ContainerHost(Protocol):
     async def format(self, config: GuestConfig, image: str) -> None:
         """An empty file system that is this container's."""
 
+    async def protect(self, paths: Paths) -> list[str]:
+        """Enable multi-mount protection, and return warnings. Raises TaskFailed if another host uses a volume."""
+
     async def unpack(self, config: GuestConfig, paths: Paths, seed: Seed) -> Values:
         """→ the settings that the template brings, `lxc.*` among them."""
 

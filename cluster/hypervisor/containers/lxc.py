@@ -178,6 +178,9 @@ class LxcContainers:
     async def format(self, config: GuestConfig, image: str) -> None:
         await self._work("format", WORK_S, config=config, image=image)
 
+    async def protect(self, paths: Paths) -> list[str]:
+        return list(await self._work("protect", START_S, paths=paths))
+
     async def unpack(self, config: GuestConfig, paths: Paths, seed: Seed) -> Values:
         return dict(await self._work("unpack", WORK_S, config=config, paths=paths, **asdict(seed)))
 

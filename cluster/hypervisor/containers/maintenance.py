@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,7 @@ from cluster.hypervisor.containers.namespaces import own_mounts
 from cluster.storage import file_systems
 from cluster.storage.file_systems import run
 
+PROTECTED_AT_ONCE = 32
 _SCRATCH = Path("/run/quire-maintenance")
 _SAFE = ("nodev", "nosuid")
 
@@ -60,7 +62,15 @@ def check(config: GuestConfig, paths: dict[str, str], root: str, *, force: bool 
     if os.path.isdir(path):
         raise TaskFailed(f"{key} is a directory or a ZFS dataset, which fsck cannot check.")
     with file_systems.locked(path):
+        file_systems.check_unused(path, despite_fsck=force)
         return run("e2fsck", "-p", *(["-f"] if force else []), "--", path, good=(0, 1))
+
+
+def protect(paths: dict[str, str]) -> list[str]:
+    """Returns warnings. After a crash each volume is watched for some seconds, so all are handled at once."""
+    with ThreadPoolExecutor(PROTECTED_AT_ONCE) as threads:
+        problems = zip(paths, threads.map(file_systems.protect, paths.values()), strict=True)
+        return [f"{key} has no multi-mount protection. {problem}" for key, problem in problems if problem]
 
 
 def _mounted(config: GuestConfig, paths: dict[str, str], *, writable: bool) -> Iterator[tuple[str, Path]]:
@@ -78,6 +88,7 @@ def _mounted(config: GuestConfig, paths: dict[str, str], *, writable: bool) -> I
 ACTS: dict[str, Callable[..., Any]] = {
     "mount": mount_all,
     "unmount": unmount_all,
+    "protect": protect,
     "df": measure,
     "fstrim": trim,
     "fsck": check,

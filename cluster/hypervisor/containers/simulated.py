@@ -69,6 +69,9 @@ class SimulatedContainers:
     async def entering(self, guest_id: int) -> list[str]:
         raise Conflict("A simulated container has no network.")
 
+    async def protect(self, paths: Paths) -> list[str]:
+        return []
+
     async def unpack(self, config: GuestConfig, paths: Paths, seed: Seed) -> Values:
         return {"ostype": "unmanaged", "arch": "amd64"}
 

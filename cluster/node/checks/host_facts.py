@@ -31,6 +31,7 @@ from cluster.health.hosts.facts import (
 from cluster.hypervisor.base import Abilities, Hypervisor
 from cluster.node.availability.watchdog import ENVIRONMENT, STANDARD
 from cluster.node.availability.watchdog import Watchdog as HaWatchdog
+from cluster.node.checks.lvm import scanned_storages
 from cluster.node.checks.surveyor import time_source
 from cluster.node.host.clock import synchronised
 from cluster.node.host.facts import read_facts
@@ -212,10 +213,14 @@ class HostCollector:
         if self._options.machines_by == "none":
             return None
         files = self._files
-        abilities, watchdog, tables, mounted = await asyncio.gather(
-            self._abilities(), self._watchdog(), read_filter_tables(files), asyncio.to_thread(files.mounts)
-        )
         storages = [each for each in self._storages() if each.is_for(self._options.name)]
+        abilities, watchdog, tables, mounted, scanned = await asyncio.gather(
+            self._abilities(),
+            self._watchdog(),
+            read_filter_tables(files),
+            asyncio.to_thread(files.mounts),
+            scanned_storages(storages, files.root, _output),
+        )
         works = None if abilities.problem else abilities.kvm
         return await asyncio.to_thread(
             lambda: GuestSupport(
@@ -226,6 +231,7 @@ class HostCollector:
                 watchdog=watchdog,
                 filter_tables=tables,
                 nfs3_storages=tuple(each.name for each in on_nfs3(storages, mounted)),
+                scanned_by_lvm=scanned,
             )
         )
 

@@ -44,6 +44,8 @@ class FileSystemHandlers:
         await self.files.change(request.vmid, lock, request.user)
         try:
             await self._check_stopped(request.vmid)
+            with self.operations.tasks.expect(request.vmid):
+                await self.power.protect(self._find(request.vmid).config)
             return str(await self._run(request.vmid, "mount", keys))
         except QuireError:
             await self.unmount(requests.UnmountContainer(request.vmid, request.user))

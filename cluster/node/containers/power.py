@@ -7,6 +7,8 @@ from collections.abc import Awaitable, Callable
 from cluster.errors import Conflict, TaskFailed
 from cluster.guests import adoption, changes, container, schema, snapshots
 from cluster.guests.config import GuestConfig
+from cluster.guests.migration import storage_of
+from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
@@ -100,11 +102,23 @@ class ContainerPower:
                     task.log(note)
                 for warning in schema.warnings(config.kind, config.main):
                     task.warn(warning)
+                for warning in await self.protect(config):
+                    task.warn(warning)
                 paths = {} if adoption.is_adopted(config) else await self._disks.paths(container.mounted(config.main))
                 for warning in await self.host.start(guest_id, config, paths):
                     task.warn(warning)
         finally:
             self._starting.remove(guest_id)
+
+    async def protect(self, config: GuestConfig) -> list[str]:
+        """Enable multi-mount protection on the writable volumes that other nodes can reach. Returns warnings."""
+        shared = {}
+        for key, volume in () if adoption.is_adopted(config) else container.mounted(config.main).items():
+            options = parse_properties(config.main[key], "volume")
+            is_written = not volume.startswith("/") and not is_true(options.get("ro"))
+            if is_written and (self._disks.storage(storage_of(volume)).shared or is_true(options.get("shared"))):
+                shared[key] = volume
+        return await self.host.protect(await self._disks.paths(shared)) if shared else []
 
     async def update_nic(self, guest_id: int, key: str, warn: Callable[[str], None]) -> None:
         config = self._files.here(guest_id).config

@@ -42,6 +42,10 @@ def translated_errors() -> Iterator[None]:
         number = abs(getattr(error, "errno", None) or 0)
         if number == errno.ETIMEDOUT:
             raise Unavailable(Message("Ceph is not responding. Check its monitors and OSDs.")) from None
+        if number in (errno.EDQUOT, errno.ENOSPC):
+            raise Unavailable(
+                Message("The Ceph pool is full. Delete snapshots, raise its quota or add capacity.")
+            ) from None
         if number in (errno.EACCES, errno.EPERM):
             raise Unavailable(
                 Message("Ceph denied access. Check the user name, the key and its capabilities.")

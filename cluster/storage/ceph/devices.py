@@ -12,6 +12,7 @@ from pathlib import Path
 
 from cluster.errors import Conflict, Unavailable
 from cluster.storage.ceph.credentials import Credentials
+from cluster.storage.ceph.protocol import MS_MODE, needs_msgr2
 from cluster.storage.definition import Storage
 from cluster.storage.programs import run
 from cluster.storage.runtime import make_directory
@@ -32,11 +33,18 @@ class Device:
     namespace: str
     image: str
 
-    def map(self, files: Credentials) -> str:
-        """Each mapping is a client of its own, so that it can be blocklisted alone."""
+    def map(self, files: Credentials, *, for_vm: bool) -> str:
+        """Each mapping is a client of its own, so that it can be blocklisted alone.
+
+        Windows changes its buffers while they are read into, which breaks Ceph's checksums without `rxbounce`."""
         if not (device := self._mapped()):
             spec = "/".join(filter(None, (self.pool, self.namespace, self.image)))
-            run("rbd", "--conf", files.conf, "--id", files.user, "map", "-o", "noshare", spec, timeout_s=MAP_S)
+            options = [
+                "noshare",
+                *(["rxbounce"] if for_vm else []),
+                *([MS_MODE] if needs_msgr2(files.mon_host) else []),
+            ]
+            run("rbd", "--conf", files.conf, "--id", files.user, "map", "-o", ",".join(options), spec, timeout_s=MAP_S)
             if not (device := self._mapped()):
                 raise Unavailable(f"The kernel did not map {spec}.")
         make_directory(self.link.parent)

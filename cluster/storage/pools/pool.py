@@ -10,6 +10,7 @@ from cluster.guests.source import Source
 from cluster.storage.usage import Usage
 
 BASE = "__base__"  # the snapshot of a template's volume
+VIEW = "view_"  # starts the name of a temporary clone through which a snapshot is read
 
 
 @dataclass(frozen=True, slots=True)

@@ -73,7 +73,7 @@ class RbdPool:
     def attach(self, name: str, device: bool) -> Source:
         files = credentials.written(self.storage)
         if device or self._namespace or self.storage.is_on("krbd"):  # libvirt 9.0 does not support namespaces
-            return Source(self._device(name).map(files), is_block=True, shared=True)
+            return Source(self._device(name).map(files, for_vm=not device), is_block=True, shared=True)
         key = self.storage.properties.get(KEYRING, "")
         secret = str(uuid.uuid5(_SECRETS, self.storage.name)) if key else ""
         image = RbdImage(self._pool, name, tuple(monitors(files.mon_host)), files.user, secret, key)
@@ -148,6 +148,7 @@ class RbdPool:
                 raise Unavailable(Message("The Ceph cluster has no pool {pool}.", pool=self._pool)) from None
             with pool:
                 pool.set_namespace(self._namespace)
+                pool.set_osdmap_full_try()  # in a full pool, deletions work and other writes fail instead of waiting
                 yield pool
 
     @contextlib.contextmanager

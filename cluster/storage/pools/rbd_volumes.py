@@ -12,8 +12,9 @@ from cluster.storage.ceph.connection import binding, command, connected, transla
 from cluster.storage.ceph.devices import links_of
 from cluster.storage.ceph.headers import header_of
 from cluster.storage.definition import Storage
+from cluster.storage.pools.pool import VIEW
 from cluster.storage.pools.rbd import RbdPool
-from cluster.storage.pools.volumes import VIEW, PoolVolumes
+from cluster.storage.pools.volumes import PoolVolumes
 
 CLIENTS = "quire.clients"  # an attribute of the image's header
 BLOCKLIST_S = 365 * 86400.0

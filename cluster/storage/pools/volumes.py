@@ -16,11 +16,9 @@ from cluster.guests.source import Source
 from cluster.message import Message
 from cluster.storage import images, names, untrusted
 from cluster.storage.definition import Storage
-from cluster.storage.pools.pool import BASE, Entry, Pool
+from cluster.storage.pools.pool import BASE, VIEW, Entry, Pool
 from cluster.storage.usage import Usage
 from cluster.storage.volumes import DUMP_BYTES_MAX, UNKNOWN, Volume, snapshot_exists
-
-VIEW = "view_"  # starts the name of a temporary clone through which a snapshot is read
 
 
 class PoolVolumes:

@@ -88,7 +88,7 @@ class Share:
 async def mount(storage: Storage, processes: Subprocesses) -> None:
     """Raises Unavailable."""
     try:
-        command = mount_command(storage)
+        command = await asyncio.to_thread(mount_command, storage)
         if await asyncio.to_thread(_holds_files, Path(storage.path)):
             raise Unavailable(
                 Message("{path} contains files, which the share would hide. Move them away.", path=storage.path)
