@@ -8,7 +8,7 @@ import shutil
 from pathlib import Path
 
 from cluster.storage import programs
-from cluster.storage.ceph import credentials
+from cluster.storage.ceph import credentials, protocol
 from cluster.storage.definition import Storage
 from cluster.storage.kinds import DISKS
 from cluster.storage.runtime import write_private
@@ -20,7 +20,7 @@ _SAFE = ("nosuid", "nodev")
 
 
 def mount_command(storage: Storage) -> list[str]:
-    """`storage` has its secrets. Raises Unavailable."""
+    """`storage` has its secrets. Blocking. Raises Unavailable."""
     is_fuse = storage.kind == "cephfs" and storage.is_on("fuse")
     kind = "ceph" if storage.kind == "cephfs" else storage.kind
     if not shutil.which(helper := "ceph-fuse" if is_fuse else f"mount.{kind}", path=programs.ENVIRONMENT["PATH"]):
@@ -61,9 +61,10 @@ def _cephfs(storage: Storage) -> tuple[str, list[str]]:
     options = [f"name={files.user}", f"conf={files.conf}", "mount_timeout=15", "recover_session=clean"]
     options += [f"secretfile={files.key_file}"] if files.key_file else []
     options += [f"mds_namespace={name}"] if name else []
-    ports = {each.rpartition(":")[2] for each in files.mon_host.split(",")}
-    options += ["ms_mode=prefer-crc"] if ports == {"3300"} else []  # the kernel would speak the first protocol to it
-    return f"{files.mon_host}:{storage.properties.get('subdir', '/')}", options
+    monitors = files.mon_host
+    if protocol.needs_msgr2(monitors):
+        monitors, options = protocol.with_msgr2_ports(monitors), [*options, protocol.MS_MODE]
+    return f"{monitors}:{storage.properties.get('subdir', '/')}", options
 
 
 def _ceph_fuse(storage: Storage, options: list[str]) -> list[str]:
