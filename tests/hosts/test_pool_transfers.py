@@ -100,6 +100,25 @@ def test_a_container_migrates_with_its_snapshots(nodes, storage):
     beta.task(f"{path}/status/stop")
 
 
+def snapshots_of(node, dataset):
+    listed = node.run("zfs", "list", "-H", "-t", "snapshot", "-s", "createtxg", "-o", "name", dataset).split()
+    return [each.partition("@")[2] for each in listed if "@__" not in each]
+
+
+def test_foreign_zfs_snapshots_and_properties_migrate_or_are_named(nodes):
+    alpha, beta = nodes
+    path, dataset = f"/qemu/{(vmid := next(IDS))}", f"tank/vm-{vmid}-disk-0"
+    alpha.task("/qemu", vmid=vmid, virtio0="tank:0.004")
+    alpha.shell(f"zfs set sync=always {dataset}; zfs snapshot {dataset}@autosnap_00:00")
+    alpha.task(f"{path}/snapshot", snapname="own")
+    alpha.run("zfs", "snapshot", f"{dataset}@manual")
+    alpha.task(f"{path}/migrate", target="beta")
+    assert snapshots_of(beta, dataset) == ["autosnap_00:00", "own", "manual"]
+    assert "always" in beta.run("zfs", "get", "sync", dataset)
+    with pytest.raises(AssertionError, match=r"(?s)WARNINGS: 2.*autosnap_00:00 and manual.*not copied: sync"):
+        beta.task(f"{path}/migrate", target="alpha", targetstorage="local")
+
+
 def test_zfs_replicates_incrementally_and_the_replica_takes_over(nodes):
     alpha, beta = nodes
     vmid = running_vm(alpha, "tank")
@@ -107,6 +126,8 @@ def test_zfs_replicates_incrementally_and_the_replica_takes_over(nodes):
     alpha.api.post("/cluster/replication", id=f"{vmid}-0", type="local", target="beta", schedule="2099-01-01")
     replicate(alpha, vmid)
     ask(alpha, vmid, "two")
+    alpha.run("zfs", "set", "sync=always", dataset := f"tank/vm-{vmid}-disk-0")
+    beta.run("zfs", "snapshot", f"tank/replica_vm-{vmid}-disk-0@manual")
     assert "incremental transfer (zfs send)" in replicate(alpha, vmid)
     ask(alpha, vmid, "lost")
     alpha.task(f"/qemu/{vmid}/status/stop")
@@ -114,3 +135,4 @@ def test_zfs_replicates_incrementally_and_the_replica_takes_over(nodes):
     beta.shell(f"mkdir -p {there}; mv /etc/pve/nodes/alpha/qemu-server/{vmid}.conf {there}")
     beta.task(f"/qemu/{vmid}/status/start")
     assert ask(beta, vmid) == "two"
+    assert snapshots_of(beta, dataset) == ["manual"] and "always" in beta.run("zfs", "get", "sync", dataset)

@@ -70,8 +70,12 @@ def test_a_full_rbd_pool_is_named_and_space_can_be_freed(ceph, tmp_path):
             driver.new_disk()
         driver("snapshot", name=name, act="delete", snapshot="old")
         assert driver("snapshot_names", name=name) == [] and driver("usage")["available"] == 0
-        driver("free", name=name)
-        assert driver("list") == []
+        try:
+            driver("free", name=name)
+        except Unavailable as error:  # Ceph 16 needs space for that
+            assert "pool is full" in error.message
+        else:
+            assert driver("list") == []
 
 
 def test_the_kernel_keeps_msgr1_unless_the_monitors_are_listed_with_msgr2(ceph):

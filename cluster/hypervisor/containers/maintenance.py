@@ -12,7 +12,7 @@ from typing import Any
 
 from cluster.errors import TaskFailed
 from cluster.guests.config import GuestConfig
-from cluster.guests.container import volume_of
+from cluster.guests.container import mount_point_of, volume_of
 from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.containers.namespaces import own_mounts
 from cluster.storage import file_systems
@@ -28,7 +28,7 @@ def mount_all(config: GuestConfig, paths: dict[str, str], root: str) -> str:
     top = Path(root).resolve()
     top.parent.mkdir(parents=True, exist_ok=True)
     file_systems.mount(paths["rootfs"], top, _SAFE)
-    for point, key in sorted((parse_properties(config.main[key])["mp"], key) for key in paths if key != "rootfs"):
+    for point, key in sorted((mount_point_of(config.main[key]), key) for key in paths if key != "rootfs"):
         place = top / point.strip("/")
         if os.path.realpath(place) != str(place):
             raise TaskFailed(f"The mount point {point} of {key} contains a symbolic link.")

@@ -16,7 +16,7 @@ async def scanned_storages(
 ) -> tuple[str, ...]:
     """`output` runs a command. It returns None if that fails, as on a host without LVM."""
     examples = {each.name: names for each in storages if (names := _device_names(each))}
-    settings = await output("lvmconfig", "--typeconfig", "current", "devices") if examples else None
+    settings = await output("lvmconfig", "--typeconfig", "full", "devices") if examples else None
     if settings is None or ("use_devicesfile=1" in settings and (root / DEVICES_FILE).exists()):
         return ()
     return tuple(storage for storage, names in examples.items() if not hides(settings, names))

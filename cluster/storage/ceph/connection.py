@@ -20,6 +20,7 @@ from cluster.storage.programs import not_installed
 from cluster.storage.secrets import KEYRING
 
 DEBIAN_PACKAGES = "/usr/lib/python3/dist-packages"  # the bindings come with ceph-common, and are not on PyPI
+POOL_FULL = Message("The Ceph pool is full. Delete snapshots, raise its quota or add capacity.")
 
 
 @cache
@@ -43,9 +44,7 @@ def translated_errors() -> Iterator[None]:
         if number == errno.ETIMEDOUT:
             raise Unavailable(Message("Ceph is not responding. Check its monitors and OSDs.")) from None
         if number in (errno.EDQUOT, errno.ENOSPC):
-            raise Unavailable(
-                Message("The Ceph pool is full. Delete snapshots, raise its quota or add capacity.")
-            ) from None
+            raise Unavailable(POOL_FULL) from None
         if number in (errno.EACCES, errno.EPERM):
             raise Unavailable(
                 Message("Ceph denied access. Check the user name, the key and its capabilities.")

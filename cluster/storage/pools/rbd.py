@@ -14,7 +14,7 @@ from cluster.formats.ceph_monitors import monitors
 from cluster.guests.source import RbdImage, Source
 from cluster.message import Message, listed
 from cluster.storage.ceph import credentials, headers
-from cluster.storage.ceph.connection import binding, command, connected, translated_errors
+from cluster.storage.ceph.connection import POOL_FULL, binding, command, connected, translated_errors
 from cluster.storage.ceph.devices import Device, links_of
 from cluster.storage.definition import Storage
 from cluster.storage.pools.pool import BASE, Entry, rounded_up
@@ -95,7 +95,12 @@ class RbdPool:
                     image.unprotect_snap(snapshot)
                 image.remove_snap(snapshot)
         with self.opened_pool() as pool:
-            self._rbd.RBD().remove(pool, name)
+            try:
+                self._rbd.RBD().remove(pool, name)
+            except self._rbd.ImageNotFound:  # also if Ceph 16 has no space for the entry in its trash
+                if self._is_full():
+                    raise Unavailable(POOL_FULL) from None
+                raise
 
     def resize(self, name: str, size: int) -> None:
         with self.opened(name, writable=True) as image:
@@ -161,6 +166,10 @@ class RbdPool:
         """The addresses of the clients that have the image open, as `IP:PORT/NONCE`."""
         with self.opened(name) as image:
             return [each["addr"] for each in image.watchers_list()]
+
+    def _is_full(self) -> bool:
+        pools = command(self.storage, "osd dump")["pools"]
+        return any(each["pool_name"] == self._pool and "full" in each["flags_names"].split(",") for each in pools)
 
     def _check_closed(self, name: str) -> None:
         """A QEMU that was killed, or has just migrated its VM away, may still be listed."""
