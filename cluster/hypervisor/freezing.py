@@ -12,10 +12,12 @@ from typing import Any
 from cluster.errors import QuireError
 from cluster.hypervisor.thaw_timer import FREEZE_S, FROZEN, THAW_S, THAWED
 from cluster.message import Message
+from cluster.shielding import shielded
 from cluster.storage.worker_calls import ROOT
 
 PING_S = 3
-UNFROZEN = Message("The backup is only crash-consistent.")
+UNFROZEN = Message("The captured disks are only crash-consistent.")
+NO_AGENT = Message("The guest agent is not responding. {unfrozen}", unfrozen=UNFROZEN)
 SYSTEMD = Path("/run/systemd/system")
 APART = ("systemd-run", "--quiet", "--collect", "--scope")  # systemd kills what a dead daemon leaves in its service
 
@@ -28,7 +30,10 @@ async def frozen(
     try:
         await ask("guest-ping", PING_S)
     except QuireError:
-        warn(Message("The guest agent is not responding. {unfrozen}", unfrozen=UNFROZEN))
+        warn(NO_AGENT)
+        yield
+        return
+    if await _is_frozen(ask):  # by an administrator or a hook script, which also decides when to thaw
         yield
         return
     environment = os.environ | {"PYTHONPATH": str(ROOT)}
@@ -40,7 +45,7 @@ async def frozen(
     count = 0
     try:
         try:
-            count = await ask("guest-fsfreeze-freeze", FREEZE_S)
+            count = await shielded(ask("guest-fsfreeze-freeze", FREEZE_S))
             process.stdin.write(FROZEN)
         except QuireError as error:
             warn(f"The guest agent failed to freeze the file systems: {error.message.rstrip('.')}. {UNFROZEN}")
@@ -56,3 +61,10 @@ async def frozen(
             await process.wait()
         finally:
             process.stdin.close()
+
+
+async def _is_frozen(ask: Callable[[str, int], Awaitable[Any]]) -> bool:
+    try:
+        return bool(await ask("guest-fsfreeze-status", PING_S) == "frozen")
+    except QuireError:  # the guest may block this command alone
+        return False

@@ -15,7 +15,7 @@ from cluster.hypervisor.library import Libvirt
 from cluster.hypervisor.libvirt_connection import Connection, checked, taken
 
 FROZEN, THAWED = b"f", b"t"
-FREEZE_S, FROZEN_S = 60, 10.0  # Windows takes up to a minute to freeze, and holds still for ten seconds
+FREEZE_S, FROZEN_S = 60, 60.0  # Windows takes up to a minute to freeze, and a busy pool as long for its snapshots
 THAW, THAW_S = b'{"execute": "guest-fsfreeze-thaw"}', 10
 TRIES, AGAIN_S = 120, 5.0
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import sys
 from pathlib import Path
@@ -45,5 +46,30 @@ async def test_a_guest_is_thawed_when_the_work_fails_and_the_timer_is_told(tmp_p
     with pytest.raises(Unavailable):
         async with frozen(ask, timer, warnings.append):
             raise Unavailable("libvirt did not answer.")
-    assert asked == ["guest-ping", "guest-fsfreeze-freeze", "guest-fsfreeze-thaw"] and not warnings
+    assert (
+        asked == ["guest-ping", "guest-fsfreeze-status", "guest-fsfreeze-freeze", "guest-fsfreeze-thaw"]
+        and not warnings
+    )
     assert (tmp_path / "heard").read_bytes() == FROZEN + THAWED
+
+
+async def test_a_cancellation_during_the_freeze_thaws_after_the_freeze_has_ended() -> None:
+    completed, freezing, may_end = [], asyncio.Event(), asyncio.Event()
+
+    async def ask(command: str, wait_s: int) -> int:
+        if command == "guest-fsfreeze-freeze":
+            freezing.set()
+            await may_end.wait()
+        completed.append(command)
+        return 1
+
+    async def capture() -> None:
+        async with frozen(ask, ("head", "-c1"), pytest.fail):
+            pytest.fail("The task was cancelled.")
+
+    task = asyncio.create_task(capture())
+    await freezing.wait()
+    task.cancel()
+    may_end.set()
+    await asyncio.wait([task])
+    assert task.cancelled() and completed[-2:] == ["guest-fsfreeze-freeze", "guest-fsfreeze-thaw"]

@@ -228,6 +228,30 @@ def test_a_secure_boot_guest_is_set_up_by_cloud_init_and_runs_agent_commands(she
     check_agent(machine)
 
 
+def test_a_snapshot_freezes_the_guest_and_leaves_an_administrators_freeze_alone(shell):
+    machine = shell.machine
+
+    def fsfreeze(action):
+        command = json.dumps({"execute": f"guest-fsfreeze-{action}"})
+        ran = machine.node.command("virsh", "qemu-agent-command", f"quire-{machine.vmid}", command, timeout_s=120)
+        assert ran.returncode == 0, ran.stderr
+        return json.loads(ran.stdout)["return"]
+
+    shell.run("echo 0 >/proc/sys/vm/dirty_writeback_centisecs; echo only-in-the-page-cache | rev >/root/unsynced")
+    machine.do("snapshot", snapname="frozen")
+    assert fsfreeze("status") == "thawed"
+    script = 'qemu-img convert -U -l frozen -O raw "$0" /run/flat && grep -acF -m1 "$1" /run/flat; rm /run/flat'
+    disk = path_of(machine.node, machine.config()["scsi0"])
+    found = machine.node.command("sh", "-c", script, disk, "only-in-the-page-cache"[::-1], timeout_s=120)
+    assert found.stdout.strip() == "1", found.stderr
+
+    fsfreeze("freeze")
+    machine.do("snapshot", snapname="manual")
+    assert fsfreeze("thaw") > 0
+    for name in ("frozen", "manual"):
+        machine.done(machine.node.delete(f"{machine.path}/snapshot/{name}"))
+
+
 @pytest.mark.exhaustive
 def test_a_secure_boot_guest_keeps_its_data_through_migration_snapshot_and_backup(hosts, shell):
     machine = shell.machine

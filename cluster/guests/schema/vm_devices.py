@@ -43,7 +43,7 @@ _RNG = {
 }
 _AGENT = {
     "enabled": flag("Communicate with the QEMU guest agent."),
-    "freeze-fs": flag("Freeze file systems for backups and replication.", "1"),
+    "freeze-fs": flag("Freeze file systems for backups, snapshots, clones and replication.", "1"),
     "freeze-fs-on-backup": flag("Older name of freeze-fs.", "1"),
     "guest-fsfreeze": flag("Older name of freeze-fs.", "1"),
     "fstrim_cloned_disks": unsupported(flag("Run fstrim after a disk has moved.")),

@@ -11,7 +11,6 @@ from cluster.backup import contents
 from cluster.backup.options import BackupOptions
 from cluster.errors import NotFound, QuireError, TaskFailed
 from cluster.guests import adoption, unfinished
-from cluster.guests.agent import may_freeze
 from cluster.guests.config import GuestConfig
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.properties import parse_properties
@@ -24,6 +23,7 @@ from cluster.node.backup.locks import RUNNING, BackupLocks
 from cluster.node.containers.volumes import TEMPORARY
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.disks import Volumes
+from cluster.node.guests.quiescing import quiesced
 from cluster.node.guests.tasks import Task
 
 
@@ -81,9 +81,7 @@ class GuestBackup:
                 await self.locks.start(self.task, guest_id, paused=True)
             else:
                 await hypervisor.pause(guest_id)
-        async with contextlib.AsyncExitStack() as still:
-            if runs and not pauses and may_freeze(self.config.main):
-                await still.enter_async_context(hypervisor.backups.frozen(guest_id, self.task.warn))
+        async with quiesced(hypervisor, guest_id, self.config.main, self.task.warn):
             bitmaps = [self._bitmap(each) for each in (self.name, *self.bases)]
             exports = await hypervisor.backups.begin(guest_id, paths, self.buffer, bitmaps[0], bitmaps[1:])
         if pauses:

@@ -19,11 +19,12 @@ from cluster.guests.migration import storage_of
 from cluster.guests.properties import parse_properties
 from cluster.guests.source import Source
 from cluster.guests.volume_ids import on_pool
-from cluster.hypervisor.base import Hypervisor, Run, delete_snapshot, has_disks_open, nodes_of
+from cluster.hypervisor.base import Hypervisor, delete_snapshot, has_disks_open, nodes_of
 from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.live_snapshots import snapshot_running
+from cluster.node.guests.quiescing import quiesced, reporter, resume_interrupted
 from cluster.node.guests.tasks import Task
 
 SNAPSHOT = "clone.{}"  # users' snapshot names have no dot
@@ -68,25 +69,24 @@ class LiveCopies:
         await self._note(task, clone_id, unfinished.SOURCE, source_id)
         volumes, name = snapshots.data_disks(config, config.main), SNAPSHOT.format(clone_id)
         note_pause = partial(self._note, task, clone_id, unfinished.PAUSE, source_id)
-        await snapshot_running(self._hypervisor, self._disks, source_id, volumes, name, note_pause)
+        await snapshot_running(
+            self._hypervisor, self._disks, source_id, volumes, name, config.main, reporter(task), note_pause
+        )
         await self._files.change(
             clone_id, lambda config: config.special[unfinished.SECTION].pop(unfinished.PAUSE, ""), task.user
         )
         return name
 
     async def mirror(self, task: Task, clone_id: int, source_id: int, copies: Mapping[str, tuple[str, int]]) -> None:
-        """`copies` has an empty volume and a limit in KiB/s for each libvirt device.
-
-        The source may be paused until `release_source`."""
+        """`copies` has an empty volume and a limit in KiB/s for each libvirt device."""
         await self._note(task, clone_id, unfinished.SOURCE, source_id)
         for number, (device, (volume, limit_kib_s)) in enumerate(copies.items()):
             task.step(f"copying to {volume}", number / len(copies))
             await self.start_mirror(source_id, device, volume, limit_kib_s)
-        if len(copies) > 1 and (await self._hypervisor.running()).get(source_id) is Run.RUNNING:
-            await self._note(task, clone_id, unfinished.PAUSE, source_id)
-            await self._hypervisor.pause(source_id)
-        for device in copies:
-            await self._hypervisor.end_mirror(source_id, device, switch=False)
+        note_pause = partial(self._note, task, clone_id, unfinished.PAUSE, source_id) if len(copies) > 1 else None
+        async with quiesced(self._hypervisor, source_id, self._files.settings(source_id), reporter(task), note_pause):
+            for device in copies:
+                await self._hypervisor.end_mirror(source_id, device, switch=False)
 
     async def start_mirror(self, guest_id: int, device: str, copy: str, limit_kib_s: int) -> Source:
         """Returns when the empty volume `copy` is in sync. QEMU needs equal sizes, and a pool rounds them up."""
@@ -109,8 +109,8 @@ class LiveCopies:
         if not source_id or not self._files.is_here(source_id):
             return
         config, run = self._files.here(source_id).config, (await self._hypervisor.running()).get(source_id)
-        if unfinished.PAUSE in note and run is Run.PAUSED:
-            await self._hypervisor.resume(source_id)
+        if unfinished.PAUSE in note:
+            await resume_interrupted(self._hypervisor, source_id, config.main)
         if not snapshots.has_feature(config, "snapshot"):
             await self.end_all(source_id, switch=False)
             return

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from cluster.guests.volume_ids import on_pool
-from cluster.hypervisor.base import Hypervisor, Run, snapshot_disks
+from cluster.hypervisor.base import Hypervisor, snapshot_disks
 from cluster.node.guests.disks import Disks
+from cluster.node.guests.quiescing import NotePause, quiesced
 
 
 async def snapshot_running(
@@ -15,19 +16,14 @@ async def snapshot_running(
     guest_id: int,
     volumes: Sequence[tuple[str, str]],
     name: str,
-    note_pause: Callable[[], Awaitable[None]],
+    values: Mapping[str, str],
+    warn: Callable[[str], None],
+    note_pause: NotePause,
 ) -> None:
-    """All `volumes`, by config key, show the same instant. Unless QEMU has them all, that needs a pause.
-
-    `note_pause` records it first. After a failure the VM may still be paused."""
+    """All `volumes`, by config key, show the same instant. Unless QEMU has them all, that needs a pause."""
     in_pools = [volume for _, volume in volumes if on_pool(volume)]
-    pauses = bool(in_pools) and len(volumes) > 1 and (await hypervisor.running()).get(guest_id) is Run.RUNNING
-    if pauses:
-        await note_pause()
-        await hypervisor.pause(guest_id)
-    if keys := [key for key, volume in volumes if not on_pool(volume)]:
-        await snapshot_disks(hypervisor, guest_id, keys, name)
-    for volume in in_pools:
-        await disks.act(volume, "snapshot", act="create", snapshot=name)
-    if pauses:
-        await hypervisor.resume(guest_id)
+    async with quiesced(hypervisor, guest_id, values, warn, note_pause if in_pools and len(volumes) > 1 else None):
+        if keys := [key for key, volume in volumes if not on_pool(volume)]:
+            await snapshot_disks(hypervisor, guest_id, keys, name)
+        for volume in in_pools:
+            await disks.act(volume, "snapshot", act="create", snapshot=name)

@@ -6,6 +6,7 @@ config records each step (`cluster/guests/snapshots.py`), so that any node can c
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Awaitable, Callable
 from functools import partial
@@ -13,7 +14,7 @@ from typing import Any
 
 from cluster.control.guest_requests import Snapshot
 from cluster.errors import Changed, InvalidInput, NotFound, QuireError, TaskFailed
-from cluster.guests import snapshots, unfinished
+from cluster.guests import creation, snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.host_resources import check_savable
 from cluster.guests.keys import Kind
@@ -25,6 +26,7 @@ from cluster.node.guests.hibernation import storage_for_memory
 from cluster.node.guests.live_snapshots import snapshot_running
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import PowerControl
+from cluster.node.guests.quiescing import reporter, resume_interrupted
 from cluster.node.guests.snapshot_checks import SnapshotChecks, is_own
 from cluster.node.guests.state_volumes import copy_state
 from cluster.node.guests.tasks import Task
@@ -116,7 +118,8 @@ class GuestSnapshots:
             return
         task.step("disks", 0.1)
         note_pause = partial(self._files.change, guest_id, unfinished.note_pause, task.user)
-        await snapshot_running(self._hypervisor, self._disks, guest_id, disks, name, note_pause)
+        values = self._files.settings(guest_id)
+        await snapshot_running(self._hypervisor, self._disks, guest_id, disks, name, values, reporter(task), note_pause)
 
     def delete(self, guest_id: int, name: str, user: str, force: bool = False) -> str:
         self._files.here(guest_id)
@@ -138,8 +141,8 @@ class GuestSnapshots:
         was_paused_for_it = snapshot.get("snapstate") == "prepare" and (
             "vmstate" in snapshot or unfinished.get(config, unfinished.PAUSE)
         )
-        if was_paused_for_it and (await self._hypervisor.running()).get(guest_id) is Run.PAUSED:
-            await self._hypervisor.resume(guest_id)
+        if was_paused_for_it:
+            await resume_interrupted(self._hypervisor, guest_id, config.main)
 
         def begin(config: GuestConfig) -> None:
             snapshots.begin_deletion(config, name)
@@ -228,7 +231,13 @@ class GuestSnapshots:
                 await copy_state(self._disks, copy, volume)
             else:
                 await self._disks.act(volume, "snapshot", act="apply", snapshot=name)
-        await self._files.change(guest_id, lambda config: snapshots.finish_rollback(config, name), task.user)
+
+        def finish(config: GuestConfig) -> None:
+            snapshots.finish_rollback(config, name)
+            if config.main.get("vmgenid", "0") != "0":  # a domain controller must notice that it was rolled back
+                config.main["vmgenid"] = creation.new_uuid(os.urandom)
+
+        await self._files.change(guest_id, finish, task.user)
         if "vmstate" in config.snapshots[name]:
             try:
                 await self._machines.power_on(task, guest_id, memory=config.snapshots[name]["vmstate"])

@@ -30,13 +30,14 @@ class Datasets:
     generation: str
     log: Callable[[str], None]
 
-    async def send(self, volumes: Sequence[str]) -> None:
-        """All are on one storage."""
+    async def send(self, volumes: Sequence[str], frozen: contextlib.AbstractAsyncContextManager[None]) -> None:
+        """All are on one storage. `frozen` holds the guest still during their snapshot."""
         storage, current = storage_of(volumes[0]), self.header[2]
         there = await self.call(PrepareDatasets(*self.header, storage))
         try:
             names = {"volumes": [*map(file_of, volumes)], "job": self.job, "current": current}
-            here = await self.disks.on_storage(storage, "begin_replication", generation=self.generation, **names)
+            async with frozen:
+                here = await self.disks.on_storage(storage, "begin_replication", generation=self.generation, **names)
             async with contextlib.aclosing(self.outbound.tunnel):
                 for volume in volumes:
                     is_incremental = file_of(volume) in there and file_of(volume) in here

@@ -88,7 +88,7 @@ class Run:
             outbound = await self._outbound()
             await Datasets(
                 source.disks, outbound, self._call, self._header, job.name, self._generation, self._log
-            ).send([*disks])
+            ).send([*disks], source.snapshots.held(self._found, self._log))
         elif not source.is_simulated:
             stamps = await self._transfer(disks, wanted)
         copied = {volume: Copied(disk.size, stamp) for (volume, disk), stamp in zip(disks.items(), stamps, strict=True)}

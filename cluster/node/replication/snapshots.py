@@ -11,11 +11,10 @@ import logging
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from pathlib import Path
-from typing import TypeVar
 
 from cluster.deadline import time_limit
-from cluster.errors import Changed, NotFound, QuireError, TaskFailed
-from cluster.guests.agent import may_freeze
+from cluster.errors import Changed, NotFound, QuireError, TaskFailed, Unavailable
+from cluster.guests.keys import Kind
 from cluster.hypervisor.backups import Export
 from cluster.hypervisor.base import Hypervisor, Run, has_disks_open
 from cluster.hypervisor.containers.base import ContainerHost
@@ -23,11 +22,13 @@ from cluster.message import Message
 from cluster.node.containers.volumes import images_of
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, Store
+from cluster.node.guests.quiescing import quiesced
 from cluster.node.storage.volumes import LOOK_S
 from cluster.replication import records
+from cluster.shielding import shielded
 from cluster.storage.replicas import process
+from cluster.storage.subprocesses import SILENT
 
-T = TypeVar("T")
 OWNER = "quire-copy"  # of libvirt's job and of bitmaps; backups have their own
 FREEZE_S = 90.0  # shorter than the idle timeout of the connection
 
@@ -69,14 +70,30 @@ class Snapshots:
             async with self._noted(f"{guest_id}.machine", buffer):
                 await backups.forget(guest_id, lambda mark: mark not in current, OWNER)
                 await process.ask("make_buffer", timeout_s=LOOK_S, folder=buffer)
-                freezes = may_freeze(found.config.main)
-                async with backups.frozen(guest_id, log_line) if freezes else contextlib.nullcontext():
-                    exports = await _shielded(backups.begin(guest_id, paths, buffer, generation, [base], OWNER))
+                async with quiesced(self._hypervisor, guest_id, found.config.main, log_line):
+                    exports = await shielded(backups.begin(guest_id, paths, buffer, generation, [base], OWNER))
                 yield exports, buffer
         except QuireError:
             if guest_id not in await self._hypervisor.running():
                 raise Changed("The VM stopped during the run.") from None
             raise
+
+    @contextlib.asynccontextmanager
+    async def held(self, found: Found, log_line: Callable[[str], None]) -> AsyncIterator[None]:
+        """Freezes a running guest while its storage snapshots all volumes at once."""
+        if found.kind is Kind.CONTAINER and await self._run_of(found.guest_id) is Run.RUNNING:
+            async with self._noted(f"{found.guest_id}.container"):
+                await shielded(self._containers.pause(found.guest_id))
+                try:
+                    async with time_limit(FREEZE_S):
+                        yield
+                except TimeoutError:
+                    raise Unavailable(SILENT) from None
+        elif found.kind is Kind.MACHINE and not (await self._hypervisor.abilities()).problem:
+            async with quiesced(self._hypervisor, found.guest_id, found.config.main, log_line):
+                yield
+        else:
+            yield
 
     async def flush(self, found: Found) -> bool:
         """Flushes a container's writes to its images. Returns whether it is running."""
@@ -109,7 +126,7 @@ class Snapshots:
                 limit.reschedule(asyncio.get_running_loop().time() + FREEZE_S)
                 if await self._run_of(guest_id) is Run.RUNNING:
                     await still.enter_async_context(self._noted(f"{guest_id}.container"))
-                    await _shielded(self._containers.pause(guest_id))
+                    await shielded(self._containers.pause(guest_id))
                 await self.flush(found)
 
             try:
@@ -146,7 +163,7 @@ class Snapshots:
         try:
             yield
         finally:
-            await _shielded(self._release(note))
+            await shielded(self._release(note))
 
     async def _release(self, note: Path) -> None:
         """A failure is retried in each round."""
@@ -165,12 +182,3 @@ class Snapshots:
             return
         self._leftovers.discard(note)
         await asyncio.to_thread(note.unlink, missing_ok=True)
-
-
-async def _shielded(work: Awaitable[T]) -> T:
-    """Waits for the call even when cancelled; otherwise it could take effect after its cleanup."""
-    task = asyncio.ensure_future(work)
-    try:
-        return await asyncio.shield(task)
-    finally:
-        await asyncio.wait([task])
