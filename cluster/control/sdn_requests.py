@@ -29,12 +29,23 @@ class IpamRow(TypedDict):
     reserved: NotRequired[Flag]
 
 
+class SdnProblemRow(TypedDict):
+    """A setting that is invalid or unsupported. With a warning, the rest of the object is applied."""
+
+    kind: str
+    id: str
+    key: str
+    severity: Literal["error", "warning"]
+    message: str
+
+
 class SdnStatusRow(TypedDict):
     """`version` counts the applies. `pending` is the number of objects with changes that are not applied."""
 
     version: int
     pending: int
     locked: Flag
+    problems: NotRequired[list[SdnProblemRow]]
 
 
 class BridgeAccessRow(TypedDict):

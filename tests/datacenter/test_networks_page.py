@@ -181,3 +181,8 @@ async def test_buttons_that_a_user_may_not_use_are_disabled_with_the_reason(node
 
 async def test_the_former_url_redirects(root: Reader) -> None:
     assert (await root.get(f"{PAGE}/bridges")).headers["Location"] == PAGE
+
+
+async def test_problems_in_the_sdn_files_are_listed(root: Reader, node: Alone) -> None:
+    await node.write("sdn/zones.cfg", "simple: lab\n\tmtu big\n")
+    assert "Zone lab: mtu must be a whole number" in await root.page(f"{PAGE}/vnets")

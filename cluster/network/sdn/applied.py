@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
 
 from cluster.network.sdn.files import IPAM, RUNNING, Config, Read, parse_running
@@ -16,6 +16,7 @@ from cluster.network.sdn.values import (
     Settings,
     address_of,
     faults_of,
+    is_host_in,
     items_of,
     ranges_of,
 )
@@ -92,19 +93,26 @@ def _is_usable(name: str, settings: Settings, zone: Zone) -> bool:
 
 def _subnet(network: Network, settings: Settings, zone: Zone, forwards: tuple[PortForward, ...]) -> Subnet:
     gateway = settings.get("gateway", "")
-    if gateway and address_of(gateway) not in network:
+    is_point_to_point = Subnet(str(network), gateway).is_point_to_point
+    if gateway and address_of(gateway) not in network and not is_point_to_point:
         gateway = ""
     if zone.type != "simple" or not gateway:
         return Subnet(str(network), gateway)
-    ranges = ranges_of(settings.get("dhcp-range", ""))
     return Subnet(
         str(network),
         gateway,
         snat=settings.get("snat") == "1",
-        dhcp_ranges=tuple((str(first), str(last)) for first, last in ranges if first in network and last in network),
+        dhcp_ranges=() if is_point_to_point else tuple(_host_ranges(network, settings.get("dhcp-range", ""))),
         dhcp_dns_server=settings.get("dhcp-dns-server", ""),
         port_forwards=forwards,
     )
+
+
+def _host_ranges(network: Network, text: str) -> Iterator[tuple[str, str]]:
+    """Without the network's own address and its broadcast address."""
+    for first, last in ranges_of(text):
+        if first in network and last in network and (first != last or is_host_in(first, network)):
+            yield str(first + (not is_host_in(first, network))), str(last - (not is_host_in(last, network)))
 
 
 def _forwards(

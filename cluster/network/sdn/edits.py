@@ -84,7 +84,8 @@ def refusal(problems: list[Problem], kind: Kind | None = None, name: str = "") -
 
 
 def _merged(config: Config, kind: Kind, name: str, old: Settings, given: Mapping[str, str]) -> Settings:
-    values = {key: value.strip() for key, value in given.items()}
+    # Clients repeat the stored values, which must not block a change even if they are unsupported.
+    values = {key: value.strip() for key, value in given.items() if not value or value != old.get(key)}
     new = {key: value for key, value in values.items() if value} | {"type": old["type"]}
     refused = unsupported(kind, new)
     # Clients send the switches of other zone types as 0, which asks for nothing.

@@ -44,6 +44,12 @@ class Subnet:
     dhcp_dns_server: str = ""
     port_forwards: tuple[PortForward, ...] = ()
 
+    @property
+    def is_point_to_point(self) -> bool:
+        """One IPv4 address with a gateway outside it, which is how hosting providers route additional addresses."""
+        address, _, length = self.cidr.partition("/")
+        return length == "32" and ":" not in address + self.gateway and self.gateway not in ("", address)
+
 
 @dataclass(frozen=True, slots=True)
 class Vnet:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.message import Message
-from cluster.network.sdn.files import Config
 from cluster.network.sdn.guests import Guest
 from cluster.network.sdn.identifiers import network_in
 from cluster.network.sdn.ipam import ADDRESSES_MAX, Ipam
@@ -14,14 +14,14 @@ from cluster.network.sdn.model import Allocation, Sdn, Vnet
 from cluster.network.sdn.values import InvalidValueError, address_of, is_host_in, mac_of, network_of
 
 
-def follow_subnets(ipam: Ipam, config: Config, sdn: Sdn) -> None:
-    """Record the gateways of `sdn`, and forget the subnets that `config` does not have."""
-    defined = {(name.partition("-")[0], str(network_in(name))) for name in config.subnets}
+def follow_subnets(ipam: Ipam, subnet_ids: Iterable[str], sdn: Sdn) -> None:
+    """Record the gateways of `sdn`, and forget the subnets that are not listed."""
+    defined = {(name.partition("-")[0], str(network_in(name))) for name in subnet_ids}
     for zone, cidr in set(ipam.subnets()) - defined:
         ipam.remove_subnet(zone, cidr)
     for vnet in sdn.vnets.values():
         for subnet in vnet.subnets:
-            ipam.set_gateway(vnet.zone.name, subnet.cidr, subnet.gateway)
+            ipam.set_gateway(vnet.zone.name, subnet.cidr, "" if subnet.is_point_to_point else subnet.gateway)
 
 
 def located(vnet: Vnet, ip: str, mac: str) -> Allocation:

@@ -6,7 +6,9 @@ from collections.abc import Iterator
 
 from cluster.message import Message
 from cluster.network.sdn.files import KINDS, Config, Kind
-from cluster.network.sdn.values import Settings
+from cluster.network.sdn.identifiers import network_in
+from cluster.network.sdn.model import Subnet
+from cluster.network.sdn.values import Settings, faults_of, is_host_in, ranges_of
 
 _ZONE_KEYS = ("nodes", "mtu", "ipam")
 KEYS: dict[Kind, dict[str, tuple[str, ...]]] = {
@@ -63,19 +65,22 @@ def is_in_supported_zone(config: Config, kind: Kind, settings: Settings) -> bool
     return zone is None or zone["type"] in KEYS["zones"]
 
 
-def warnings(config: Config) -> Iterator[str]:
-    """The settings that have no effect when this config is applied."""
+def warnings(config: Config) -> Iterator[tuple[Kind, str, str, str]]:
+    """The settings that have no effect when this config is applied: the object, the key and the reason."""
     for kind in KINDS:
         for name, settings in sorted(config.of(kind).items()):
             if kind == "zones" or is_in_supported_zone(config, kind, settings):
-                reasons = unsupported(kind, settings) | (_inactive(config, settings) if kind == "subnets" else {})
-                yield from (sentence(kind, name, key, reason) for key, reason in reasons.items())
+                reasons = unsupported(kind, settings) | (_inactive(config, name, settings) if kind == "subnets" else {})
+                yield from ((kind, name, key, reason) for key, reason in reasons.items())
 
 
-def _inactive(config: Config, subnet: Settings) -> dict[str, str]:
+def _inactive(config: Config, name: str, subnet: Settings) -> dict[str, str]:
     """Clients set these in several steps, so they are accepted before they can work."""
     zone = config.zones.get(config.zone_of(subnet.get("vnet", "")), {})
     reasons: dict[str, str] = {}
+    if (network := network_in(name)) is None or faults_of(subnet):
+        return reasons
+    ends = [address for each in ranges_of(subnet.get("dhcp-range", "")) for address in each if address in network]
     for key in ("snat", "dhcp-range", "dhcp-dns-server"):
         if subnet.get(key, "0") in ("0", "") or zone.get("type") != "simple":
             continue
@@ -83,4 +88,8 @@ def _inactive(config: Config, subnet: Settings) -> dict[str, str]:
             reasons[key] = Message("has no effect until the subnet has a gateway")
         elif key != "snat" and zone.get("dhcp") != "dnsmasq":
             reasons[key] = Message("has no effect until DHCP is enabled for the zone (dhcp=dnsmasq)")
+        elif key != "snat" and Subnet(str(network), subnet["gateway"]).is_point_to_point:
+            reasons[key] = Message("has no effect in a /32 subnet: give the guest a static address")
+        elif key == "dhcp-range" and not all(is_host_in(each, network) for each in ends):
+            reasons[key] = Message("includes the network or broadcast address, which is never assigned")
     return reasons

@@ -30,7 +30,7 @@ class Usage:
 def conflicts(before: Config, after: Config, usage: Usage) -> list[Problem]:
     old, new = resolve(before), resolve(after)
     users: defaultdict[Use, set[int]] = defaultdict(set)
-    for use, guest_id in (*_nic_uses(old, new, after, usage), *_address_uses(old, new, after, usage)):
+    for use, guest_id in (*_nic_uses(old, new, usage), *_address_uses(old, new, after, usage)):
         users[use].add(guest_id)
     return [
         *(Problem(kind, name, key, _reason(cause, ids)) for (kind, name, key, cause), ids in users.items()),
@@ -49,11 +49,11 @@ def _reason(cause: str, guest_ids: set[int]) -> str:
     }[cause]
 
 
-def _nic_uses(old: Sdn, new: Sdn, after: Config, usage: Usage) -> Iterator[tuple[Use, int]]:
+def _nic_uses(old: Sdn, new: Sdn, usage: Usage) -> Iterator[tuple[Use, int]]:
     for guest_id, (node, guest) in usage.guests.items():
         for nic in guest.nics:
             was, vnet = old.vnets.get(nic.bridge), new.vnets.get(nic.bridge)
-            if was and nic.bridge not in after.vnets:
+            if was and not vnet:
                 yield ("vnets", nic.bridge, "vnet", "used"), guest_id
             if not was or not vnet:
                 continue

@@ -7,16 +7,17 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import combinations, pairwise
+from itertools import pairwise
 
 from cluster.message import Message
 from cluster.network.sdn.files import KINDS, Config, Kind
 from cluster.network.sdn.identifiers import network_in, port_in
-from cluster.network.sdn.model import VXLAN_PORT
+from cluster.network.sdn.model import VXLAN_PORT, Subnet
 from cluster.network.sdn.support import COUNTS_MAX, KEYS, is_in_supported_zone, sentence
 from cluster.network.sdn.values import (
     NAME,
     VLAN_MAX,
+    Address,
     Network,
     Settings,
     address_of,
@@ -36,10 +37,13 @@ Faults = Iterator[tuple[str, str]]  # a key and the reason
 
 @dataclass(frozen=True, slots=True)
 class Problem:
+    """With `is_warning`, the object works in spite of this setting."""
+
     kind: Kind
     name: str
     key: str
     reason: str
+    is_warning: bool = False
 
     def __str__(self) -> str:
         return sentence(self.kind, self.name, self.key, self.reason)
@@ -78,6 +82,7 @@ def problems(config: Config, hosts: Hosts) -> list[Problem]:
     for kind, check in zip(KINDS, (checks.zone, checks.vnet, checks.subnet, checks.forward), strict=True):
         for name, settings in readable.of(kind).items():
             found += [Problem(kind, name, key, reason) for key, reason in check(name, settings)]
+            found += [Problem(kind, name, *each, is_warning=True) for each in checks.ignored(kind, name, settings)]
     return [*found, *checks.repeated_tags(), *checks.overlaps()]
 
 
@@ -100,11 +105,35 @@ class _Checks:
         self._subnets_of: defaultdict[str, list[str]] = defaultdict(list)
         for name, settings in readable.subnets.items():
             self._subnets_of[settings.get("vnet", "")].append(name)
+        simple = {
+            name: set(items_of(zone.get("nodes", "")) or hosts.nodes)
+            for name, zone in readable.zones.items()
+            if zone["type"] == "simple"
+        }
+        # The nodes that have an address in each subnet.
+        self._routers = {
+            name: simple.get(_zone_in(name), set()) if "gateway" in subnet else set()
+            for name, subnet in readable.subnets.items()
+        }
+
+    def ignored(self, kind: Kind, name: str, settings: Settings) -> Faults:
+        """The settings that the nodes can safely do without."""
+        if kind == "zones":
+            for node in items_of(settings.get("nodes", "")):
+                if node not in self._hosts.nodes:
+                    yield "nodes", Message("contains {node}, which is not a node of the cluster", node=node)
+        elif kind == "vnets" and "tag" in settings:
+            if self._config.zones.get(settings.get("zone", ""), {}).get("type") == "simple":
+                yield "tag", Message("is not used in a simple zone")
+        elif kind == "subnets" and (zone := self._config.zones.get(_zone_in(name))):
+            if zone["type"] == "simple":
+                yield from _dhcp_faults(self._networks[name], settings)
+                return
+            for key in ("snat", "dhcp-range", "dhcp-dns-server"):
+                if settings.get(key, "0") not in ("0", ""):
+                    yield key, Message("is only supported in a simple zone")
 
     def zone(self, name: str, zone: Settings) -> Faults:
-        for node in items_of(zone.get("nodes", "")):
-            if node not in self._hosts.nodes:
-                yield "nodes", Message("contains {node}, which is not a node of the cluster", node=node)
         if zone["type"] == "vlan" and "bridge" not in zone:
             yield "bridge", Message("is required")
         if zone.get("bridge") in self._config.vnets:
@@ -125,10 +154,7 @@ class _Checks:
         zone = self._config.zones.get(vnet.get("zone", ""))
         if zone is None:
             yield "zone", Message("must be an existing zone")
-        elif zone["type"] == "simple":
-            if "tag" in vnet:
-                yield "tag", Message("is not used in a simple zone")
-        elif "tag" not in vnet:
+        elif zone["type"] != "simple" and "tag" not in vnet:
             yield "tag", Message("is required in a VLAN or VXLAN zone")
         elif zone["type"] == "vlan" and int(vnet["tag"]) > VLAN_MAX:
             yield "tag", Message("must be a whole number from {min} to {max}", min=1, max=VLAN_MAX)
@@ -139,24 +165,36 @@ class _Checks:
 
     def subnet(self, name: str, subnet: Settings) -> Faults:
         network, zone_name = self._networks[name], self._config.zone_of(subnet.get("vnet", ""))
-        if subnet.get("vnet") not in self._config.vnets or name.partition("-")[0] != zone_name:
-            yield "vnet", Message("must be a VNet in the zone {zone}", zone=name.partition("-")[0])
+        if subnet.get("vnet") not in self._config.vnets or _zone_in(name) != zone_name:
+            yield "vnet", Message("must be a VNet in the zone {zone}", zone=_zone_in(name))
             return
-        if any(network.overlaps(each) for each in _SPECIAL):
+        is_simple = self._config.zones.get(zone_name, {}).get("type") == "simple"
+        if is_simple and any(network.overlaps(each) for each in _SPECIAL):
             yield "subnet", Message("contains loopback, link-local, multicast or reserved addresses")
-        if "gateway" in subnet and not is_host_in(address_of(subnet["gateway"]), network):
-            yield "gateway", Message("must be a host address in {network}", network=network)
-        if self._config.zones.get(zone_name, {}).get("type") == "simple":
-            yield from _dhcp_faults(network, subnet)
-            yield from self._host_overlaps(network)
+        if "gateway" not in subnet:
             return
-        for key in ("snat", "dhcp-range", "dhcp-dns-server"):
-            if subnet.get(key, "0") not in ("0", ""):
-                yield key, Message("is only supported in a simple zone")
+        gateway = address_of(subnet["gateway"])
+        if Subnet(str(network), str(gateway)).is_point_to_point:
+            yield from self._outside_gateway(name, gateway)
+        elif not (is_host_in(gateway, network) if is_simple else gateway in network):
+            yield "gateway", Message("must be a host address in {network}", network=network)
+        yield from self._host_overlaps(network, self._routers[name])
 
-    def _host_overlaps(self, network: Network) -> Faults:
-        for node, host in self._hosts.nodes.items():
-            for own, interface in host.networks:
+    def _outside_gateway(self, name: str, gateway: Address) -> Faults:
+        """The nodes take this address, so it must not be a guest's."""
+        if not gateway.is_link_local and any(gateway in each for each in _SPECIAL):
+            yield "gateway", Message("must not be a loopback, multicast or reserved address")
+        text = str(gateway)
+        for other, subnet in self._readable.subnets.items():
+            if subnet.get("gateway") != text and gateway in self._networks[other] and self._share_router(name, other):
+                yield "gateway", Message("is an address for guests of VNet {vnet}", vnet=subnet.get("vnet", ""))
+
+    def _share_router(self, subnet: str, other: str) -> bool:
+        return not self._routers[subnet].isdisjoint(self._routers[other])
+
+    def _host_overlaps(self, network: Network, nodes: set[str]) -> Faults:
+        for node in sorted(nodes & self._hosts.nodes.keys()):
+            for own, interface in self._hosts.nodes[node].networks:
                 if own.prefixlen > 1 and network.overlaps(own):  # VPNs split the default route into two halves
                     yield (
                         "subnet",
@@ -188,25 +226,36 @@ class _Checks:
                 yield key, Message("is used by {service} on the nodes", service=service)
 
     def repeated_tags(self) -> Iterator[Problem]:
-        """A VNI is unique in the cluster, and a VLAN ID on its bridge."""
+        """A VNI is unique in the cluster, and a VLAN ID on its bridge. Two zones that share a VLAN still work."""
         users: defaultdict[tuple[str, str], list[tuple[str, set[str]]]] = defaultdict(list)
         for name, vnet in self._readable.vnets.items():
             zone = self._readable.zones.get(vnet.get("zone", ""))
             if zone and zone["type"] != "simple" and "tag" in vnet:
                 nodes = items_of(zone.get("nodes", "")) if zone["type"] == "vlan" else []
                 users[zone.get("bridge", "") if zone["type"] == "vlan" else "", vnet["tag"]].append((name, set(nodes)))
-        for sharing in users.values():
-            for (one, its_nodes), (other, other_nodes) in combinations(sharing, 2):
-                if its_nodes & other_nodes or not its_nodes or not other_nodes:
-                    yield Problem("vnets", one, "tag", Message("is already used by VNet {vnet}", vnet=other))
-                    yield Problem("vnets", other, "tag", Message("is already used by VNet {vnet}", vnet=one))
+        for (bridge, _), sharing in users.items():
+            for name, own_nodes in sharing:
+                zone_name = self._config.zone_of(name)
+                others = [
+                    each for each, its in sharing if each != name and (its & own_nodes or not its or not own_nodes)
+                ]
+                if others:
+                    works = bool(bridge) and zone_name not in map(self._config.zone_of, others)
+                    yield Problem(
+                        "vnets", name, "tag", Message("is already used by VNet {vnet}", vnet=others[0]), works
+                    )
 
     def overlaps(self) -> Iterator[Problem]:
-        """Networks nest, so in address order each one can only overlap the last outermost one."""
-        networks, outer = self._networks, ""
+        """Subnets conflict within a zone, and where one node routes both. In address order, outer ones come first."""
+        networks, around = self._networks, list[str]()
         for name in sorted(networks, key=lambda each: (networks[each].version, networks[each])):
-            if not (outer and networks[outer].overlaps(networks[name])):
-                outer = name
+            while around and not networks[around[-1]].overlaps(networks[name]):
+                around.pop()
+            outer = next(
+                (each for each in around if _zone_in(each) == _zone_in(name) or self._share_router(each, name)), ""
+            )
+            around.append(name)
+            if not outer:
                 continue
             for one, other in ((outer, name), (name, outer)):
                 vnet = self._readable.subnets[other].get("vnet", "")
@@ -214,9 +263,13 @@ class _Checks:
                 yield Problem("subnets", one, "subnet", reason)
 
 
+def _zone_in(subnet: str) -> str:
+    return subnet.partition("-")[0]
+
+
 def _dhcp_faults(network: Network, subnet: Settings) -> Faults:
     ranges = ranges_of(subnet.get("dhcp-range", ""))
-    if not all(is_host_in(address, network) for each in ranges for address in each):
+    if not all(address in network for each in ranges for address in each):
         yield "dhcp-range", Message("must contain only host addresses in {network}", network=network)
     elif any(int(one[1]) >= int(other[0]) for one, other in pairwise(sorted(ranges))):
         yield "dhcp-range", Message("has ranges that overlap")

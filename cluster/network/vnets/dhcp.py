@@ -24,7 +24,9 @@ class DhcpConfig:
 
 
 def served_subnets(vnet: Vnet) -> list[Subnet]:
-    return [each for each in vnet.subnets if each.gateway] if vnet.zone.type == "simple" and vnet.zone.dhcp else []
+    """A point-to-point gateway is usually the node's public address, where no DNS server should listen."""
+    subnets = vnet.subnets if vnet.zone.type == "simple" and vnet.zone.dhcp else ()
+    return [each for each in subnets if each.gateway and not each.is_point_to_point]
 
 
 def config_of(vnet: Vnet, mtu: int, allocations: Iterable[Allocation]) -> DhcpConfig:

@@ -18,6 +18,7 @@ class Route:
     interface: str
     metric: int = 0
     mtu: int = 0
+    gateway: str = ""
 
     @property
     def is_default(self) -> bool:
@@ -32,7 +33,7 @@ def parse(version: int, rows: Iterable[Mapping[str, Any]]) -> Iterator[Route]:
         mtu = next((each["mtu"] for each in row.get("metrics", ()) if isinstance(each.get("mtu"), int)), 0)
         if row.get("type", "unicast") == "unicast" and not network.is_link_local:
             hops = (hop for hop in row.get("nexthops", [row]) if "dev" in hop)
-            yield from (Route(network, hop["dev"], row.get("metric", 0), mtu) for hop in hops)
+            yield from (Route(network, hop["dev"], row.get("metric", 0), mtu, hop.get("gateway", "")) for hop in hops)
 
 
 def towards(address: str, routes: Iterable[Route]) -> Route | None:

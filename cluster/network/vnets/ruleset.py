@@ -103,7 +103,10 @@ def _destination_nat(routed: Sequence[Vnet], *, from_node: bool) -> Iterator[str
             to_dns = f"{family} daddr {subnet.gateway} meta l4proto {{ tcp, udp }} th dport 53"
             yield f"{arriving}{to_dns} {_dnat(subnet.gateway, DNS_PORT)}"
     subnets = [subnet for vnet in routed for subnet in gateways_of(vnet)]
-    for family, gateways in _by_family(each.gateway for each in subnets):
+    # A point-to-point gateway may be the node's own address, on which ports are forwarded.
+    internal = {each.gateway for each in subnets if not each.is_point_to_point}
+    for family, addresses in _by_family(each.gateway for each in subnets):
+        gateways = internal.intersection(addresses)
         to_node = f"{family} daddr != {_set((*_NOT_FORWARDED[family], *gateways))} fib daddr type local"
         for each in (each for subnet in subnets if _family(subnet.cidr) == family for each in subnet.port_forwards):
             yield f"{each.protocol} dport {each.port} {to_node} {_dnat(each.address, each.target_port)}"

@@ -54,9 +54,13 @@ class Paths:
     def hops(self, source: End, dest: End, packet: Packet) -> Iterator[Hop]:
         """Includes the ends outside the cluster."""
         own = self._subnet_of(source)
-        if own and any(dest.address == each.gateway for _, each in self._subnets):
+        if own and any(dest.address == each.gateway for _, each in self._subnets) and not self._forwarded(dest, packet):
             vnet, subnet = own
-            is_dns = (packet.proto, packet.dport) in _DNS and dest.address == subnet.gateway and served_subnets(vnet)
+            is_dns = (
+                (packet.proto, packet.dport) in _DNS
+                and dest.address == subnet.gateway
+                and subnet in served_subnets(vnet)
+            )
             dest = End(dest.address, source.node)
             yield Hop(source, dest, "out", packet)
             yield Hop(dest, source, "in", replace(packet, dport=DNS_PORT) if is_dns else packet, vnet.name)

@@ -56,7 +56,8 @@ class VnetHost:
         routes = [each for each in await _routes() if not vnet_plan.is_ours(links.get(each.interface, {}))]
         vnets = [each for each in sdn.vnets.values() if each.zone.is_on(self._node)]
         peers = {name: peers_of(zone, node_addresses) for name, zone in sdn.zones.items() if zone.type == "vxlan"}
-        plans = [vnet_plan.plan_of(each, peers.get(each.zone.name, ()), links, routes) for each in vnets]
+        nodes = set(node_addresses.values())
+        plans = [vnet_plan.plan_of(each, peers.get(each.zone.name, ()), links, routes, nodes) for each in vnets]
         if self._unmanaged:
             names = (name for each in plans if not each.problem for name in (each.vnet.name, *each.uplinks))
             await self._unmanaged.declare(names, links)

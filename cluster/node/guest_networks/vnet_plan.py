@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from cluster.guests.vlans import Vlan
@@ -62,19 +62,28 @@ def host_interfaces(links: Links) -> list[str]:
 
 
 def addresses_of(link: Link) -> set[str]:
-    """In CIDR notation, without the link-local ones."""
-    return {f"{each['local']}/{each['prefixlen']}" for each in _global_addresses(link)}
+    """As `ip address` takes them, without the link-local ones."""
+    return {
+        each["local"] + (f" peer {each['address']}" if "address" in each else "") + f"/{each['prefixlen']}"
+        for each in _global_addresses(link)
+    }
 
 
 def gateway_addresses(vnet: Vnet) -> set[str]:
-    return {f"{each.gateway}/{each.cidr.partition('/')[2]}" for each in gateways_of(vnet)}
+    """The kernel adds and deletes the route to a peer together with the address."""
+    return {
+        f"{each.gateway} peer {each.cidr}"
+        if each.is_point_to_point
+        else f"{each.gateway}/{each.cidr.partition('/')[2]}"
+        for each in gateways_of(vnet)
+    }
 
 
-def plan_of(vnet: Vnet, peers: Sequence[str], links: Links, routes: Sequence[Route]) -> Plan:
-    """`routes` are the host's own, and `peers` the endpoints of a VXLAN zone."""
+def plan_of(vnet: Vnet, peers: Sequence[str], links: Links, routes: Sequence[Route], nodes: Collection[str]) -> Plan:
+    """`routes` are the host's own, `peers` the endpoints of a VXLAN zone, and `nodes` the addresses of all nodes."""
     match vnet.zone.type:
         case "simple":
-            plan = _simple(vnet, links, routes)
+            plan = _simple(vnet, links, routes, nodes)
         case "vlan":
             plan = _vlan(vnet, links)
         case "vxlan":
@@ -86,9 +95,17 @@ def plan_of(vnet: Vnet, peers: Sequence[str], links: Links, routes: Sequence[Rou
     return plan
 
 
-def _simple(vnet: Vnet, links: Links, routes: Sequence[Route]) -> Plan:
+def _simple(vnet: Vnet, links: Links, routes: Sequence[Route], nodes: Collection[str]) -> Plan:
     uplinks = [min(_mtu_of(each, links), DEFAULT_MTU) for each in routes if each.is_default]
     plan = Plan(vnet, vnet.zone.mtu or min(uplinks, default=_current_mtu(vnet, links) or DEFAULT_MTU))
+    for gateway in sorted({each.gateway for each in vnet.subnets if each.is_point_to_point}):
+        if _is_other_host(gateway, links, routes, nodes):
+            problem = Message(
+                "The gateway {address} may belong to another host. Use this node's own address, "
+                "and limit the zone to this node.",
+                address=gateway,
+            )
+            return replace(plan, problem=problem)
     for subnet in gateways_of(vnet):
         if route := overlapping(subnet.cidr, routes):
             reason = Message(
@@ -101,6 +118,15 @@ def _simple(vnet: Vnet, links: Links, routes: Sequence[Route]) -> Plan:
             is_set_up = gateway_addresses(vnet) <= addresses_of(links.get(vnet.name, {}))
             return replace(plan, warning=reason) if is_set_up else replace(plan, problem=reason)
     return plan
+
+
+def _is_other_host(address: str, links: Links, routes: Sequence[Route], nodes: Collection[str]) -> bool:
+    """A node that took such an address could no longer reach its owner."""
+    if any(
+        each["local"] == address for link in links.values() if not is_ours(link) for each in _global_addresses(link)
+    ):
+        return False
+    return address in nodes or any(each.gateway == address for each in routes) or bool(overlapping(address, routes))
 
 
 def _vlan(vnet: Vnet, links: Links) -> Plan:

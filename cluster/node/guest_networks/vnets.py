@@ -138,7 +138,8 @@ class Vnets:
         return self._ipam[1]
 
     def _remember(self, sdn: Sdn) -> None:
-        if any(each.type == "vxlan" for each in sdn.zones.values()):
+        has_routed = any(each.is_point_to_point for vnet in sdn.vnets.values() for each in vnet.subnets)
+        if has_routed or any(each.type == "vxlan" for each in sdn.zones.values()):
             self._addresses.save()
         if sdn.version != self._version:
             self._version = sdn.version

@@ -10,12 +10,13 @@ from dataclasses import dataclass
 
 from cluster.errors import Changed, Conflict
 from cluster.message import Message
-from cluster.network.sdn import edits, files, reservations, support, usage, validation
+from cluster.network.sdn import edits, files, reservations, usage, validation
 from cluster.network.sdn.address_book import AddressBook
 from cluster.network.sdn.applied import resolve
 from cluster.network.sdn.files import KINDS, LOCK, PATHS, RUNNING, Config, Kind, Running
 from cluster.network.sdn.ipam import Ipam
 from cluster.network.sdn.model import Sdn
+from cluster.network.sdn.selection import Selection, select
 from cluster.network.sdn.validation import Problem
 from cluster.node import proposals
 from cluster.node.guest_networks.reports import VnetReports
@@ -29,8 +30,11 @@ _READ = (*PATHS.values(), RUNNING, LOCK)
 
 @dataclass(frozen=True, slots=True)
 class Applied:
+    """`invalid` names the VNets whose config had an error before this apply, and still has."""
+
     sdn: Sdn
     warnings: list[str]
+    invalid: set[str]
 
 
 class SdnChanges:
@@ -43,6 +47,12 @@ class SdnChanges:
 
     def running(self) -> Running:
         return files.parse_running(self._store.tree.read(RUNNING) or b"")
+
+    def selection(self, running: Config, pending: Config) -> Selection:
+        in_use = (
+            self._environment.usage({*running.vnets, *pending.vnets}) if running != pending else usage.Usage({}, ())
+        )
+        return select(running, pending, self._environment.hosts(), in_use)
 
     def is_locked(self) -> bool:
         return bool(self._token())
@@ -72,20 +82,24 @@ class SdnChanges:
 
         def make() -> Files:
             self._check_lock(token)
-            running, config = self.running(), self.pending()
-            if problems := self._new_problems(running.config, config):
-                raise edits.refusal(problems)
+            running, pending = self.running(), self.pending()
+            selection = self.selection(running.config, pending)
+            if running.damaged and selection.held:  # the definitions that these objects should keep are lost
+                raise edits.refusal(selection.held)
+            config = selection.config
             # The nodes may be ahead of a file that was deleted or restored.
             version = max([running.version, *(each.version for each in self._reports.all().values())]) + 1
             sdn, ipam = resolve(config, version), self._ipam()
-            reservations.follow_subnets(ipam, config, sdn)
+            reservations.follow_subnets(ipam, config.subnets | pending.subnets, sdn)
             book = AddressBook(sdn, ipam)
             shortages = [
                 Message("Guest {guest_id}, {shortage}", guest_id=guest_id, shortage=describe(each))
                 for guest_id, (_, guest) in self._environment.guests(sdn.vnets).items()
                 for each in book.assign(guest_id, guest)
             ]
-            results.append(Applied(sdn, [*support.warnings(config), *shortages]))
+            errors = {(each.kind, each.name) for each in selection.remaining if not each.is_warning}
+            invalid = {name for name in sdn.vnets if errors & {("vnets", name), ("zones", config.zone_of(name))}}
+            results.append(Applied(sdn, [*(text for _, text in selection.messages()), *shortages], invalid))
             text = files.render_running(Running(version, config, running.foreign))
             return {RUNNING: text, **ipam.files(), **({LOCK: None} if release_lock else {})}
 
@@ -100,7 +114,7 @@ class SdnChanges:
                 raise Conflict(Message("{path} is not valid JSON. Apply the SDN config to replace it.", path=RUNNING))
             changed = self._section_files(running.config) | ({LOCK: None} if release_lock else {})
             if ipam.subnets():
-                reservations.follow_subnets(ipam, running.config, resolve(running.config))
+                reservations.follow_subnets(ipam, running.config.subnets, resolve(running.config))
                 changed |= ipam.files()
             return changed
 
@@ -111,7 +125,8 @@ class SdnChanges:
 
         def make() -> Files:
             self._check_lock("")
-            if not allow_pending and self.pending() != self.running().config:
+            running = self.running().config
+            if not allow_pending and self.selection(running, self.pending()).config != running:
                 raise Conflict(
                     Message("The SDN config has pending changes. Apply them, roll them back, or set allow-pending.")
                 )

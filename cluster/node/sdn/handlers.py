@@ -24,6 +24,8 @@ from cluster.node.sdn.rollout import Rollout
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import digest_of
 
+PROBLEMS_MAX = 200
+
 
 @dataclass(frozen=True)
 class SdnHandlers:
@@ -124,7 +126,7 @@ class SdnHandlers:
         async def work(task: Task) -> None:
             for warning in applied.warnings:
                 task.warn(warning)
-            await self.rollout.follow(task, applied.sdn)
+            await self.rollout.follow(task, applied.sdn, applied.invalid)
 
         return {"upid": self.tasks.start("reloadnetworkall", "", request.user, work)}
 
@@ -150,7 +152,21 @@ class SdnHandlers:
             if pending.of(kind).get(name) != running.config.of(kind).get(name)
         ]
         count = sum(permissions.may_read(self.rights, request.user, path) for path in changed)
-        return {"version": running.version, "pending": count, "locked": flag(self.changes.is_locked())}
+        row = requests.SdnStatusRow(version=running.version, pending=count, locked=flag(self.changes.is_locked()))
+        problems = [
+            requests.SdnProblemRow(
+                kind=each.kind,
+                id=each.name,
+                key=each.key,
+                severity="warning" if each.is_warning else "error",
+                message=message,
+            )
+            for each, message in self.changes.selection(running.config, pending).messages()
+            if permissions.may_read(self.rights, request.user, path_of(each.kind, each.name, pending, running.config))
+        ]
+        if problems:
+            row["problems"] = problems[:PROBLEMS_MAX]
+        return row
 
 
 def _having(kind: Kind, name: str, configs: list[Config]) -> Config:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 from cluster.deadline import time_limit
 from cluster.errors import TaskFailed
@@ -29,8 +29,10 @@ class Rollout:
     def __init__(self, reports: VnetReports, state: Callable[[], ClusterState | None], wait_s: float = WAIT_S) -> None:
         self._reports, self._state, self._wait_s = reports, state, wait_s
 
-    async def follow(self, task: Task, sdn: Sdn) -> None:
-        """Raises TaskFailed if a node reports an error, or does not report in time."""
+    async def follow(self, task: Task, sdn: Sdn, invalid: Collection[str]) -> None:
+        """Raises TaskFailed if a node reports an error, or does not report in time.
+
+        The errors of the `invalid` VNets are only warnings, or they would fail every apply."""
         with contextlib.suppress(TimeoutError):
             async with time_limit(self._wait_s):
                 while self._awaited(sdn.version):  # noqa: ASYNC110 - reports, membership and releases all end it
@@ -42,7 +44,7 @@ class Rollout:
             elif not is_online:
                 task.warn(Message("{node} is offline. It applies the SDN config when it returns.", node=node))
             else:
-                errors += self._log_result(task, node, sdn)
+                errors += self._log_result(task, node, sdn, invalid)
         if errors:
             raise TaskFailed(joined(errors[:ERRORS_SHOWN]))
 
@@ -51,7 +53,7 @@ class Rollout:
         online = [node for node, is_online in self._reports.nodes().items() if is_online and node not in older]
         return [node for node in online if node not in reports or reports[node].version < version]
 
-    def _log_result(self, task: Task, node: str, sdn: Sdn) -> list[str]:
+    def _log_result(self, task: Task, node: str, sdn: Sdn, invalid: Collection[str]) -> list[str]:
         """Returns the errors. The report may be about a later version, which then includes this one."""
         errors: list[str] = []
         if node in self._awaited(sdn.version):
@@ -63,7 +65,7 @@ class Rollout:
             line = Message(
                 "{node}: VNet {vnet}: {reason}", node=node, vnet=each.name, reason=each.reason or each.status
             )
-            if each.status == "error":
+            if each.status == "error" and each.name not in invalid:
                 errors.append(line)
             elif each.reason:
                 task.warn(line)

@@ -129,6 +129,33 @@ def test_a_subnet_without_snat_is_routed_and_other_zones_stay_out_of_nat(world, 
     assert not is_delivered(public, private, "10.1.0.10")
 
 
+@pytest.mark.parametrize("gateway", [ADDRESSES["alpha"], "198.51.100.30"])
+def test_single_addresses_are_routed_through_a_gateway_outside_them(world, alpha, gateway):
+    addresses, outside = ("203.0.113.5", "203.0.113.9"), world.outside
+    public = Vnet("public", SIMPLE, subnets=tuple(Subnet(f"{each}/32", gateway) for each in addresses))
+    for _ in range(2):
+        assert statuses(alpha.apply(NAT, public))["public"] == ("available", "", 1500)
+    outside.ip("route add 203.0.113.0/24 via 192.0.2.1")
+    first, second = (world.guest(alpha, "public", f"{each} peer {gateway}", gateways=[gateway]) for each in addresses)
+    assert source_seen(outside, first, addresses[0]) == "192.0.2.254"
+    assert source_seen(first, outside, "192.0.2.254") == source_seen(first, second, addresses[1]) == addresses[0]
+    assert source_seen(outside, nat_guest(world, alpha, 10), "192.0.2.1", 8080, listening_on=80) == "192.0.2.254"
+
+    alpha.apply(replace(public, subnets=public.subnets[1:]))
+    assert addresses[0] not in alpha.run("ip route")
+    assert source_seen(outside, second, addresses[1]) == "192.0.2.254"
+    alpha.apply()
+    assert "203.0.113" not in alpha.run("ip route") and source_seen(outside, alpha, "192.0.2.1") == "192.0.2.254"
+
+
+def test_a_node_never_takes_the_address_of_a_neighbour_router_or_other_node_as_a_gateway(alpha):
+    alpha.ip("route replace default via 198.51.100.1 dev eth0 onlink")
+    for gateway in ("192.0.2.77", "198.51.100.1", "198.51.100.2"):
+        public = Vnet("public", SIMPLE, subnets=(Subnet("203.0.113.5/32", gateway),))
+        state = alpha.apply(public, addresses=ADDRESSES | {"beta": "198.51.100.2"})["public"]
+        assert state.status == "error" and gateway in state.reason and gateway not in alpha.run("ip address")
+
+
 def test_the_host_routes_between_its_other_networks_only_if_someone_else_enables_that(world, alpha):
     alpha.ip("link add san up type bridge", "address add 10.9.0.1/24 dev san", "address add fd00:9::1/64 dev san")
     storage = world.guest(alpha, "san", "10.9.0.2/24", "fd00:9::2/64", gateways=("10.9.0.1", "fd00:9::1"))

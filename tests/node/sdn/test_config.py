@@ -110,7 +110,7 @@ async def test_bad_input_is_refused_with_its_field(root):
         ("POST", VNETS, {"vnet": "again", "zone": "tags", "tag": 20}, "tag", "VNet office"),
         ("PUT", f"{VNETS}/office", {"alias": "a\n\ttag 30"}, "alias", "one line"),
         ("PUT", f"{VNETS}/nat", {"zone": "tags"}, "zone", "has subnets"),
-        ("POST", subnets, {"subnet": "10.77.0.128/25"}, "subnet", "overlaps 10.77.0.0/24"),
+        ("POST", f"{VNETS}/nat/subnets", {"subnet": "10.77.0.128/25"}, "subnet", "overlaps 10.77.0.0/24"),
         ("POST", subnets, {"subnet": "10.78.0.1/24"}, "subnet", "the network is 10.78.0.0/24"),
         ("POST", subnets, {"subnet": "10.78.0.0/24", "snat": 1}, "snat", "simple zone"),
         ("PUT", SUBNET, {"gateway": "10.78.0.1"}, "gateway", "10.77.0.0/24"),
@@ -141,7 +141,8 @@ async def test_networks_that_guests_use_cannot_be_deleted_or_shrunk(root):
 
     await root.call("DELETE", f"{VNETS}/spare")
     await root.vm(101, "virtio,bridge=spare")
-    assert "VNet spare" in (await root.refused("PUT", SDN, 500))[0]
+    assert await root.task("PUT", SDN) == "WARNINGS: 1" and "VNet spare" in root.office.log()
+    assert "spare" in applied(root.office.daemon.local_store.tree.read).vnets
 
 
 async def test_a_port_forward_follows_its_guest_and_is_deleted_with_it(root):
@@ -170,7 +171,8 @@ async def test_edited_files_keep_what_quire_does_not_support(root):
     await root.office.node.write("sdn/zones.cfg", f"{evpn}\nsimple: lab\n\tdnszone example.org\n\tmtu big\n")
     await root.office.node.write("sdn/vnets.cfg", "vnet: far\n\tzone routed\n\ttag 5\n")
     await root.call("POST", VNETS, vnet="near", zone="lab")
-    assert "Zone lab: mtu must be a whole number" in (await root.refused("PUT", SDN, 500))[0]
+    await root.task("PUT", SDN)
+    assert "Zone lab: mtu must be a whole number" in root.office.log()
     await root.call("PUT", f"{ZONES}/lab", mtu=1500)
     assert await root.task("PUT", SDN) == "WARNINGS: 2"
     assert "evpn is not supported" in root.office.log() and "dnszone is not supported" in root.office.log()
