@@ -77,6 +77,7 @@ def changed(data: bytes, sid: str, values: Mapping[str, str | None] | None) -> b
     if values is None:
         return sections.replaced(data, kind, name, None)
     kept = old.properties if old else {}
+    values = {key: text for key, text in values.items() if text != kept.get(key)}  # a stored one may be invalid
     merged = kept | {key: text and _checked(key, text) for key, text in values.items()}
     new = sections.replaced(data, kind, name, Section(kind, name, {key: text for key, text in merged.items() if text}))
     if values.get("after") and _waits_for_itself(parse(new)[0], sid):

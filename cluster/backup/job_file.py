@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from urllib.parse import quote, unquote
 
+from cluster.backup import options
 from cluster.backup.calendar import CalendarEvent, read_event
 from cluster.errors import InvalidInput, wrong_field
 from cluster.formats import sections
@@ -66,7 +67,8 @@ class Job:
     @property
     def parameters(self) -> dict[str, str]:
         """The parameters for vzdump."""
-        return {key: value for key, value in self.values.items() if key not in OF_SCHEDULER}
+        omitted = (*OF_SCHEDULER, *options.ignored(self.values))
+        return {key: value for key, value in self.values.items() if key not in omitted}
 
     def is_on(self, key: str) -> bool:
         return is_true(self.values.get(key, "0"))
@@ -111,7 +113,12 @@ def read(data: bytes) -> JobFile:
         for each in (*jobs.values(), drill)
         if not each.event
     ]
-    return JobFile(jobs, drill, excuses, (*map(str, parsed.notes), *never))
+    ignored = [
+        Message("{name} ignores {key} because its value is invalid.", name=each.name, key=key)
+        for each in jobs.values()
+        for key in options.ignored(each.values)
+    ]
+    return JobFile(jobs, drill, excuses, (*map(str, parsed.notes), *never, *ignored))
 
 
 def written(data: bytes, kind: str, name: str, values: Mapping[str, str] | None) -> bytes:
@@ -130,7 +137,8 @@ def changed(before: Mapping[str, str], given: Mapping[str, str], delete: Collect
     """An empty value removes its key, and a new selection mode replaces the former. Raises InvalidInput."""
     given = {key: value.strip() for key, value in given.items()}
     for key, value in given.items():
-        _check(key, value)
+        if value != before.get(key):
+            _check(key, value)
     ways = [key for key in SELECTIONS if given.get(key, "") not in ("", "0")]
     if len(ways) > 1 or (ways == ["vmid"] and given.get("exclude")):
         raise wrong_field(ways[0], f"cannot be combined with {[*ways, 'exclude'][1]}")
@@ -141,7 +149,8 @@ def changed(before: Mapping[str, str], given: Mapping[str, str], delete: Collect
     values = {key: value for key, value in values.items() if value or key not in given}
     if "exclude" in values and not values.keys() & {"pool", "tag"}:
         values["all"] = "1"
-    read_event(values.get("schedule", ""))
+    if not before or values.get("schedule") != before.get("schedule"):
+        read_event(values.get("schedule", ""))
     return values
 
 

@@ -16,6 +16,11 @@ from cluster.guests.properties import is_true, parse_properties
 Given = Mapping[str, str]
 ROOT_ONLY = ("tmpdir", "dumpdir", "script", "job-id")
 TUNING, RETENTION = ("bwlimit", "performance", "ionice"), ("prune-backups", "maxfiles")
+# A job runs without these if they are invalid: they decide neither what is saved, nor where, nor what is pruned.
+DISPENSABLE = (
+    *TUNING, "compress", "pigz", "zstd", "quiet", "notes-template", "mailto", "mailnotification", "notification-mode",
+    "pbs-change-detection-mode",
+)  # fmt: skip
 SELECTING = ("vmid", "all", "exclude", "pool", "node")
 USUALLY_LEFT_OUT = ("/tmp/?*", "/var/tmp/?*", "/var/run/?*.pid")
 VARIABLES = ("cluster", "guestname", "node", "vmid")
@@ -96,6 +101,11 @@ def checked(given: Given) -> dict[str, str]:
     if faults:
         raise InvalidInput("Parameter verification failed.", fields=faults)
     return values
+
+
+def ignored(stored: Given) -> list[str]:
+    """The invalid settings that a job runs without."""
+    return [key for key in DISPENSABLE if key in stored and _fault(key, stored[key])]
 
 
 def read_conf(data: bytes) -> tuple[dict[str, str], list[str]]:

@@ -34,10 +34,11 @@ def apply(file: FirewallFile, level: Level, edit: Edit) -> None:
     if edit.part in is_elsewhere:
         raise InvalidInput(f"This firewall has no {edit.part}.")
     if edit.part == "options":
-        for key, text in edit.values.items():
+        given = {key: text for key, text in edit.values.items() if text != file.options.get(key)}
+        for key, text in given.items():
             if text and not (key.isidentifier() and normal(level, key, text)):
                 raise wrong_field(key, Message("is not allowed here"))
-        file.options = _filled(file.options | {key: normal(level, key, text) for key, text in edit.values.items()})
+        file.options = _filled(file.options | {key: normal(level, key, text) for key, text in given.items()})
         return
     values = {key: _cleaned(key, text) for key, text in edit.values.items()}
     if edit.part in ("sets", "groups"):

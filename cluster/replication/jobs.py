@@ -104,6 +104,9 @@ def changed(job: Job, values: Mapping[str, str], delete: Iterable[str] = ()) -> 
     for key, value in {**dict.fromkeys(delete, ""), **values}.items():
         if key not in OPTIONS:
             raise wrong_field(key, "cannot be changed")
+        if value and value == job.properties.get(key) and key in ("rate", "schedule"):
+            properties[key] = value  # a stored value blocks no other change, even if it is invalid
+            continue
         properties.pop(key, None)
         if key == "disable":
             properties |= {key: ""} if value and sections.is_true(value) else {}

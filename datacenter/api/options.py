@@ -77,7 +77,9 @@ async def change_options(call: Call, asked: Any) -> None:
         raise InvalidInput(HEADLINE, fields={"digest": "the options were changed by somebody else; read them again"})
     removed = listed(given.pop("delete", ""))
     described = given.pop("description", None)
-    _check(given, removed)
+    # A stored value that is repeated or deleted need not be valid.
+    given = {name: text for name, text in given.items() if text != kept.values.get(name) or name in removed}
+    _check(given, [name for name in removed if name in OPTIONS or name not in kept.values])
     values = {name: value for name, value in kept.values.items() if name not in removed} | given
     description = "" if "description" in removed else kept.description if described is None else described
     text = write_key_values(replace(kept, values=values, description=description))

@@ -99,29 +99,31 @@ class Changes:
                 raise NotFound(f"no such ha rule '{name}'")
             if old is not None and type_ not in ("", old.type):
                 raise wrong_field("type", "The type of a rule cannot be changed.")
-            given = None if act == "remove" else self._named(values)
+            given = None if act == "remove" else self._named(values, old.resources if old else ())
             data = rules.changed(self._read(rules.PATH), name, old.type if old else type_, given)
             if given is not None:
-                self._check_rule(rules.parse(data)[0], name)
+                self._check_rule(rules.parse(data)[0], name, old)
             return self._files.writing(rules.PATH, data)
 
         await self._change(edit, user)
 
-    def _named(self, values: Values) -> Values:
+    def _named(self, values: Values, stored: tuple[str, ...]) -> Values:
         listed = (values.get("resources") or "").replace(";", ",").replace(",", " ").split()
         try:
-            return {**values, "resources": ",".join(map(self.resource, listed))} if listed else values
+            sids = [each if each in stored else self.resource(each) for each in listed]
+            return {**values, "resources": ",".join(sids)} if listed else values
         except NotFound as error:
             raise wrong_field(
                 "resources", Message("A rule can only contain HA guests: {reason}.", reason=error.message)
             ) from None
 
-    def _check_rule(self, every: tuple[rules.Rule, ...], name: str) -> None:
+    def _check_rule(self, every: tuple[rules.Rule, ...], name: str, old: rules.Rule | None) -> None:
+        """A problem that the rule already had does not block the change."""
         rule = next(each for each in every if each.name == name)
-        if strangers := sorted(rule.nodes.keys() - set(self._nodes())):
+        if strangers := sorted(rule.nodes.keys() - {*self._nodes(), *(old.nodes if old else ())}):
             raise wrong_field("nodes", Message("There is no node {name}.", name=strangers[0]))
         before, after = (affinities(each, self._nodes()).dropped for each in (self._files.rules, every))
-        if name in after:
+        if name in after and after != before:
             others = sorted(each for each in after if each != name and after[each] != before.get(each))
             reason = after[name][0]
             if others:

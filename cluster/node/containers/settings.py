@@ -18,7 +18,7 @@ from cluster.node.guests import removal
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.settings import Wanted
+from cluster.node.guests.settings import Wanted, changed_values
 from cluster.node.guests.tasks import Account
 
 
@@ -43,8 +43,10 @@ class ContainerSettings:
     async def _store(self, guest_id: int, wanted: Wanted, user: str) -> changes.Plan:
         found = self._files.here(guest_id)
         now = found.config.main
-        values = container.checked(wanted.given, os.urandom, now | found.config.pending, self._files.mac_prefix())
+        changed = changed_values(wanted.given, now)
+        values = container.checked(changed, os.urandom, now | found.config.pending, self._files.mac_prefix())
         wishes = [container.wish_of(key, values[key]) for key in container.mounted(values)]
+        values |= {key: now[key] for key in wanted.given if key not in changed}  # these cancel a pending change
         self._operations.admission.admit(wanted.proposal(user, found, values, wishes))
         _check(found.config, values, wanted.delete)
         removal.check(self._disks.ownership, guest_id, found.config, values, wanted.delete)

@@ -80,9 +80,10 @@ class JobChanges:
     def _after(
         self, before: Mapping[str, str], given: Mapping[str, str], delete: Collection[str], user: str
     ) -> dict[str, str]:
-        own = {key: value for key, value in given.items() if key in OF_SCHEDULER or not value}
-        checked = options.checked({key: value for key, value in given.items() if key not in own})
         other_target = {"storage": "dumpdir", "dumpdir": "storage"}
+        own = {key: value for key, value in given.items() if key in OF_SCHEDULER or not value}
+        own |= {key: value for key, value in given.items() if value == before.get(key) and key not in other_target}
+        checked = options.checked({key: value for key, value in given.items() if key not in own})
         delete = [*delete, *(other_target[key] for key in checked.keys() & other_target.keys())]
         after = job_file.changed(before, own | checked, delete)
         job, former = Job(JOB, "", after), Job(JOB, "", before)
