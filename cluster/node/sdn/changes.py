@@ -48,11 +48,16 @@ class SdnChanges:
     def running(self) -> Running:
         return files.parse_running(self._store.tree.read(RUNNING) or b"")
 
-    def selection(self, running: Config, pending: Config) -> Selection:
-        in_use = (
-            self._environment.usage({*running.vnets, *pending.vnets}) if running != pending else usage.Usage({}, ())
-        )
-        return select(running, pending, self._environment.hosts(), in_use)
+    async def preview(self, running: Config, pending: Config) -> Selection:
+        """The result of an apply. Pages poll this, and it takes over 100 ms with the largest config."""
+        return await asyncio.to_thread(select, running, pending, *self._facts(running, pending))
+
+    def _select(self, running: Config, pending: Config) -> Selection:
+        return select(running, pending, *self._facts(running, pending))
+
+    def _facts(self, running: Config, pending: Config) -> tuple[validation.Hosts, usage.Usage]:
+        vnets = {*running.vnets, *pending.vnets}
+        return self._environment.hosts(), self._environment.usage(vnets) if running != pending else usage.Usage({}, ())
 
     def is_locked(self) -> bool:
         return bool(self._token())
@@ -83,7 +88,7 @@ class SdnChanges:
         def make() -> Files:
             self._check_lock(token)
             running, pending = self.running(), self.pending()
-            selection = self.selection(running.config, pending)
+            selection = self._select(running.config, pending)
             if running.damaged and selection.held:  # the definitions that these objects should keep are lost
                 raise edits.refusal(selection.held)
             config = selection.config
@@ -126,7 +131,7 @@ class SdnChanges:
         def make() -> Files:
             self._check_lock("")
             running = self.running().config
-            if not allow_pending and self.selection(running, self.pending()).config != running:
+            if not allow_pending and self._select(running, self.pending()).config != running:
                 raise Conflict(
                     Message("The SDN config has pending changes. Apply them, roll them back, or set allow-pending.")
                 )

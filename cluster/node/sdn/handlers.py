@@ -153,6 +153,7 @@ class SdnHandlers:
         ]
         count = sum(permissions.may_read(self.rights, request.user, path) for path in changed)
         row = requests.SdnStatusRow(version=running.version, pending=count, locked=flag(self.changes.is_locked()))
+        selection = await self.changes.preview(running.config, pending)
         problems = [
             requests.SdnProblemRow(
                 kind=each.kind,
@@ -161,7 +162,7 @@ class SdnHandlers:
                 severity="warning" if each.is_warning else "error",
                 message=message,
             )
-            for each, message in self.changes.selection(running.config, pending).messages()
+            for each, message in selection.messages()
             if permissions.may_read(self.rights, request.user, path_of(each.kind, each.name, pending, running.config))
         ]
         if problems:
