@@ -80,14 +80,19 @@ def _names_on(data: bytes | None, node: str) -> tuple[str, ...]:
     return tuple(name for name, each in parse(data).items() if each.on(node))
 
 
-def check(kind: str, name: str, mapping: ResourceMapping) -> None:
-    """Raises InvalidInput."""
-    if not NAME.fullmatch(name) or (kind == "dir" and len(name) > _TAG_LENGTH_MAX):
+def check(kind: str, name: str, mapping: ResourceMapping, stored: ResourceMapping | None) -> None:
+    """Only what differs from the `stored` mapping is checked. Raises InvalidInput."""
+    if stored is None and (not NAME.fullmatch(name) or (kind == "dir" and len(name) > _TAG_LENGTH_MAX)):
         raise wrong_field("id", Message("must be like {example}", example="gpu-1"))
-    if not mapping.properties.get("description", "").isprintable():
+    stored = stored or ResourceMapping()
+    changed = dict(mapping.properties.items() - stored.properties.items())
+    if changed.get("live-migration-capable") == "1":
+        raise wrong_field("live-migration-capable", "is not supported: VMs with PCI devices migrate offline")
+    if not changed.get("description", "").isprintable():
         raise wrong_field("description", Message("has a line break"))
-    nodes: set[str] = set()
-    for entry in mapping.entries:
+    kept = set(stored.entries).intersection(mapping.entries)
+    nodes = {parse_properties(each).get("node", "").lower() for each in kept}
+    for entry in (each for each in mapping.entries if each not in kept):
         for part in distinct_options(entry):
             option, value = split_option(part)
             if not part.isprintable() or not re.fullmatch((_COMMON | _OPTIONS[kind]).get(option, "(?!)"), value):

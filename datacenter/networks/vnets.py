@@ -20,11 +20,13 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     for row in await sdn.objects(request, "vnets"):
         zone, name = zones.get(row.get("zone", ""), {}), row["vnet"]
         kind = f"{labels.ZONE_TYPES.get(zone.get('type', ''), zone.get('type', ''))} {row.get('tag', '')}".strip()
+        type_ = zone.get("type", "vxlan" if "tag" in row else "simple")
         rows.append(
             {
                 **row,
                 "name": sdn.name_cell(name, row, row.get("alias", "")),
-                "type": zone.get("type", "vxlan" if "tag" in row else "simple"),
+                # In a VLAN zone, the dialog shows VLAN-aware only so that it can be switched off.
+                "type": "qinq" if type_ == "vlan" and row.get("vlanaware") else type_,
                 "kind": gettext("{vlan} on {bridge}").format(vlan=kind, **zone) if "bridge" in zone else kind,
                 "subnets": [each["cidr"] for each in subnets if each.get("vnet") == name and "cidr" in each],
                 "status": _status_cell([each for each in states if each["vnet"] == name]),
@@ -73,13 +75,13 @@ VNETS = Sheet(
             (
                 Field("type", "", "hidden"),
                 Field("alias", _("Description")),
-                Field("tag", _("VLAN ID or VNI"), "number", required=True, when=("type", "vlan", "vxlan")),
+                Field("tag", _("VLAN ID or VNI"), "number", required=True, when=("type", "vlan", "vxlan", "qinq")),
                 Field(
                     "vlanaware",
                     _("VLAN-aware"),
                     "check",
                     _("Guests may use their own VLAN tags."),
-                    when=("type", "simple", "vxlan"),
+                    when=("type", "simple", "vxlan", "qinq"),
                 ),
                 Field(
                     "isolate-ports", _("Isolate ports"), "check", _("Guests on the same node cannot reach each other.")

@@ -183,6 +183,9 @@ async def test_the_former_url_redirects(root: Reader) -> None:
     assert (await root.get(f"{PAGE}/bridges")).headers["Location"] == PAGE
 
 
-async def test_problems_in_the_sdn_files_are_listed(root: Reader, node: Alone) -> None:
-    await node.write("sdn/zones.cfg", "simple: lab\n\tmtu big\n")
-    assert "Zone lab: mtu must be a whole number" in await root.page(f"{PAGE}/vnets")
+async def test_a_problem_in_the_sdn_files_is_listed_until_it_is_corrected(root: Reader, node: Alone) -> None:
+    await node.write("sdn/zones.cfg", "vlan: tags\n\tbridge vmbr0\n")
+    await node.write("sdn/vnets.cfg", "vnet: trunk\n\tzone tags\n\ttag 30\n\tvlanaware 1\n")
+    assert "VNet trunk: vlanaware is not supported" in await root.page(f"{PAGE}/vnets")
+    await save(root, f"{PAGE}/vnets/edit?vnet=trunk", vlanaware=[])
+    assert "VNet trunk:" not in await root.page(f"{PAGE}/vnets")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from copy import copy
 from dataclasses import dataclass
 
 from cluster.control import device_requests as requests
@@ -90,16 +91,15 @@ class DeviceHandlers:
     async def set_mapping(self, request: requests.SetMapping) -> None:
         if unknown := request.properties.keys() - {"description", *(mappings.FLAGS if request.kind == "pci" else ())}:
             raise wrong_field(min(unknown), "is not a property of this mapping")
-        if request.properties.get("live-migration-capable") == "1":
-            raise wrong_field("live-migration-capable", "is not supported: VMs with PCI devices migrate offline")
 
         def edit(found: dict[str, ResourceMapping]) -> None:
             if request.create == (request.id in found):
                 raise wrong_field("id", Message("is already in use")) if request.create else no_mapping(request.id)
+            stored = copy(found.get(request.id))
             mapping = found.setdefault(request.id, ResourceMapping())
             mapping.entries = mapping.entries if request.map is None else list(dict.fromkeys(request.map))
             mapping.properties = {key: text for key, text in (mapping.properties | request.properties).items() if text}
-            mappings.check(request.kind, request.id, mapping)
+            mappings.check(request.kind, request.id, mapping, stored)
 
         await self._change(request.kind, edit, request.user, request.digest)
 
