@@ -198,6 +198,7 @@ class NodeState:
     maintenance: bool = False  # until maintenance mode has been exited completely
     simulates: bool = False  # its guests are simulated
     is_witness: bool = False  # it votes and stores the configuration, but runs no guests
+    lacks_cpu_for: tuple[int, ...] = ()  # the HA VMs whose CPU it cannot provide
 
     def storage(self, name: str) -> StorageState | None:
         return next((each for each in self.storages if each.name == name), None)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal
 
@@ -54,6 +55,8 @@ class Placing:
             return Choice("", guest.tie or Message("No other node is available."))
         if not able:
             return Choice("", Message("No other node is available."))
+        if not (able := [node for node in able if node not in guest.without_cpu]):
+            return Choice("", Message("No other online node can provide the VM's CPU."))
         if not (able := [node for node in able if node == here or self.loads.has_room(sid, node)]):
             return Choice("", Message("No node has enough free memory."))
         allowed = self.rules.priorities(sid, able)
@@ -74,6 +77,10 @@ class Placing:
 
     def able(self, sid: str) -> list[str]:
         return [node for node in self.online if node in self.open or node == self.services[sid].node]
+
+    def accelerated(self, sid: str, nodes: Iterable[str]) -> list[str]:
+        """Those on which the guest would not be emulated for lack of KVM."""
+        return [node for node in nodes if not (sid.startswith("vm:") and self._now.hosts[node].emulates)]
 
     def opponents(self, sid: str) -> set[str]:
         """The nodes that have one, or are getting one."""
@@ -153,6 +160,7 @@ class Placing:
             return Choice(
                 max(nodes, key=lambda node: copies.get(node, 0)), Message("This node has the newest replica.")
             )
+        nodes = self.accelerated(sid, nodes) or nodes
         fewest = Message("This node has the fewest HA guests.") if self.loads.scheduler == "basic" else ""
         return Choice(self.loads.ranked(sid, nodes)[0], fewest or Message("This node gives the best load balance."))
 

@@ -23,6 +23,7 @@ class Host(msgspec.Struct, frozen=True, omit_defaults=True):
     memory_used: int = 0
     memory_free: int | None = None
     witness: bool = False
+    emulates: bool = False  # it has no KVM
 
 
 class Guest(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -40,6 +41,7 @@ class Guest(msgspec.Struct, frozen=True, omit_defaults=True):
     tie: str = ""
     copies: dict[str, int] = {}
     migrating_to: str = ""  # the target that its config reserves
+    without_cpu: tuple[str, ...] = ()  # the other nodes that cannot provide its CPU
 
 
 class Situation(msgspec.Struct, frozen=True, omit_defaults=True):

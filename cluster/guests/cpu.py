@@ -14,6 +14,8 @@ from cluster.guests.values import Warn, optional, whole
 from cluster.message import Message
 
 DEFAULT_MODEL, CUSTOM = "kvm64", "custom-"
+NESTED = "nested-virt"
+ANY_VENDOR = "any"  # leaves NESTED for another node to resolve
 _LEVEL_2 = ("cx16", "lahf_lm", "pni", "popcnt", "sse4.1", "sse4.2", "ssse3")
 _LEVEL_3 = (*_LEVEL_2, "aes", "abm", "avx", "avx2", "bmi1", "bmi2", "f16c", "fma", "movbe", "xsave")
 # Vendor-neutral models: qemu64 plus these features.
@@ -136,6 +138,10 @@ def describe_cpu(
     )
 
 
+def nesting_feature(vendor: str) -> str:
+    return "vmx" if vendor == "GenuineIntel" else "svm"
+
+
 def _topology(values: Mapping[str, str]) -> tuple[int, int, int]:
     sockets = whole("sockets", values.get("sockets", values.get("smp", "1"))) or 1
     cores = whole("cores", values.get("cores", "1")) or 1
@@ -177,8 +183,8 @@ def _flags(text: str, host: HostCpu, warn: Warn) -> dict[str, bool]:
         name = flag[1:].lower().replace("_", "-")
         if flag[0] not in "+-":
             warn(f"cpu: the flag {flag} is ignored because it does not start with + or -.")
-        elif name == "nested-virt":
-            flags["vmx" if host.vendor == "GenuineIntel" else "svm"] = flag[0] == "+"
+        elif name == NESTED and host.vendor != ANY_VENDOR:
+            flags[nesting_feature(host.vendor)] = flag[0] == "+"
         else:
             flags[_SPELLINGS.get(name, name)] = flag[0] == "+"
     return flags

@@ -17,8 +17,9 @@ from cluster.guests.drives import base_of, is_memory, owner_of, volume_in
 from cluster.guests.firmware import TPM_DISK
 from cluster.guests.host_resources import host_resources
 from cluster.guests.keys import Kind, is_drive, is_mount, series_name
-from cluster.guests.processors import OLDEST, Processor, common_model
+from cluster.guests.processors import Processor, common_model, estimated_refusal
 from cluster.guests.properties import is_true, parse_properties, size_bytes
+from cluster.guests.required_cpu import HOST, REPORTS_TOPOLOGY_SINCE, RequiredCpu
 from cluster.guests.routes import Addresses, Hindrance, Route, routing
 from cluster.guests.snapshots import STATE_KEYS
 from cluster.guests.vlans import vlans_of
@@ -65,6 +66,7 @@ class Host:
     addresses: Addresses | None = None  # likewise
     converts_disks: bool = False  # likewise
     mappings: frozenset[str] = frozenset()  # those with an entry for this node, like pci/gpu
+    cpu_refusals: dict[str, str] | None = None  # for each surveyed CPU, by its key; release 0.3.0 omits this field
 
     def shares(self, volume: str) -> bool:
         return self.storages.get(storage_of(volume), Space()).shared
@@ -103,6 +105,7 @@ class Migrant:
     transport: Transport = Transport()
     constraints: Constraints = field(default_factory=Constraints)
     unshared: tuple[str, ...] = ()
+    cpu: RequiredCpu | None = None
 
     @property
     def live(self) -> bool:
@@ -516,20 +519,31 @@ def _of_storages(migrant: Migrant, moved: Plan, target: Host, missing: tuple[str
 
 
 def _of_processor(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindrance]:
-    if migrant.config.kind is Kind.CONTAINER or not is_true(migrant.config.main.get("kvm"), True):
+    if (cpu := migrant.cpu) is None:
         return
-    model = parse_properties(migrant.config.main.get("cpu", ""), "cputype").get("cputype", OLDEST)
-    live, here, there = migrant.running and source.kvm, source.processor, target.processor
-    is_less = here.vendor != there.vendor or not here.flags <= there.flags
-    if live and not target.kvm:
+    if cpu.running and cpu.kvm and not target.kvm:
         yield Hindrance(
             Message("KVM is not available on {name}.", name=target.name),
             Message("Shut down the VM and migrate it offline."),
         )
-    elif target.kvm and (live and is_less if model in ("host", "max") else not there.has(model)):
+        return
+    if target.cpu_refusals is not None:
+        reason = target.cpu_refusals.get(cpu.key, "")
+    else:
+        reason = estimated_refusal(cpu, source.processor, target.processor) if cpu.kvm and target.kvm else ""
+        if cpu.multicore and cpu.model != HOST and source.qemu < REPORTS_TOPOLOGY_SINCE <= target.qemu:
+            cause = Message(
+                "{name} runs a release that cannot receive a VM with several cores from an older QEMU.",
+                name=target.name,
+            )
+            yield Hindrance(cause, Message("Update that node first."))
+    if reason:
         yield Hindrance(
-            Message("The CPU of {name} lacks features of the CPU type {model}.", name=target.name, model=model),
-            Message("Set the CPU type to {model} and reboot the VM.", model=common_model([here, there])),
+            Message("{name} cannot provide the VM's CPU. {reason}", name=target.name, reason=reason),
+            Message(
+                "Set the CPU type to {model} without extra flags. A running VM then needs a reboot.",
+                model=common_model([source.processor, target.processor]),
+            ),
         )
 
 
@@ -561,6 +575,6 @@ def _warnings(migrant: Migrant, source: Host, target: Host) -> Iterator[Hindranc
             Message("{name} has an older QEMU, which may reject the VM.", name=target.name),
             Message("Update that node first."),
         )
-    if source.kvm and source.processor.vendor != target.processor.vendor:
+    if migrant.cpu and migrant.cpu.kvm and source.processor.vendor != target.processor.vendor:
         cause = Message("{name} has a different CPU vendor, which can crash the guest.", name=target.name)
         yield Hindrance(cause, Message("Shut down the VM and migrate it offline."))

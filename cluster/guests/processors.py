@@ -1,4 +1,4 @@
-"""Which CPU models a node's processor can give a guest, and the best that all nodes can. Pure."""
+"""A node's CPU as Linux shows it: to suggest a model, and in place of libvirt's decision on release 0.3.0. Pure."""
 
 from __future__ import annotations
 
@@ -6,8 +6,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from cluster.guests.cpu import MODELS
+from cluster.guests.required_cpu import HOST, RequiredCpu
+from cluster.message import Message, listed
 
 OLDEST = "kvm64"
+_VIRTUAL = ("hypervisor", "x2apic", "arat", "tsc_adjust", "arch-capabilities", "umip")  # KVM can emulate these
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,10 +21,8 @@ class Processor:
     flags: frozenset[str] = frozenset()
     lacked: frozenset[str] = frozenset()
 
-    def has(self, model: str) -> bool:
-        if model in MODELS:
-            return {flag.replace(".", "_") for flag in MODELS[model]} <= self.flags
-        return model in (OLDEST, "qemu64") or model not in self.lacked  # libvirt misses AMD's svm in qemu64 on Intel
+    def has(self, feature: str) -> bool:
+        return feature.replace(".", "_").replace("-", "_") in self.flags
 
 
 def read_processor(cpuinfo: str, lacked: frozenset[str]) -> Processor:
@@ -32,4 +33,21 @@ def read_processor(cpuinfo: str, lacked: frozenset[str]) -> Processor:
 
 def common_model(processors: Iterable[Processor]) -> str:
     every = list(processors)
-    return next((model for model in reversed(MODELS) if all(each.has(model) for each in every)), OLDEST)
+    return next(
+        (model for model in reversed(MODELS) if all(each.has(flag) for each in every for flag in MODELS[model])), OLDEST
+    )
+
+
+def lacking(features: Iterable[str]) -> str:
+    names = sorted(features)
+    return Message("Missing CPU features: {features}.", features=listed(names, 12)) if names else ""
+
+
+def estimated_refusal(cpu: RequiredCpu, source: Processor, target: Processor) -> str:
+    """Linux hides some features and renames others, so one counts as missing only if Linux is known to show it."""
+    if cpu.model == HOST and source.vendor != target.vendor:
+        return Message("The CPU vendor is different.")
+    if cpu.model in target.lacked - source.lacked - {OLDEST, "qemu64"}:
+        return Message("The CPU type {model} is not available.", model=cpu.model)
+    shown = (each for each in cpu.enabled if source.has(each) or each in MODELS["x86-64-v4"])
+    return lacking(each for each in shown if target.flags and not target.has(each) and each not in _VIRTUAL)

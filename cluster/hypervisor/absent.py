@@ -8,6 +8,7 @@ from typing import Any
 from cluster.errors import Unavailable
 from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.base import Abilities, Adopted, Foreign, Run, RunEvent, Usage
+from cluster.hypervisor.cpus import Cpus
 from cluster.hypervisor.migrator import Migrator
 from cluster.message import Message
 
@@ -20,11 +21,13 @@ class _Refusing:
 
     dirty_rate = mark = listening = send = progress = allow_pause = has_stayed = unmark = _refuse
     expect = connect = reclaim = released = divide_limit = software = qemu_group = _refuse
+    of_running = refusal = restore_refusal = _refuse
     begin = end = forget = frozen = thaw = pull = screen = _refuse
 
 
 class NoHypervisor:
     opens_disks = False
+    cpus: Cpus = _Refusing()
     migrator: Migrator = _Refusing()
     backups: MachineBackups = _Refusing()
 

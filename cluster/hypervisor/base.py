@@ -16,6 +16,7 @@ from cluster.control.line import Line
 from cluster.errors import TaskFailed
 from cluster.guests.source import RbdImage, Source
 from cluster.hypervisor.backups import MachineBackups
+from cluster.hypervisor.cpus import Cpus
 from cluster.hypervisor.migrator import Migrator
 
 
@@ -90,6 +91,7 @@ class Hypervisor(Protocol):
     hypervisor's reason."""
 
     opens_disks: bool  # false for simulated VMs
+    cpus: Cpus
     migrator: Migrator
     backups: MachineBackups
 

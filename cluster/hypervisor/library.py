@@ -34,6 +34,8 @@ SHUT_OFF_MIGRATED = (5, 4)  # virDomainState, virDomainShutoffReason
 XML_MIGRATABLE = 1 << 0 | 1 << 3  # virDomainXMLFlags: with its secrets, and as another libvirt takes it
 XML_DEFINED = 1 << 0 | 1 << 1  # with its secrets, and as it starts next
 LIST_ACTIVE = 1  # virConnectListAllDomainsFlags
+BASELINE_EXPANDED, BASELINE_MIGRATABLE = 1, 2  # virConnectBaselineCPUFlags
+COMPARE_EXPLAINED = 1  # virConnectCompareCPUFlags: an incompatible CPU is an error, with the reason
 UUID_CHARS = 37
 # virDomainMigrateFlags
 LIVE, PEER_TO_PEER, UNDEFINE_SOURCE, ARRIVE_PAUSED, WITH_DISKS = 1 << 0, 1 << 1, 1 << 4, 1 << 5, 1 << 6
@@ -77,6 +79,10 @@ int virConnectGetLibVersion(virConnectPtr, unsigned long *);
 int virConnectGetVersion(virConnectPtr, unsigned long *);
 char *virConnectGetDomainCapabilities(virConnectPtr, const char *, const char *, const char *, const char *,
                                       unsigned int);
+int virConnectCompareHypervisorCPU(virConnectPtr, const char *, const char *, const char *, const char *, const char *,
+                                   unsigned int);
+char *virConnectBaselineHypervisorCPU(virConnectPtr, const char *, const char *, const char *, const char *,
+                                      const char **, unsigned int, unsigned int);
 int virConnectListAllDomains(virConnectPtr, virDomainPtr **, unsigned int);
 int virConnectDomainEventRegisterAny(virConnectPtr, virDomainPtr, int, virConnectDomainEventCallback, void *, void *);
 int virConnectDomainEventDeregisterAny(virConnectPtr, int);

@@ -26,6 +26,7 @@ from cluster.hypervisor import kvm
 from cluster.hypervisor import library as c
 from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.base import Abilities, Adopted, Foreign, Run, RunEvent, Usage
+from cluster.hypervisor.cpus import Cpus
 from cluster.hypervisor.libvirt_backups import LibvirtBackups
 from cluster.hypervisor.libvirt_connection import (
     CALL_TIMEOUT_S,
@@ -34,6 +35,7 @@ from cluster.hypervisor.libvirt_connection import (
     description,
     taken,
 )
+from cluster.hypervisor.libvirt_cpus import LibvirtCpus, adapt_saved
 from cluster.hypervisor.libvirt_migration import LibvirtMigrator, qemu_uid
 from cluster.hypervisor.libvirt_statistics import run_of, usage
 from cluster.hypervisor.migrator import Migrator
@@ -61,6 +63,7 @@ class LibvirtHypervisor:
     def __init__(self, uri: str = URI, *, expects_emulation: bool = False) -> None:
         self._uri, self._expects_emulation = uri, expects_emulation
         self._libvirt = Connection(uri, self._tell, self._forget_abilities)
+        self.cpus: Cpus = LibvirtCpus(self._libvirt, self.abilities)
         self.migrator: Migrator = LibvirtMigrator(self._libvirt, SOCKETS, self.monitor)
         self.backups: MachineBackups = LibvirtBackups(self._libvirt, uri, self.monitor, self.ask_agent)
         self._callbacks: list[Callable[[RunEvent], None]] = []
@@ -151,6 +154,7 @@ class LibvirtHypervisor:
     async def restore(self, guest_id: int, path: str) -> None:
         def read(lib: c.Libvirt, connection: Any) -> None:
             saved = taken(lib, checked(lib, lib.main.virDomainSaveImageGetXMLDesc(connection, path.encode(), 0)))
+            adapt_saved(path, lib, connection)
             regain_ownership(saved, partial(qemu_uid, lib, connection))
             checked(lib, lib.main.virDomainRestoreFlags(connection, path.encode(), lib.ffi.NULL, c.RESTORE_PAUSED))
 

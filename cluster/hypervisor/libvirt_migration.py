@@ -23,6 +23,7 @@ from cluster.control.line import BULK_BYTES, Line, StreamLine
 from cluster.deadline import time_limit
 from cluster.errors import NotFound, TaskFailed, Unavailable
 from cluster.hypervisor import library as c
+from cluster.hypervisor.incoming_control import IncomingControl
 from cluster.hypervisor.libvirt_connection import (
     KEEPALIVE_S,
     KEEPALIVES,
@@ -32,6 +33,7 @@ from cluster.hypervisor.libvirt_connection import (
     taken,
     typed_values,
 )
+from cluster.hypervisor.libvirt_cpus import topology_flags
 from cluster.hypervisor.libvirt_statistics import sampled_dirty_rate
 from cluster.hypervisor.migrating_qemu import MigratingQemu, has_backlog, pace
 from cluster.hypervisor.migration_bandwidth import initial_mib_s, shares
@@ -194,6 +196,7 @@ class LibvirtMigrator:
         os.chown(_new_folder(guest_id), await self._uid(), -1)
 
     async def connect(self, guest_id: int, channel: Channel) -> Line:
+        flags = await self._libvirt.call(topology_flags) if channel == "control" else None
         own = next(filter(Path.exists, self._sockets), self._sockets[0])
         usual = _socket(guest_id, channel)
         path = own if channel == "control" else next(usual.parent.glob(f"{channel}.*"), usual)
@@ -205,7 +208,8 @@ class LibvirtMigrator:
         if channel != "control" and CREDENTIALS.unpack(peer)[1] != await self._uid():  # its folder may hold any link
             writer.close()
             raise Unavailable(f"The process listening at {path} is not QEMU.")
-        return StreamLine(reader, writer)
+        line = StreamLine(reader, writer)
+        return IncomingControl(line, flags) if flags else line
 
     async def _uid(self) -> int:
         return (await self._ids())[0]

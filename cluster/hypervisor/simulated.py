@@ -16,6 +16,7 @@ from cluster.errors import NotFound, TaskFailed
 from cluster.guests.source import RbdImage, Source
 from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.base import Abilities, Adopted, Foreign, Run, RunEvent, Usage
+from cluster.hypervisor.cpus import Cpus, SimulatedCpus
 from cluster.hypervisor.migrator import Migrator
 from cluster.hypervisor.simulated_backups import SimulatedBackups
 from cluster.hypervisor.simulated_console import SimulatedScreen, SimulatedSerial
@@ -44,6 +45,7 @@ class SimulatedHypervisor:
         self._callbacks: list[Callable[[RunEvent], None]] = []
         self._saved: dict[str, str] = {}
         self.refuse: dict[str, str] = {}
+        self.cpus: Cpus = SimulatedCpus()
         self.migrator: Migrator = SimulatedMigrator(self)
         self.backups: MachineBackups = SimulatedBackups(self.monitor)
 

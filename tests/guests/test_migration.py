@@ -11,6 +11,7 @@ from cluster.guests.forecast import SWITCH_S, forecast
 from cluster.guests.migration import Host, Image, Migrant, Plan, Space, plan, storage_map, volumes_of
 from cluster.guests.placement import emptying
 from cluster.guests.processors import Processor, common_model, read_processor
+from cluster.guests.required_cpu import RequiredCpu, at_next_start
 from tests.translatable import is_translatable
 
 MIB = 1 << 20
@@ -26,7 +27,10 @@ ALPHA = Host("alpha", processor=NEW, memory=900 * MIB, memory_free=800 * MIB, br
 def migrant(text: str, running: bool = True, guest_id: int = 100) -> Migrant:
     config = parse(text.encode())
     images = {each: Image(each, 200 * MIB, 60 * MIB) for each in volumes_of(config) if each.startswith("local:")}
-    return Migrant(guest_id, config, images, running, 512 * MIB, 256 * MIB)
+    cpu = at_next_start(config, {})
+    if running:
+        cpu = replace(cpu or RequiredCpu("host", {"avx2": True}), running=True, multicore="cores" in config.main)
+    return Migrant(guest_id, config, images, running, 512 * MIB, 256 * MIB, cpu=cpu)
 
 
 def planned(text: str, running: bool = True, **beta: object) -> Plan:
@@ -39,6 +43,8 @@ def planned(text: str, running: bool = True, **beta: object) -> Plan:
         ("cpu: host", {"processor": OLD}, "CPU type to x86-64-v2 ", True),
         ("cpu: x86-64-v3", {"processor": OLD}, "CPU type to x86-64-v2 ", False),
         ("cpu: Haswell", {"processor": OLD}, "CPU type Haswell", False),
+        ("cpu: kvm64,flags=+avx2", {"processor": OLD}, "Missing CPU features: avx2.", False),
+        ("cores: 2", {"qemu": (10, 0, 13)}, "several cores from an older QEMU. Update that node", True),
         ("", {"kvm": False}, "KVM is not available", True),
         ("", {"memory_free": 100 * MIB}, "needs 512 MiB of memory, and beta has 100 MiB", True),
         ("net0: virtio,bridge=vmbr1", {}, "beta has no bridge vmbr1", False),
@@ -64,6 +70,13 @@ def test_each_hindrance_has_a_way_out_and_a_translation(text: str, beta: dict, t
     (found,) = planned(text, **beta).hindrances
     assert told in str(found) and is_translatable(found.cause) and is_translatable(found.way_out)
     assert bool(planned(text, running=False, **beta).hindrances) != only_running
+
+
+@pytest.mark.parametrize("text", ["cpu: host", "cpu: Nehalem,flags=+aes;-popcnt"])
+def test_release_0_3_0_with_the_same_cpu_and_another_kernel_is_a_target(text: str) -> None:
+    there = replace(NEW, lacked=frozenset({"Nehalem"}))
+    alpha = replace(ALPHA, processor=replace(there, flags=there.flags | {"xtopology"}))
+    assert not plan(migrant(text), alpha, replace(ALPHA, name="beta", processor=there)).hindrances
 
 
 def test_a_disc_that_the_target_lacks_is_copied_and_stays_here() -> None:

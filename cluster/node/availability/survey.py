@@ -70,7 +70,7 @@ def _host(node: NodeState, is_online: bool, tree: Tree) -> Host:
     return Host(
         is_online, is_closed, cores, int(values.get("memtotal", 0)),
         round(values.get("cpu", 0.0) * cores, 3), int(values.get("memused", 0)), None if free is None else int(free),
-        node.is_witness,
+        node.is_witness, node.emulates,
     )  # fmt: skip
 
 
@@ -78,7 +78,11 @@ def _guest(tree: Tree, sid: str, node: str, state: MachineState | None, nodes: M
     its = described(tree, node, sid)
     places, tie, copied = _places(tree, sid, node, its, nodes)
     used = (state.cpu_cores, state.memory_host) if state else (0.0, 0)
-    return Guest(node, its.locked, its.order, its.cores, its.memory, *used, places, tie, copied, its.migrating_to)
+    guest_id = guest_of(sid)
+    without_cpu = tuple(name for name, each in nodes.items() if name != node and guest_id in each.lacks_cpu_for)
+    return Guest(
+        node, its.locked, its.order, its.cores, its.memory, *used, places, tie, copied, its.migrating_to, without_cpu
+    )
 
 
 def _places(

@@ -28,6 +28,7 @@ from cluster.node.guests.boot import BootStart
 from cluster.node.guests.bulk_actions import BulkActions, Power
 from cluster.node.guests.capacity import Room
 from cluster.node.guests.consoles import Consoles
+from cluster.node.guests.cpu_watch import CpuWatch
 from cluster.node.guests.deleted import DeletedGuests
 from cluster.node.guests.disk_moves import DiskMoves
 from cluster.node.guests.disks import Disks
@@ -104,6 +105,7 @@ class Guests(NodeService):
         self.addresses = AddressWatch(
             files, hypervisor, container_host, self.watcher.running, self.watcher.set_addresses
         )
+        self._cpus = CpuWatch(files, hypervisor, is_protected, self.watcher.show_unsupported)
         self._publish = say
         self._is_ready = lambda: local_store.is_open and local_store.replica.writable
         limits = BandwidthLimits(lambda path: store.tree.read(path), rights.may)
@@ -208,6 +210,7 @@ class Guests(NodeService):
             group.create_task(self.deleted.watch())
             group.create_task(self.vlans.watch(self.files, self._is_ready))
             group.create_task(self.watcher.watch())
+            group.create_task(self._cpus.watch(self._is_ready))
             group.create_task(self.usage.watch())
             group.create_task(self.addresses.watch())
             group.create_task(self.power.firmware.watch())

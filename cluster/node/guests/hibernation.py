@@ -6,7 +6,9 @@ matches the disks as they were, so it is deleted before the VM resumes.
 
 from __future__ import annotations
 
-from cluster.errors import InvalidInput, NotFound, TaskFailed
+from collections.abc import Mapping
+
+from cluster.errors import Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.host_resources import check_savable
@@ -77,6 +79,20 @@ class Hibernation:
                 raise TaskFailed(f"The saved RAM cannot be read: {error.message}. Stop the VM to discard it.") from None
         await self.discard(task, guest_id)
         await self._hypervisor.resume(guest_id)
+
+    async def check_restorable(self, snapshot: Mapping[str, str], name: str) -> None:
+        """Raises Conflict if this node cannot restore the snapshot's RAM."""
+        if "vmstate" not in snapshot:
+            return
+        if reason := await self._hypervisor.cpus.restore_refusal((await self._disks.source(snapshot["vmstate"])).path):
+            raise Conflict(
+                Message(
+                    "Cannot roll back to snapshot '{name}': this node cannot restore its RAM. {reason} "
+                    "Migrate the VM to another node, or clone the snapshot to get its disks.",
+                    name=name,
+                    reason=reason,
+                )
+            )
 
     async def discard(self, task: Task, guest_id: int) -> None:
         if volume := self._files.here(guest_id).config.main.get("vmstate"):

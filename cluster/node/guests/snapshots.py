@@ -218,6 +218,8 @@ class GuestSnapshots:
         config = self._files.here(guest_id).config
         begin(config.copy())
         await self._checks.before_rollback(guest_id, config, name)
+        if config.main.get("lock") != "rollback":  # an interrupted rollback may have changed some disks, so it must end
+            await self._machines.hibernation.check_restorable(config.snapshots[name], name)
         record = record or {unfinished.KEPT: unfinished.get(config, unfinished.KEPT)}
         await self._operations.lock(
             task, guest_id, "rollback", snapshot=name, record=record, despite=["rollback"], prepare=begin

@@ -23,6 +23,7 @@ class GuestWatch:
         self._publish, self._latest = publish, [Machines(()), Machines(())]
         self._waiting: tuple[tuple[int, str], ...] = ()
         self._addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
+        self._unsupported: tuple[int, ...] = ()
         self._watches = (
             MachineWatch(hypervisor, partial(self._on_event, 0)),
             MachineWatch(containers, partial(self._on_event, 1)),
@@ -30,7 +31,23 @@ class GuestWatch:
 
     def tell(self) -> None:
         vms = self._latest[0]
-        self._publish(Machines(self.states(), vms.problem, vms.emulated, self._waiting, vms.simulated, self._addresses))
+        self._publish(
+            Machines(
+                self.states(),
+                vms.problem,
+                vms.emulated,
+                self._waiting,
+                vms.simulated,
+                self._addresses,
+                self._unsupported,
+            )
+        )
+
+    def show_unsupported(self, guest_ids: tuple[int, ...]) -> None:
+        """The HA VMs whose CPU this node cannot provide."""
+        if guest_ids != self._unsupported:
+            self._unsupported = guest_ids
+            self.tell()
 
     def set_addresses(self, addresses: Mapping[int, tuple[str, ...]]) -> None:
         """The guests' IP addresses. They are sent with the next measurement."""

@@ -157,4 +157,5 @@ class Migration:
                 return replace(host, problem=joined([f"{host.name}:", error.message]))
         if noted is not None and not noted.ending:
             return replace(host, problem=Message("{name} is in maintenance mode.", name=host.name))
-        return host
+        cpus = {} if host.lacks.get(Kind.MACHINE) else request.cpus
+        return replace(host, cpu_refusals={key: await self._hypervisor.cpus.refusal(cpu) for key, cpu in cpus.items()})

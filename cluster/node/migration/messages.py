@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
+from cluster.guests.required_cpu import RequiredCpu
 from cluster.hypervisor.migration_target import Software
 from cluster.hypervisor.migrator import Channel
 
@@ -14,6 +15,7 @@ class Survey(msgspec.Struct, frozen=True, tag="survey"):
     library: tuple[str, ...] = ()
     guest_id: int = 0
     storages: tuple[str, ...] = ()
+    cpus: dict[str, RequiredCpu] = {}  # to be checked; `Host.cpu_refusals` has the same keys
 
 
 class Probe(msgspec.Struct, frozen=True, tag="probe"):

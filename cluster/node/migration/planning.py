@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
@@ -12,10 +13,11 @@ from cluster.access.names import ROOT
 from cluster.availability.files import Files
 from cluster.availability.reservations import Purpose, Reservations
 from cluster.deadline import time_limit
-from cluster.errors import Conflict, PeerError, QuireError
+from cluster.errors import Conflict, NotFound, PeerError, QuireError
 from cluster.formats.key_values import read_key_values
 from cluster.formats.transport import read_transports
 from cluster.guests.container import mounted
+from cluster.guests.cpu import custom_models
 from cluster.guests.forecast import Forecast, forecast, restart_forecast, wanted_pause_s
 from cluster.guests.keys import Kind
 from cluster.guests.migration import (
@@ -30,6 +32,7 @@ from cluster.guests.migration import (
     plan,
     storage_of,
 )
+from cluster.guests.required_cpu import RequiredCpu, at_next_start
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined
@@ -42,6 +45,7 @@ from cluster.node.peer_lines import OpenLine
 from cluster.storage.bandwidth import BandwidthLimits
 
 SURVEY_S = 8.0
+CPUS_BYTES_MAX = 4000  # in one request, which travels in an HTTP header
 FORECASTS_MAX = 256
 
 
@@ -126,7 +130,8 @@ class Planning:
             running |= await self._hypervisor.running()
         transport = read_transports(self._store.tree.read(OPTIONS) or b"").migration
         migrants = [
-            replace(each, transport=transport) for each in await self.surveyor.migrants(machines, source, running)
+            replace(each, transport=transport, cpu=await self._cpu(each))
+            for each in await self.surveyor.migrants(machines, source, running)
         ]
         volumes = {volume for each in migrants for volume in each.images}
         request = Survey(tuple(sorted(each for each in volumes if not is_image(each) and not is_of_host(each))))
@@ -135,7 +140,8 @@ class Planning:
             there = {*map(storage_of, filter(is_image, (*volumes, *shared))), *storages.values()}
             there |= {LOCAL} if any(map(is_of_host, volumes)) else set()
             request = Survey((*request.library, *shared), machines[0].guest_id, tuple(sorted(there)))
-        others = await asyncio.gather(*(self._host(name, request) for name in nodes or self._others()))
+        cpus = _batches(each.cpu for each in migrants if each.cpu)
+        others = await asyncio.gather(*(self._host(name, request, cpus) for name in nodes or self._others()))
         if absent := [each for each in shared if any(not host.problem and each not in host.volumes for host in others)]:
             migrants[0] = replace(migrants[0], unshared=tuple(await self.surveyor.sizes(absent)))
         reservations = self.reservations(purpose)
@@ -183,14 +189,36 @@ class Planning:
     def option(self, name: str) -> str:
         return read_key_values(self._store.tree.read(OPTIONS) or b"").values.get(name, "").lower()
 
-    async def _host(self, name: str, request: Survey) -> Host:
+    async def _cpu(self, migrant: Migrant) -> RequiredCpu | None:
+        if migrant.live:
+            with contextlib.suppress(NotFound):  # it has just stopped
+                return await self._hypervisor.cpus.of_running(migrant.guest_id)
+        return at_next_start(migrant.config, custom_models(self._files.cpu_models()))
+
+    async def _survey(self, name: str, request: Survey) -> Host:
+        async with time_limit(SURVEY_S):
+            return msgspec.convert(await call(self._open_line, name, request), Host)
+
+    async def _host(self, name: str, request: Survey, cpus: Sequence[dict[str, RequiredCpu]]) -> Host:
         try:
-            async with time_limit(SURVEY_S):
-                return msgspec.convert(await call(self._open_line, name, request), Host)
+            host = await self._survey(name, msgspec.structs.replace(request, cpus=cpus[0]))
+            if host.cpu_refusals is not None:
+                for batch in cpus[1:]:
+                    host.cpu_refusals.update((await self._survey(name, Survey(cpus=batch))).cpu_refusals or {})
+            return host
         except (PeerError, TimeoutError):
             return Host(name, Message("{name} does not answer.", name=name))
         except QuireError as error:
             return Host(name, joined([f"{name}:", error.message]))
+
+
+def _batches(cpus: Iterable[RequiredCpu]) -> list[dict[str, RequiredCpu]]:
+    batches: list[dict[str, RequiredCpu]] = [{}]
+    for key, cpu in {each.key: each for each in cpus}.items():
+        if batches[-1] and len(msgspec.json.encode([batches[-1], cpu])) > CPUS_BYTES_MAX:
+            batches.append({})
+        batches[-1][key] = cpu
+    return batches
 
 
 def _constraints(reservations: Reservations, guest_id: int, hosts: Iterable[Host]) -> Constraints:

@@ -49,6 +49,7 @@ class Card:
     no_machines: str = ""
     emulates: bool = False
     simulates: bool = False
+    lacks_cpu_for: tuple[int, ...] = ()
     waiting: tuple[tuple[int, str], ...] = ()
     guest_addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
 
@@ -117,6 +118,7 @@ class Board:
                 show, card.waiting = self.measured if is_same else self.changed, message.waiting
                 card.machines, card.no_machines, card.emulates = message.machines, message.problem, message.emulated
                 card.simulates, card.guest_addresses = message.simulated, message.addresses
+                card.lacks_cpu_for = message.lacks_cpu_for
                 show()
             case Linked():
                 self._links_said(node_id, self.card(node_id), message)
