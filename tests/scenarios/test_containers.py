@@ -12,6 +12,7 @@ from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
+import psutil
 import pytest
 
 from cluster.control.blocking import BlockingClient
@@ -52,6 +53,12 @@ def runs_on(hosts: Visit, vmid: int) -> list[str]:
 
 def images(hosts: Visit, vmid: int) -> dict[str, Path]:
     return {name: path for name in hosts.nodes for path in lab_of(hosts).path(name, LOCAL).glob(f"images/{vmid}/*")}
+
+
+def has_multi_mount_protection(container: Container) -> bool:
+    """Whether the kernel runs the heartbeat's thread for its root disk."""
+    device = container.sh("grep ' / ext4 ' /proc/mounts").split()[0].removeprefix("/dev/")
+    return any(each.info["name"] == f"kmmpd-{device}" for each in psutil.process_iter(["name"]))
 
 
 def answers_at_console(hosts: Visit, vmid: int) -> bool:
@@ -177,12 +184,16 @@ def test_it_is_kept_broken_taken_back_cloned_grown_and_moved_to_another_storage(
     assert (tmp_path / "back").read_bytes() == bytes(range(256))
     copy = Container(web.node, web.vmid + 1)
     copy.pct("resize", "rootfs", "+64M")
-    copy.pct("move-volume", "rootfs", "shared", "--delete")
     copy.pct("start")
     assert copy.sh("hostname; cat /note /etc/machine-id; fallocate -l 90M /large") == "copy\nbroken"
     copy.pct("resize", "rootfs", "256M")
     copy.pct("reboot")  # a mounted one grows only with CAP_SYS_RESOURCE
-    copy.sh("fallocate -l 200M /large")
+    copy.sh("fallocate -l 200M /large; rm /large")
+    assert not has_multi_mount_protection(copy)
+    copy.pct("stop")
+    copy.pct("move-volume", "rootfs", "shared", "--delete")
+    copy.pct("start")
+    assert copy.sh("cat /note") == "broken" and has_multi_mount_protection(copy)
     copy.pct("destroy", "--force", "--for-good")
 
 

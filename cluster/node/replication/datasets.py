@@ -50,7 +50,13 @@ class Datasets:
 
     async def _send(self, volume: str, since: str) -> None:
         snapshot, tunnel = f"{dataset_of(self.disks, volume)}@{snapshot_of(self.generation)}", self.outbound.tunnel
+        properties = (await self.disks.act(volume, "properties")).get("", {})
         async with self.outbound.stream() as stream:
             sending = tunnel.start(streams.send_dataset(snapshot, since, stream.sink))
-            await tunnel.run(self.call(ReceiveDataset(*self.header, volume, bool(since), stream.ticket, stream.pickup)))
+            request = ReceiveDataset(*self.header, volume, bool(since), stream.ticket, stream.pickup, properties)
+            lines = await tunnel.run(self.call(request))
             await sending
+        if lines is None and properties:
+            self.log(f"WARN: {volume}: update the target node to replicate the ZFS properties {', '.join(properties)}")
+        for line in lines or ():
+            self.log(line)
