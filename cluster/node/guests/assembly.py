@@ -119,7 +119,7 @@ class Guests(NodeService):
         self.images = Images(
             downloads, volumes, lambda: (one for one in storages.all() if storages.room(one.name)), peer_images
         )
-        live_copies = LiveCopies(files, hypervisor, disks)
+        live_copies = LiveCopies(files, hypervisor, disks, container_host)
         self._out_of_space = OutOfSpace(files, hypervisor, storages, self.watcher.states, self._is_ready)
         self.vlans = vlans
         self.power = PowerControl(files, operations, hypervisor, disks, folder, room, guard, self.vlans)

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 
 from cluster.errors import Conflict, NotFound, TaskFailed, Unavailable
-from cluster.guests import snapshots, unfinished
+from cluster.guests import container, snapshots, unfinished
 from cluster.guests.disk_xml import device_name
 from cluster.guests.drives import DriveWish, Wish
 from cluster.guests.machine import Node, describe
@@ -20,6 +20,7 @@ from cluster.guests.properties import parse_properties
 from cluster.guests.source import Source
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, delete_snapshot, has_disks_open, nodes_of
+from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
@@ -31,8 +32,8 @@ SNAPSHOT = "clone.{}"  # users' snapshot names have no dot
 
 
 class LiveCopies:
-    def __init__(self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks) -> None:
-        self._files, self._hypervisor, self._disks = files, hypervisor, disks
+    def __init__(self, files: GuestFiles, hypervisor: Hypervisor, disks: Disks, containers: ContainerHost) -> None:
+        self._files, self._hypervisor, self._disks, self._containers = files, hypervisor, disks, containers
 
     async def in_use(self, guest_id: int) -> dict[str, str]:
         """The libvirt device of each disk that QEMU has open, by config key. Only QEMU can copy these."""
@@ -42,9 +43,12 @@ class LiveCopies:
         return {each.key: device_name(each) for each in machine.disks if not each.is_cdrom}
 
     async def check_importable(self, wishes: Iterable[DriveWish], guest_ids: Iterable[int]) -> None:
-        """Raises Conflict for a disk that one of these VMs has open, because the copy would be inconsistent."""
+        """Raises Conflict for a disk that one of these guests has open, because the copy would be inconsistent."""
         sources = [each.source for each in wishes if each.wish is Wish.COPY]
         for guest_id in guest_ids if sources else ():
+            if self._files.is_container(guest_id):
+                await self._check_unmounted(guest_id, sources)
+                continue
             config, keys = self._files.here(guest_id).config, await self.in_use(guest_id)
             for key, volume in snapshots.volumes(config, config.main):
                 if key in keys and volume in sources:
@@ -55,6 +59,17 @@ class LiveCopies:
                             volume=volume,
                         )
                     )
+
+    async def _check_unmounted(self, guest_id: int, sources: list[str]) -> None:
+        for volume in container.mounted(self._files.settings(guest_id)).values():
+            if volume in sources and guest_id in await self._containers.running():
+                raise Conflict(
+                    Message(
+                        "Container {guest_id} is using {volume}. Shut the container down first.",
+                        guest_id=guest_id,
+                        volume=volume,
+                    )
+                )
 
     async def end_all(self, guest_id: int, *, switch: bool) -> None:
         for device in (await self.in_use(guest_id)).values():

@@ -120,7 +120,8 @@ class Office:
         admission = Admission(self.files, self.disks, ONLY_ROOT)
         self.operations = Operations(self.files, self.tasks, self.disks, admission)
         self.power = PowerControl(self.files, self.operations, self.hypervisor, self.disks, folder, guard=self.guard)
-        self.live_copies = LiveCopies(self.files, self.hypervisor, self.disks)
+        lxc = SimulatedContainers(lambda: 0.0)
+        self.live_copies = LiveCopies(self.files, self.hypervisor, self.disks, lxc)
         self.settings = Settings(
             self.files, self.operations, self.hypervisor, self.disks, self.live_copies, bytes, self.power.devices
         )
@@ -144,7 +145,7 @@ class Office:
             self.files, self.operations, self.hypervisor, self.disks, self.live_copies, self.power.firmware
         )
         self.containers = Containers(
-            self.files, self.operations, SimulatedContainers(lambda: 0.0), self.disks, self.provisioning,
+            self.files, self.operations, lxc, self.disks, self.provisioning,
             self.deleted, ANY_ROOM, AsyncMock(), folder, self.guard,
         )  # fmt: skip
         power = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}

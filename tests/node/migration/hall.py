@@ -85,7 +85,7 @@ class Node:
             SimulatedContainers(time.time),
             DeletedGuests(self.files, own, operations, disks, ONLY_ROOT),
         )
-        copies = LiveCopies(self.files, hypervisor, disks)
+        copies = LiveCopies(self.files, hypervisor, disks, self.lxc)
         self.provisioning = guests = Provisioning(
             self.files, operations, self.power, disks, Identifiers(), self.deleted, copies
         )
