@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 
 import msgspec
 
+from cluster import codec
 from cluster.access.names import ROOT
 from cluster.availability.files import Files
 from cluster.availability.reservations import Purpose, Reservations
@@ -215,7 +216,7 @@ class Planning:
 def _batches(cpus: Iterable[RequiredCpu]) -> list[dict[str, RequiredCpu]]:
     batches: list[dict[str, RequiredCpu]] = [{}]
     for key, cpu in {each.key: each for each in cpus}.items():
-        if batches[-1] and len(msgspec.json.encode([batches[-1], cpu])) > CPUS_BYTES_MAX:
+        if batches[-1] and len(codec.to_json([batches[-1], cpu])) > CPUS_BYTES_MAX:
             batches.append({})
         batches[-1][key] = cpu
     return batches
