@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import time
 import urllib.parse
 import urllib.request
 from typing import Any
 
 from demo.machines import Machine
-from demo.visitor import TRUSTING, Visited
+from demo.visitor import TRUSTING, Refused, Visited
+
+FILES_S = 900
 
 
 def begin(guest: Machine, **more: Any) -> str:
@@ -50,11 +53,24 @@ def write(machine: Machine, disk: str, *commands: str) -> None:
     assert ran.returncode == 0 and not ran.stdout.strip(), ran.stdout + ran.stderr
 
 
-def download(front: Visited, node: str, volume: str, path: str) -> bytes:
+def open_download(front: Visited, node: str, volume: str, path: str) -> Any:
     """A file out of a backup that `node` has."""
     query = urllib.parse.urlencode({"volume": volume, "filepath": path})
     url = f"{front.url}/api2/json/nodes/{node}/storage/{volume.partition(':')[0]}/file-restore/download?{query}"
-    with urllib.request.urlopen(
-        urllib.request.Request(url, None, front.headers), context=TRUSTING, timeout=120
-    ) as answer:
-        return bytes(answer.read())
+    return urllib.request.urlopen(urllib.request.Request(url, None, front.headers), context=TRUSTING, timeout=FILES_S)
+
+
+def download(front: Visited, node: str, volume: str, path: str) -> bytes:
+    with open_download(front, node, volume, path) as response:
+        return bytes(response.read())
+
+
+def list_files(front: Visited, node: str, volume: str, path: str) -> list[dict[str, Any]]:
+    """Waits while the file restore VM starts."""
+    url, end_s = f"/nodes/{node}/storage/{volume.partition(':')[0]}/file-restore/list", time.monotonic() + FILES_S
+    while True:
+        try:
+            return list(front.get(url, volume=volume, filepath=path))
+        except Refused as error:
+            if "still being read" not in error.message or time.monotonic() > end_s:
+                raise

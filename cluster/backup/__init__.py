@@ -1,1 +1,1 @@
-"""Backup logic: schedules, retention, jobs, and what a backup contains. Only `archives/` does I/O."""
+"""Backup logic: schedules, retention, jobs and contents. Only `archives/` and `restore_vm/` do I/O."""

@@ -7,6 +7,7 @@ from typing import Literal, NotRequired, TypedDict
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
 from cluster.control.storage_requests import OptionalTask
+from cluster.message import Message
 
 
 class BackUp(Request[OptionalTask], tag="backup.run"):
@@ -136,11 +137,27 @@ class RestoreDisk(Request[TaskStarted], tag="backup.restore-disk"):
     user: str = "root@pam"
 
 
+FILE_WARNINGS = {
+    "unclean": Message(
+        "This file system was not shut down cleanly, and its journal cannot be replayed. Recently changed files may be"
+        " missing, outdated or damaged."
+    ),
+    "incomplete": Message("Part of this volume is on a disk that is not in the backup."),
+    "encrypted": Message("This volume is encrypted. Restore the disk and unlock it in a VM."),
+    "unsupported": Message("This volume has no supported file system. Restore the disk instead."),
+    "damaged": Message("This file system is damaged, or this node's kernel cannot read it. Restore the disk instead."),
+    "unreadable": Message("This file is damaged or stored in an unsupported way. Restore the disk instead."),
+    "needs-lvm2": Message("File restore needs the package {package} on this node.", package="lvm2"),
+    "needs-ntfs-3g": Message("File restore needs the package {package} on this node.", package="ntfs-3g"),
+}
+
+
 class FileEntry(TypedDict):
     name: str
     type: str  # d, f, l, or v for a disk or file system
     size: NotRequired[int]
     mtime: NotRequired[int]
+    warning: NotRequired[str]  # a key of FILE_WARNINGS
 
 
 class BackupFiles(Request[list[FileEntry]], tag="backup.files"):
@@ -155,6 +172,7 @@ class FileChunk(TypedDict):
     name: str
     size: int  # of the whole file
     data: bytes
+    version: NotRequired[str]  # changes when the backup is replaced
 
 
 class BackupFileChunk(Request[FileChunk], tag="backup.file-piece"):

@@ -41,6 +41,8 @@ _SYSTEM_CALLS = """
 """
 # linux/fs.h: BLKROGET, BLKSSZGET, BLKGETSIZE64, which measure a block device
 _IOCTLS = (0x125E, 0x1268, 0x80081272)
+# What a QEMU that runs a VM needs as well. linux/kvm.h: the type byte of KVM's ioctls.
+_VM_SYSTEM_CALLS, _KVM_IOCTLS = "memfd_create rt_sigpending", (0xFF00, 0xAE00)
 
 Files = list[tuple[str, bool]]  # path, and whether it is writable
 
@@ -51,13 +53,15 @@ class _Comparison(ctypes.Structure):
     _fields_ = (("argument", ctypes.c_uint), ("how", ctypes.c_int), ("a", ctypes.c_uint64), ("b", ctypes.c_uint64))
 
 
-def confined(command: Sequence[str], *, reads: Iterable[object] = (), writes: Iterable[object] = ()) -> list[str]:
+def confined(
+    command: Sequence[str], *, reads: Iterable[object] = (), writes: Iterable[object] = (), is_vm: bool = False
+) -> list[str]:
     """The command line that runs `command` in the sandbox. `command[0]` is a full path, and all files exist.
 
     A directory in `reads` may be listed, but the files in it stay closed.
     """
     files = [*(f"r{path}" for path in reads), *(f"w{path}" for path in writes)]
-    return [sys.executable, "-I", "-S", __file__, *files, "--", *command]
+    return [sys.executable, "-I", "-S", __file__, *(["vm"] if is_vm else []), *files, "--", *command]
 
 
 def _checked(result: int) -> int:
@@ -119,7 +123,7 @@ def _ruleset(program: str, files: Files) -> int:
     return ruleset
 
 
-def _filter_system_calls(seccomp: ctypes.CDLL) -> None:
+def _filter_system_calls(seccomp: ctypes.CDLL, *, is_vm: bool) -> None:
     seccomp.seccomp_init.restype = ctypes.c_void_p
     context = ctypes.c_void_p(seccomp.seccomp_init(_FAIL))
 
@@ -133,6 +137,10 @@ def _filter_system_calls(seccomp: ctypes.CDLL) -> None:
         allow(name)
     for request in _IOCTLS:
         allow("ioctl", _Comparison(1, _EQUAL, request))
+    if is_vm:
+        for name in _VM_SYSTEM_CALLS.split():
+            allow(name)
+        allow("ioctl", _Comparison(1, _MASKED_EQUAL, *_KVM_IOCTLS))
     # O_TRUNC would empty a file that may only be read.
     allow("open", _Comparison(1, _MASKED_EQUAL, os.O_TRUNC, 0))
     allow("openat", _Comparison(2, _MASKED_EQUAL, os.O_TRUNC, 0))
@@ -142,15 +150,15 @@ def _filter_system_calls(seccomp: ctypes.CDLL) -> None:
 
 
 def main(words: list[str]) -> None:
-    end = words.index("--")
-    files, command = [(word[1:], word[0] == "w") for word in words[:end]], words[end + 1 :]
+    is_vm, end = words[0] == "vm", words.index("--")
+    files, command = [(word[1:], word[0] == "w") for word in words[is_vm:end]], words[end + 1 :]
     try:
         seccomp, ruleset = ctypes.CDLL("libseccomp.so.2"), _ruleset(command[0], files)
         _call("prctl", _SET_NO_NEW_PRIVS, 1, 0, 0, 0)
         if os.geteuid() == 0:
             _drop_privileges(files)
         _call("syscall", _RESTRICT_SELF, ruleset, 0)
-        _filter_system_calls(seccomp)
+        _filter_system_calls(seccomp, is_vm=is_vm)
         os.execve(command[0], command, {"LC_ALL": "C.UTF-8"})
     except OSError as error:
         sys.exit(f"Cannot start {os.path.basename(command[0])} in its sandbox: {error}")

@@ -10,42 +10,50 @@ from typing import Any
 from django.http import StreamingHttpResponse
 from django.utils.http import content_disposition_header
 
-from cluster.errors import Busy, PeerError
+from cluster.errors import Busy, Changed, PeerError, QuireError
+from cluster.message import Message
 from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.api.endpoint import Pieces
 
-TRIES, AGAIN_S = 360, 1.0  # each waits ten seconds at the node
+TRIES, AGAIN_S = 360, 1.0  # each also waits at the node
 WAIT = "Try again in a moment."
 
 
+def is_pending(error: QuireError) -> bool:
+    """Whether this node, or the one that the request was forwarded to, is still preparing the result."""
+    return isinstance(error, Busy | PeerError) and error.message.endswith(WAIT)
+
+
 async def answer(request: Any, pieces: Pieces) -> StreamingHttpResponse:
-    """Raises QuireError where the first piece cannot be had."""
+    """Raises QuireError if the first piece fails. A later failure ends the response short of its Content-Length."""
     shown_by = gateway.shown_by.get()
 
-    async def piece(offset: int) -> Any:
+    async def ask(offset: int) -> Any:
         return await internal_call.ask(request, "GET", pieces.path, {**pieces.given, "offset": offset})
 
-    async def first() -> Any:
+    async def piece(offset: int) -> Any:
         for _ in range(TRIES):
             try:
-                return await piece(0)
-            except (Busy, PeerError) as error:
-                if not error.message.endswith(WAIT):
+                return await ask(offset)
+            except QuireError as error:
+                if not is_pending(error):
                     raise
             await asyncio.sleep(AGAIN_S)
-        return await piece(0)
+        return await ask(offset)
 
-    async def content(told: Any) -> AsyncIterator[bytes]:
+    async def content(first: Any) -> AsyncIterator[bytes]:
         gateway.shown_by.set(shown_by)  # the middleware has left by now
-        offset = 0
-        while data := base64.b64decode(told["data"]):
+        offset, current = 0, first
+        while data := base64.b64decode(current["data"]):
             yield data
-            if (offset := offset + len(data)) >= told["size"]:
+            if (offset := offset + len(data)) >= first["size"]:
                 return
-            told = await piece(offset)
+            current = await piece(offset)
+            if (current["size"], current.get("version")) != (first["size"], first.get("version")):
+                raise Changed(Message("The backup changed while it was being read."))
 
-    told = await first()
+    told = await piece(0)
     name = "".join(char if char.isprintable() else "_" for char in told["name"])
     headers = {
         "Content-Length": told["size"], "Content-Disposition": content_disposition_header(True, name),

@@ -54,7 +54,9 @@ class PieceOfFile(OfFile, kw_only=True):
 
 
 class BackedUpFile(Row, kw_only=True):
-    """An entry in a backup. `type` is d (directory), f (file), v (disk or file system) or l (link or other)."""
+    """An entry in a backup. `type` is d (directory), f (file), v (disk or file system) or l (link or other).
+
+    `warning` is unclean, incomplete, encrypted, unsupported, damaged, unreadable, needs-lvm2 or needs-ntfs-3g."""
 
     filepath: str
     text: str
@@ -62,14 +64,18 @@ class BackedUpFile(Row, kw_only=True):
     leaf: Flag
     size: int | UnsetType = UNSET
     mtime: int | UnsetType = UNSET
+    warning: str | UnsetType = UNSET
 
 
 class FilePiece(Row, kw_only=True):
-    """A chunk of a file. `data` is base64-encoded; `size` is the total size of the file."""
+    """A chunk of a file. `data` is base64-encoded; `size` is the total size of the file.
+
+    Chunks belong together only if they have the same `version`."""
 
     name: str
     size: int
     data: str
+    version: str | UnsetType = UNSET
 
 
 async def plan(call: Call, asked: PruneParameters) -> list[ask.PruneMark]:
@@ -87,7 +93,7 @@ async def files(call: Call, asked: OfFile) -> list[BackedUpFile]:
         BackedUpFile(
             filepath=base64.b64encode(f"{folder.rstrip('/')}/{each['name']}".encode()).decode(), text=each["name"],
             type=each["type"], leaf=0 if each["type"] in "dv" else 1, size=each.get("size", UNSET),
-            mtime=each.get("mtime", UNSET),
+            mtime=each.get("mtime", UNSET), warning=each.get("warning", UNSET),
         )
         for each in await gateway.call(ask.BackupFiles(_volume(asked), folder, call.user), LOOK_S)
     ]  # fmt: skip

@@ -12,8 +12,10 @@ from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
 from cluster import codec
+from cluster.control.backup_requests import FILE_WARNINGS
+from cluster.deadline import time_limit
 from cluster.errors import Busy, QuireError
-from datacenter.api import internal_call
+from datacenter.api import attachments, internal_call
 from datacenter.backups import archives, guests, jobs, week
 from datacenter.pages import fragment
 from datacenter.session.page import page
@@ -27,6 +29,7 @@ ROOM = Room(
 )  # fmt: skip
 OF_ONE_BACKUP = replace(archives.ARCHIVES, of_row=archives.ACTS)
 FILES_SHOWN = 1000
+PROGRESS_AFTER_S = 1.0
 NO_PICTURE = b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 4 3"/>'
 
 
@@ -48,10 +51,18 @@ async def files(request: Any) -> HttpResponse:
     asked["storage"] = asked["volume"].partition(":")[0]
     context: dict[str, Any] = {"asked": asked, "steps": _steps(asked["filepath"])}
     try:
-        told = await internal_call.ask(request, "GET", "/nodes/{node}/storage/{storage}/file-restore/list", asked)
+        async with time_limit(None if "waiting" in request.GET else PROGRESS_AFTER_S):
+            told = await internal_call.ask(request, "GET", "/nodes/{node}/storage/{storage}/file-restore/list", asked)
+    except TimeoutError:
+        return fragment(request, "backups/_folder.html", is_busy=True, **context)
     except QuireError as error:
-        return fragment(request, "backups/_folder.html", error=error, is_busy=isinstance(error, Busy), **context)
+        is_busy = isinstance(error, Busy) or attachments.is_pending(error)
+        return fragment(request, "backups/_folder.html", error=error, is_busy=is_busy, **context)
     entries = sorted(codec.to_builtins(told), key=lambda each: (each["leaf"], each["text"].lower()))
+    for entry in entries:
+        if len(context["steps"]) > 1 and entry.get("warning") in ("unclean", "incomplete"):  # of the file system
+            context["warning"] = FILE_WARNINGS[entry.pop("warning")]
+        entry["warning"] = FILE_WARNINGS.get(entry.get("warning"))
     more = max(0, len(entries) - FILES_SHOWN)
     return fragment(request, "backups/_folder.html", entries=entries[:FILES_SHOWN], more=more, **context)
 

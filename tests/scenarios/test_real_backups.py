@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from demo.backups import back_up, backups_of, begin, download, path_of, record_of, restore, write
+from demo.backups import back_up, backups_of, begin, download, list_files, path_of, record_of, restore, write
 from demo.containers import Container
 from demo.machines import LOCAL, Machine, lab_of
 from demo.visitor import PVECM, Visit, Visited, eventually
@@ -218,15 +218,13 @@ def test_single_files_come_out_of_a_partition_of_a_machine(alpha: Visited, host:
     volume = back_up(web)["volid"]
 
     def listed(path: str) -> list[str]:
-        return [
-            row["text"]
-            for row in alpha.get("/nodes/alpha/storage/local/file-restore/list", volume=volume, filepath=path)
-        ]
+        return [row["text"] for row in list_files(alpha, "alpha", volume, path)]
 
     assert [listed(each) for each in ("/", "/scsi0", "/scsi0/1/etc")] == [["scsi0"], ["1"], ["große datei"]]
     assert download(alpha, "alpha", volume, "/scsi0/1/etc/große datei") == content
     with tarfile.open(fileobj=io.BytesIO(download(alpha, "alpha", volume, "/scsi0/1/etc"))) as tar:
         assert tar.extractfile("etc/große datei").read() == content
+    web.done(alpha.delete(f"/nodes/alpha/storage/local/content/{volume}"))  # also stops the file restore VM
 
 
 def test_a_container_comes_back_file_for_file_however_it_was_held_still(alpha: Visited) -> None:

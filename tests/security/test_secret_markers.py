@@ -83,18 +83,7 @@ async def store_urls(site: Site) -> AsyncIterator[str]:
 
 
 async def read(reader: Reader, url: str) -> str:
-    import time
-
-    t = time.process_time()
-    w = time.time()
     response = await reader.get(url)
-    print(
-        "READ",
-        f"{time.process_time() - t:.3f} {time.time() - w:.3f}",
-        response.status_code,
-        url,
-        response.content[:300] if "file-restore/list" in url else "",
-    )
     assert response.status_code != 401 or url.startswith("/session/"), url
     content = b"".join([each async for each in response.streaming_content]) if response.streaming else response.content
     return html.unescape(content.decode(errors="replace"))

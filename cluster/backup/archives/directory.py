@@ -8,7 +8,6 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import os
-import re
 import shutil
 from dataclasses import asdict
 from pathlib import Path
@@ -149,36 +148,31 @@ class DirectoryArchives:
     def end_loan(self, guest: int) -> None:
         _remove(self._lent(guest))
 
-    def files(self, name: str, path: str, cache: str) -> Rows:
-        """`cache` is a directory on the node. Paths in a VM's backup begin with the disk and the file system."""
-        archive = self._browsable(name)
-        if not archive.is_dir():
-            return tars.listing(archive, _index(archive, cache), path)
-        from cluster.backup.archives import disk_files
+    def source(self, name: str, top: str) -> dict[str, str] | None:
+        """Returns the backup's `version` and, for a VM, its `folder`; or None if it does not exist.
 
-        if path == "/":
+        `top` is the first step of the wanted path, which in a VM's backup must be an intact disk."""
+        try:
+            archive = self._browsable(name)
+        except NotFound:
+            return None
+        if top and archive.is_dir():
+            if top not in layers.keys_in(archive):
+                raise NotFound(Message("The backup has no file or folder {path}.", path=f"/{top}"))
+            layers.layers_of(archive, top)
+        return {"version": version_of(archive), "folder": str(archive) if archive.is_dir() else ""}
+
+    def files(self, name: str, path: str, cache: str) -> Rows:
+        """Lists a directory of a container, or the disks of a VM. `cache` is a directory on the node."""
+        if (archive := self._browsable(name)).is_dir():
             return [{"name": key, "type": "v"} for key in layers.keys_in(archive)]
-        key, system, inside = _steps(archive, path)
-        with disk_files.opened(layers.layers_of(archive, key)) as systems:
-            if not system:
-                return [{"name": each, "type": "v"} for each in systems]
-            if system not in systems or disk_files.entry_of(systems[system], inside)["type"] != "d":
-                raise NotFound(Message("The backup has no folder {path}.", path=path))
-            return disk_files.listing(systems[system] + inside)
+        return tars.listing(archive, Path(cache, version_of(archive)), path)
 
     def extract(self, name: str, path: str, cache: str, target: str) -> bool:
-        """Returns whether the path is a directory, which is extracted as a tar."""
+        """From a container's backup. Returns whether the path is a directory, which is extracted as a tar."""
         archive = self._browsable(name)
         with open(target, "wb") as file:
-            if not archive.is_dir():
-                return tars.extract(archive, _index(archive, cache), path, file)
-            from cluster.backup.archives import disk_files
-
-            key, system, inside = _steps(archive, path)
-            with disk_files.opened(layers.layers_of(archive, key)) as systems:
-                if system not in systems:
-                    raise NotFound(f"{path} is neither a file nor a directory.")
-                return disk_files.extract(systems[system], inside, file)
+            return tars.extract(archive, Path(cache, version_of(archive)), path, file)
 
     def _partial(self, name: str) -> Path:
         return self._folder / f".{names.place_of(name).file}.partial"
@@ -211,16 +205,11 @@ def settings_of(path: Path) -> dict[str, Any]:
     return {"type": "qemu", "sizes": sizes, **{part: _text(path / file) for part, file in SETTINGS.items()}}
 
 
-def _steps(archive: Path, path: str) -> tuple[str, str, str]:
-    found = re.fullmatch(r"/([^/]+)/?([^/]*)(.*)", path, re.DOTALL)
-    if found is None or found[1] not in layers.keys_in(archive):
-        raise NotFound(f"The backup does not contain {path}.")
-    return found[1], found[2], found[3]
-
-
-def _index(archive: Path, cache: str) -> Path:
-    status = archive.stat()
-    return Path(cache, hashlib.sha256(repr((archive, status.st_size, status.st_mtime_ns)).encode()).hexdigest())
+def version_of(archive: Path) -> str:
+    """Changes when the backup is replaced."""
+    files = sorted(archive.glob("*.qcow2")) if archive.is_dir() else [archive]
+    facts = [(each, (status := each.stat()).st_size, status.st_mtime_ns) for each in files]
+    return hashlib.sha256(repr(facts).encode()).hexdigest()
 
 
 def _text(path: Path) -> str:

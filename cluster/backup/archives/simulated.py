@@ -49,6 +49,9 @@ class SimulatedArchives:
     def lend(self, **_given: Any) -> bool:
         return False
 
+    def source(self, name: str, top: str) -> dict[str, str]:
+        return {"version": str(self._volumes.look(name)[0].made_s), "folder": ""}
+
     def files(self, name: str, path: str, cache: str) -> Rows:
         file, content = self._file(name)
         if not file.startswith(inside := f"{path.rstrip('/')}/"):

@@ -25,6 +25,7 @@ from cluster.control.failures import from_wire
 from cluster.deadline import within
 from cluster.errors import Busy, InvalidInput, Unavailable
 from cluster.message import Message
+from cluster.node.signals import AsyncSignal
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage.definition import Storage
@@ -43,10 +44,16 @@ class Archive:
     """The backups on one storage, opened for one task."""
 
     def __init__(
-        self, storage: Storage, simulated: SimulatedArchives | None, known: set[Process], stall_s: float, ionice: int
+        self,
+        storage: Storage,
+        simulated: SimulatedArchives | None,
+        known: set[Process],
+        stall_s: float,
+        ionice: int,
+        freeing: AsyncSignal[[str]],
     ) -> None:
         self.storage, self._simulated, self._known = storage, simulated, known
-        self.stall_s, self._ionice = stall_s, ionice
+        self.stall_s, self._ionice, self._freeing = stall_s, ionice, freeing
         self._process: Process | None = None
 
     def volid(self, name: str) -> str:
@@ -65,6 +72,8 @@ class Archive:
         """`filled` has, by directory, the error to raise when it runs out of space. Raises the operation's errors."""
         if self._simulated is not None:
             return getattr(self._simulated, act)(**given)
+        if act == "free":
+            await self._freeing.emit(self.volid(given["name"]))
         request = {"storage": asdict(self.storage), "act": act, "given": given, "filled": filled or {}}
         try:
             process = self._process = self._process or await self._start()
@@ -160,7 +169,9 @@ class Archives:
     def open(self, name: str, stall_s: float = STALL_S, ionice: int = 4) -> Iterator[Archive]:
         volumes = self._volumes.simulated(storage := self.storage(name))
         simulated = SimulatedArchives(volumes) if volumes else None
-        archive = Archive(storage, simulated, self._processes.setdefault(name, set()), stall_s, ionice)
+        archive = Archive(
+            storage, simulated, self._processes.setdefault(name, set()), stall_s, ionice, self._volumes.freeing
+        )
         try:
             yield archive
         finally:

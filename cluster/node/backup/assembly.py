@@ -67,6 +67,7 @@ class Backups(NodeService):
         self.restores = Restores(guests, store, rights, archives, self._locks, RestoreVolumes(guests, storages))
         self.restore_tests = RestoreTests(node_options.state_dir / "drills", guests, storages, archives, records)
         self.file_restore = FileRestore(archives, self._cache)
+        volumes.freeing.connect(self.file_restore.release)
         guests.recovery.register(unfinished.BACKUP, self._settle)
 
     def in_force(self, given: Given) -> dict[str, str]:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from cluster.node.lifecycle import NodeService
+from cluster.node.signals import AsyncSignal
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage import worker_calls
 from cluster.storage.definition import Storage
@@ -39,6 +40,7 @@ class NodeVolumes(NodeService):
         self._lanes: dict[str, _Lanes] = {}
         self._simulated: dict[str, SimulatedVolumes] = {}
         self._simulates_pools = simulates_pools
+        self.freeing: AsyncSignal[[str]] = AsyncSignal()  # a volume ID; NFS and SMB cannot delete files that are open
 
     async def look(self, storage: str, name: str, /, **given: Any) -> Any:
         """Runs a short operation of `cluster/storage/volumes.py`. Raises its errors, NotFound and Unavailable."""
@@ -48,6 +50,8 @@ class NodeVolumes(NodeService):
         """The same, for an operation that may take hours. Once begun, it is not canceled if the storage is slow."""
         if name != "free":  # a rollback must not give up on a storage that is only busy
             await self._storages.check_responding(storage)
+        else:
+            await self.freeing.emit(f"{storage}:{given['name']}")
         return await self._ask(storage, name, given, WORK_S)
 
     def simulated(self, storage: Storage) -> SimulatedVolumes | None:

@@ -1,0 +1,62 @@
+"""Boots the VM's user space, runs its programs and finds its block devices."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+
+LVM_CONF = """
+devices { obtain_device_list_from_udev=0 use_devicesfile=0 hints="none" multipath_component_detection=0 }
+activation { udev_sync=0 udev_rules=0 monitoring=0 reserved_memory=0 }
+global { thin_check_executable="" cache_check_executable="" use_lvmpolld=0 notify_dbus=0 use_aio=0 }
+backup { backup=0 archive=0 }
+"""
+
+
+class Device:
+    """A disk, partition or logical volume. `warning` is a key of `FILE_WARNINGS`."""
+
+    def __init__(self, path: str, warning: str = "") -> None:
+        only_start = ("--size", "4M") if warning == "incomplete" else ()  # blkid gives up at a read error
+        lines = run("blkid", "--probe", *only_start, "--output", "udev", path).stdout.splitlines()
+        tags = dict(line.partition("=")[::2] for line in lines)
+        self.path, self.warning, self.is_readable = path, warning, True
+        self.type, self.partition_type = tags.get("ID_FS_TYPE", ""), tags.get("ID_PART_ENTRY_TYPE", "")
+        self.uuid, self.member_uuid = tags.get("ID_FS_UUID", ""), tags.get("ID_FS_UUID_SUB", "")
+
+
+def boot() -> None:
+    for folder in ("/proc", "/sys", "/run/lock", "/etc/lvm"):
+        os.makedirs(folder, exist_ok=True)
+    for kind, folder in (("proc", "/proc"), ("sysfs", "/sys")):
+        run("busybox", "mount", "-t", kind, kind, folder).check_returncode()
+    with open("/etc/lvm/lvm.conf", "w") as file:
+        file.write(LVM_CONF)
+    run("modprobe", "--all", "virtio_pci", "virtio_console", "virtio_blk").check_returncode()
+
+
+def run(*command: str) -> subprocess.CompletedProcess[str]:
+    """Errors go to the console. The daemon limits the time."""
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, errors="replace", check=False)
+
+
+def has(program: str) -> bool:
+    return os.path.exists(f"/sbin/{program}")
+
+
+def disks() -> dict[str, dict[str, Device]]:
+    """By the disk's key, its partitions by number. The whole device is named `disk`."""
+    found = {}
+    for disk in sorted(each for each in os.listdir("/sys/block") if each.startswith("vd")):
+        parts = sorted(each for each in os.listdir(f"/sys/block/{disk}") if each.startswith(disk))
+        devices = {each.removeprefix(disk): Device(f"/dev/{each}") for each in parts}
+        if (whole := Device(f"/dev/{disk}")).type or not devices:
+            devices["disk"] = whole
+        with open(f"/sys/block/{disk}/serial") as file:
+            found[file.read()] = devices
+    return found
+
+
+def without_clones(devices: list[Device]) -> list[str]:
+    """The paths. Of several devices with the same UUIDs, only the first is kept."""
+    return sorted({(each.uuid, each.member_uuid): each.path for each in reversed(devices)}.values())
