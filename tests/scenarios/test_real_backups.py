@@ -239,7 +239,9 @@ def test_a_container_comes_back_file_for_file_however_it_was_held_still(alpha: V
     for mode, compress in (("snapshot", "zstd"), ("stop", "0")):
         volume = back_up(box, mode=mode, compress=compress, **{"exclude-path": "*.skip"})["volid"]
         box.sh("rm -f /root/d.skip")
-        restore(copy := Container(alpha, next(IDS)), volume, start=1)
+        copy = Container(alpha, next(IDS))
+        upid = alpha.post("/nodes/alpha/lxc", vmid=copy.vmid, ostemplate=volume, restore=1, start=1)
+        assert alpha.task_end(upid) == "WARNINGS: 1" and "mp1 is not in the backup" in str(alpha.task_log(upid))
         assert copy.sh(SURVEY) == box.sh(SURVEY) and copy.sh("ls /tmp; ls /mnt/cache") == "lost+found"
     names = run(alpha, "tar", "-tf", path_of(alpha, volume)).split()
     assert names[0] == "./etc/vzdump/pct.conf" and {"./srv/data/a.txt", "./root/big", "./srv/data/sparse"} <= set(names)
