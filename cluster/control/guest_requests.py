@@ -285,6 +285,7 @@ class MoveDisk(Request[TaskStarted], tag="guest.move-disk"):
     digest: str = ""
     user: str = "root@pam"
     limit_kib_s: int | None = None
+    other_digest: str = ""
 
 
 class ImportDisk(Request[TaskStarted], tag="guest.import-disk"):

@@ -120,7 +120,8 @@ def completed(values: Values, random: Random, now_s: int, mac_prefix: str = MAC_
             whole[key] = with_mac(values[key], random, mac_prefix)
     if "uuid=" not in whole.get("smbios1", ""):
         whole["smbios1"] = ",".join(filter(None, [f"uuid={new_uuid(random)}", whole.get("smbios1", "")]))
-    whole.setdefault("vmgenid", new_uuid(random))
+    if whole.get("vmgenid", "1") == "1":
+        whole["vmgenid"] = new_uuid(random)
     whole.setdefault("meta", f"ctime={now_s},layout={Layout.STANDARD.value}")
     if "boot" not in whole and "bootdisk" not in whole:
         whole["boot"] = f"order={';'.join(_first_to_boot(whole))}"

@@ -61,17 +61,21 @@ def copied_disks(config: GuestConfig, guest_id: int, shared: Collection[str]) ->
     return wanted
 
 
+def check_replicates(storage: Storage) -> None:
+    if storage.can.is_pool and not storage.can.replicates and not storage.shared:
+        raise Conflict(
+            Message(
+                "Disks on {name} cannot be replicated. Move them to ZFS or a directory, or set replicate=0.",
+                name=storage.name,
+            )
+        )
+
+
 def zfs_storage(disks: Sequence[LocalDisk], storage: Callable[[str], Storage]) -> str:
     """The storage of disks that ZFS replicates; empty if all are files. Raises Conflict for any other combination."""
     storages = {storage_of(each.volume): storage(storage_of(each.volume)) for each in disks}
     for name, each in storages.items():
-        if each.can.is_pool and not each.can.replicates:
-            raise Conflict(
-                Message(
-                    "Disks on {name} cannot be replicated. Move them to ZFS or a directory, or set replicate=0.",
-                    name=name,
-                )
-            )
+        check_replicates(each)
         if each.can.is_pool and len(storages) > 1:
             raise Conflict(
                 Message(

@@ -70,7 +70,7 @@ async def move(call: Call, params: MoveParameters) -> str:
         raise InvalidInput(HEADLINE, fields={"storage": "either a storage or a target-vmid is needed"})
     request = requests.MoveDisk(
         params.vmid, params.disk, params.storage or "", params.format or "", params.delete, params.target_vmid,
-        params.target_disk or "", params.digest or "", call.user, params.bwlimit,
+        params.target_disk or "", params.digest or "", call.user, params.bwlimit, params.target_digest or "",
     )  # fmt: skip
     return await begun(request)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 
+from cluster.errors import Conflict
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.container import volume_of
@@ -42,6 +43,8 @@ class ContainerSnapshots:
 
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)
+            if found.config.main.get("template") == "1":
+                raise Conflict("you can't take a snapshot if it's a template")
             snapshots.prepare(found.config, name, int(time.time()), description)
             snapshots.commit(found.config, name)
             in_pools, files = _by_type(found.config.main)

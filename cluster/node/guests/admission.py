@@ -20,7 +20,7 @@ from cluster.guests.ownership import own_volumes
 from cluster.guests.privileges import NETWORK, privileges_for
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.restrictions import Download, Origin, Privilege, Requirement, Restriction, Root, Volume, effective
-from cluster.guests.snapshots import settings_of
+from cluster.guests.snapshots import settings_of, volumes
 from cluster.message import Message
 from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
@@ -30,6 +30,8 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.foreign_ids import ForeignIds
 from cluster.node.outgoing.permission import demand_network
+from cluster.replication.records import jobs_of
+from cluster.replication.volumes import check_replicates
 from cluster.storage.definition import Storage
 
 
@@ -195,9 +197,23 @@ class Admission:
             _check_content(proposal, self._storage(name))
         if old and proposal.guest_id and is_true(old.main.get("template")) and not is_true(new.main.get("template")):
             self._check_writable(proposal.guest_id, old)
+        if old and proposal.guest_id and proposal.origin is Origin.REQUEST:
+            self._check_replicable(proposal, proposal.guest_id, old)
         if new is not old:
             refuse = ANY if proposal.origin is Origin.REQUEST else FULL
             self._files.addresses.check_room(proposal.guest_id or 0, new, refuse)
+
+    def _check_replicable(self, proposal: Proposal, guest_id: int, old: GuestConfig) -> None:
+        """One disk that cannot be replicated would stop the replication of all the others."""
+        if not jobs_of(self._ownership.store.tree, guest_id):
+            return
+        before = _replicated(old)
+        targets = {storage_of(each) for each in _replicated(proposal.new) - before}
+        if proposal.new is old and (moved := before.intersection(proposal.sources)):
+            targets = {*proposal.storages} - {storage_of(each) for each in moved}
+        for storage in self._ownership.storages():
+            if storage.name in targets:
+                check_replicates(storage)
 
     def _check_writable(self, guest_id: int, template: GuestConfig) -> None:
         """Linked clones and running copies rely on a template's disks not changing."""
@@ -217,6 +233,15 @@ def _requested_values(proposal: Proposal) -> dict[str, str]:
     """Clients send unchanged values back. Those were accepted once, and are left out."""
     stored, values = proposal.old.main if proposal.old else {}, effective(proposal.new)
     return {key: values[key] for key in proposal.requested if key in values and values[key] != stored.get(key)}
+
+
+def _replicated(config: GuestConfig) -> set[str]:
+    values = effective(config)
+    return {
+        volume
+        for key, volume in volumes(config, values)
+        if is_true(parse_properties(values[key], "file").get("replicate"), True)
+    }
 
 
 def _filtering(config: GuestConfig | None) -> dict[str, bool]:

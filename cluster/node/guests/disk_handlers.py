@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
-from cluster.errors import Conflict, InvalidInput
+from cluster.errors import Changed, Conflict, InvalidInput
 from cluster.guests import snapshots
 from cluster.guests.keys import Kind
 from cluster.guests.volume_ids import on_pool
@@ -46,6 +46,8 @@ class DiskHandlers:
             self.files.check_native(request.other or guest_id)
             if self.files.is_container(guest_id):
                 await self._check_reassignment(guest_id, disk, request.other, request.other_disk or disk)
+            if request.other_digest and request.other_digest != self.files.here(request.other).digest:
+                raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
             upid = self.moves.to_guest(guest_id, disk, request.other, request.other_disk, user, digest)
         elif self.files.is_container(guest_id):
             upid = self.container_volumes.move(

@@ -131,6 +131,8 @@ class Settings:
                 else:
                     wishes.append(wish)
         values |= {key: value for key, value in wanted.given.items() if key not in changed}
+        if values.get("vmgenid") == "1":
+            values["vmgenid"] = creation.new_uuid(self._random)
         self._operations.admission.admit(wanted.proposal(user, found, values, wishes))
         self._disks.check_formats(wishes)
         return values, wishes

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from cluster.errors import Unavailable
+from cluster.guests.config import parse
+from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
 from cluster.node.replication.snapshots import Snapshots
 from tests.node.guests.office import Office
@@ -68,3 +71,19 @@ async def test_replication_freezes_for_the_storages_snapshot(office: Office) -> 
     async with snapshots.held(office.files.here(100), pytest.fail):
         assert calls == [("freeze", Run.RUNNING)]
     assert calls[1:] == [("thaw", Run.RUNNING)]
+
+
+async def test_replication_pauses_a_container_and_resumes_it_after_a_failure(office: Office) -> None:
+    raw, host = (
+        await office.volumes.work("local", "allocate", guest=101, size=1 << 30, format="raw"),
+        office.containers.host,
+    )
+    await office.files.create(101, parse(f"rootfs: local:{raw}\n".encode(), Kind.CONTAINER), ROOT)
+    office.tasks.user = ROOT
+    await office.containers.power.power_on(office.tasks, 101)
+    snapshots = Snapshots(office.store, office.hypervisor, host, office.disks, office.folder)
+    with pytest.raises(Unavailable):
+        async with snapshots.held(office.files.here(101), pytest.fail):
+            assert await host.running() == {101: Run.PAUSED}
+            raise Unavailable("The pool is full.")
+    assert await host.running() == {101: Run.RUNNING}
