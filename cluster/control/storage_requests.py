@@ -81,6 +81,16 @@ class StorageRemove(Request[None], tag="storage.remove"):
     digest: str | None = None
 
 
+class AcceptRepository(Request[str], tag="storage.accept-repository"):
+    """Use the restic repository that is at the storage's location now, or create one there. Returns its ID.
+
+    With `keep`, the earlier repositories stay accepted."""
+
+    user: str
+    storage: str
+    keep: bool = False
+
+
 class PoolGuest(TypedDict):
     vmid: int
     type: str

@@ -56,6 +56,7 @@ _NODES = (
     _copied("nodes/{node}/config", readers=Readers.NODE),
     _copied("nodes/{node}/host.fw", readers=Readers.NODE),
     _copied("nodes/{node}/balance"),
+    _copied("nodes/{node}/restic.json", readers=Readers.ROOT),
     _copied("nodes/{node}/maintenance", rescue=Rescue.SET_ASIDE, stays_with_cluster=True),
     _state("nodes/{node}/witness", stays_with_cluster=True),
     _state("nodes/{node}/lrm_status"),

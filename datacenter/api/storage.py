@@ -27,7 +27,7 @@ from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
 from datacenter.api.parameter_tables import parameters, texts
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import asks, listed
-from datacenter.api.permission import SIGNED_IN, perm
+from datacenter.api.permission import ROOT, SIGNED_IN, perm
 from datacenter.api.types import Digest, Filter, Flag, NameList, NodeName, StorageId, Text, WordList
 
 # Every setting of every type that clients know; which of them a storage has is for the daemon to say.
@@ -228,6 +228,14 @@ ALLOCATE = perm("/storage", "Datastore.Allocate")
 SEES = perm("/storage/{storage}", "Datastore.Audit", "Datastore.AllocateSpace", any=True)
 _ONE = "/storage/{storage}"
 
+
+class RepositoryParameters(OneNodeStorage, kw_only=True):
+    """With `keep`, the earlier repositories stay accepted, for disks that are used in rotation."""
+
+    keep: Flag = False
+
+
+REPOSITORY_TIMEOUT_S = 120.0
 ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
         "GET", "/storage", "List the storage definitions.", storages, SIGNED_IN, StorageListParameters,
@@ -250,5 +258,10 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint(
         "GET", "/nodes/{node}/storage/{storage}/status", "Get the status and usage of a storage.", status, SEES,
         OneNodeStorage, StorageStatus,
+    ),
+    Endpoint(
+        "POST", "/nodes/{node}/storage/{storage}/repository",
+        "Accept the current restic repository of a storage, or create a missing one.",
+        asks(requests.AcceptRepository, REPOSITORY_TIMEOUT_S), ROOT, RepositoryParameters, str, on_node=True,
     ),
 )  # fmt: skip

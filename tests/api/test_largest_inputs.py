@@ -29,7 +29,7 @@ LACKING = {
     "an operation in progress": "/trials|confirm$|/network-rollouts/|DELETE .*/(maintenance|bridges/)",
     "an earlier event": "/sessions/|/decisions/|/conflicts/|GET .*/vzdump/drill",
     "programs": "/firewall/try|/apt/versions|/syslog|/journal|node}/(termproxy|dns)|/fence-devices/.*/status",
-    "real storage": "/scan/|/disks/|/ceph/",
+    "real storage": "/scan/|/disks/|/ceph/|/repository$",
     "a server": "/sync$|/openid/|/acme/(account|meta|tos)|-url|/oci-registry-pull|POST .*/aplinfo",
     "an object that may be changed": "DELETE .*/(network|subnets)/|PUT /access/tfa",
 }

@@ -9,12 +9,11 @@ import time
 from pathlib import Path
 from typing import Any
 
-from cluster.backup.archives.directory import DirectoryArchives, settings_of
+from cluster.backup.archives.directory import DirectoryArchives, Texts, settings_of
 from cluster.backup.archives.programs import Progress
-from cluster.errors import NotFound
 from cluster.storage import names
 from cluster.storage.definition import Storage
-from cluster.storage.restic import TAG, Restic
+from cluster.storage.restic import Restic, tags_of
 
 SETTINGS = "settings.json"  # beside the backup, so that it is known without being fetched
 FETCHED_S = 3600.0
@@ -23,15 +22,12 @@ FETCHED_S = 3600.0
 class ResticArchives(DirectoryArchives):
     def __init__(self, storage: Storage, progress: Progress) -> None:
         super().__init__(storage, progress)
-        self._restic, self._fetched = Restic(storage), self._folder / ".fetched"
+        self._restic, self._fetched = Restic(storage, lambda: progress(0)), self._folder / ".fetched"
 
     def prepare(self, guest: int) -> str:
         folder = super().prepare(guest)
         self._drop_fetched()
-        try:
-            self._restic.run("cat", "--no-lock", "config")
-        except NotFound:
-            self._restic.run("init")
+        self._restic.check_identity()
         return folder
 
     def settings(self, name: str) -> dict[str, Any]:
@@ -45,14 +41,23 @@ class ResticArchives(DirectoryArchives):
     def put_away(self, name: str) -> None:
         shutil.rmtree(self._fetched / names.place_of(name).file, ignore_errors=True)
 
-    def _publish(self, name: str) -> None:
+    def remove(self, volumes: Texts) -> Texts:
+        return self._restic.remove(volumes)
+
+    def upload(self, name: str, notes: str, protected: bool) -> None:
+        """Move a written backup into the repository. Adding its tags later would need the exclusive lock."""
         file, written = names.place_of(name).file, self._partial(name)
         size = sum(each.stat().st_size for each in (written.iterdir() if written.is_dir() else [written]))
         folder = written.with_suffix(".restic.partial")
         folder.mkdir()
         (folder / SETTINGS).write_text(json.dumps(settings_of(written.rename(folder / file)) | {"size": size}))
-        self._restic.run("backup", "--quiet", "--tag", f"{TAG},name={file},size={size}", file, SETTINGS, folder=folder)
+        self._restic.run(
+            "backup", "--quiet", "--tag", tags_of(file, size, notes, protected), file, SETTINGS, folder=folder
+        )
         shutil.rmtree(folder)
+
+    def _publish(self, name: str) -> None:
+        """Left to `upload`, so that the guest does not wait for the repository."""
 
     def _there(self, name: str) -> Path:
         snapshot, file = self._restic.snapshot(name)["id"], names.place_of(name).file

@@ -28,7 +28,7 @@ from cluster.message import Message
 from cluster.node.signals import AsyncSignal
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
-from cluster.storage.definition import Storage
+from cluster.storage.definition import REPOSITORY, Storage
 from cluster.storage.names import place_of
 from cluster.storage.subprocesses import LINE_BYTES_MAX
 from cluster.storage.worker_calls import command, environment
@@ -55,6 +55,10 @@ class Archive:
         self.storage, self._simulated, self._known = storage, simulated, known
         self.stall_s, self._ionice, self._freeing = stall_s, ionice, freeing
         self._process: Process | None = None
+
+    @property
+    def is_restic(self) -> bool:
+        return REPOSITORY in self.storage.properties and self._simulated is None
 
     def volid(self, name: str) -> str:
         """The path, if the target is a plain directory."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 from typing import Any
 
@@ -12,6 +13,7 @@ from cluster.node.guests.tasks import Task
 from cluster.storage.names import backed_up, place_of
 
 Rows = list[dict[str, Any]]
+WAITING = "Waiting for the lock of the restic repository."
 
 
 def marked(backups: Rows, keep: str) -> Rows:
@@ -21,13 +23,27 @@ def marked(backups: Rows, keep: str) -> Rows:
     return [each | {"mark": marks[each["name"]]} for each in backups]
 
 
-async def prune(task: Task, archive: Archive, records: Records, backups: Rows, keep: str, spared: str = "") -> None:
-    """`spared` is the backup just created, which would look old if the clock was set back."""
-    for each in marked(backups, keep):
-        if each["mark"] == "remove" and each["name"] != spared:
-            await archive.do("free", name=each["name"])
-            task.log(f"Removed {archive.volid(each['name'])}")
-            await forget(task, archive, records, each["name"])
+async def prune(
+    task: Task, archive: Archive, records: Records, backups: Rows, keep: str, spared: Collection[str] = ()
+) -> None:
+    """`spared` are the backups just created, which would look old if the clock was set back."""
+    names = [each["name"] for each in marked(backups, keep) if each["mark"] == "remove" and each["name"] not in spared]
+    if archive.is_restic and names:
+        names = await archive.do("remove", lambda _: task.log(WAITING), volumes=names)
+    for name in names:
+        if not archive.is_restic:
+            await archive.do("free", name=name)
+        task.log(f"Removed {archive.volid(name)}")
+        await forget(task, archive, records, name)
+
+
+async def prune_after(task: Task, archive: Archive, records: Records, created: Collection[str], keep: str) -> None:
+    """Prune the backups of the guests that have these new ones."""
+    guests = {backed_up(place_of(each).file)[:2] for each in created}
+    listed = await archive.do("list", guest=next(iter(guests))[0] if len(guests) == 1 else None)
+    await prune(
+        task, archive, records, [each for each in listed if (each["guest"], each["kind"]) in guests], keep, created
+    )
 
 
 async def forget(task: Task, archive: Archive, records: Records, name: str) -> None:

@@ -15,7 +15,7 @@ from cluster.backup import contents, retention
 from cluster.backup.options import BackupOptions, notes_of
 from cluster.backup.record import FAILED, Failure, Good
 from cluster.deadline import time_limit
-from cluster.errors import Conflict, QuireError, TaskFailed
+from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests import unfinished
 from cluster.guests.keys import Kind
 from cluster.message import Message, joined
@@ -27,6 +27,7 @@ from cluster.node.backup.guest_backup import GuestBackup
 from cluster.node.backup.locks import BUFFERS, SAVING, BackupLocks, empty
 from cluster.node.backup.permissions import check_protectable
 from cluster.node.backup.records import Records
+from cluster.node.backup.repositories import Repositories
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.files import Found, Store, firewall_path
 from cluster.node.guests.tasks import Task
@@ -38,6 +39,7 @@ from cluster.storage.subprocesses import Subprocesses
 
 FAILURES_NAMED = 100  # in the task's status; its log has the others
 HOOK_S = 6 * 3600.0
+ACTIVATION_S = 45
 ENDINGS = {"": "tar", "gzip": "tar.gz", "lzo": "tar.lzo", "zstd": "tar.zst"}
 
 
@@ -51,6 +53,7 @@ class _GuestTask:
     lines: list[str] = field(default_factory=list)
     hook_words: list[str] = field(default_factory=list)
     environment: dict[str, str] = field(default_factory=dict)
+    unpruned: list[str] = field(default_factory=list)  # the run's new backups whose pruning waits for its end
 
     @property
     def upid(self) -> str:
@@ -89,6 +92,7 @@ class Runs:
         self._volumes, self._rights, self._state = volumes, rights, state
         self._archives, self._locks, self._records = archives, locks, records
         self._turn, self._hooks = asyncio.Lock(), Subprocesses()
+        self._repositories = Repositories(guests.files.node, store, storages, volumes)
         self.current = ""  # the UPID of the running backup task
 
     async def run(self, task: Task, guest_ids: Sequence[int], options: BackupOptions) -> None:
@@ -98,12 +102,15 @@ class Runs:
             async with self._in_turn(task, options):
                 for phase in ("job-init", "job-start"):
                     await self._hook(whole, options, phase)
+                if options.script:
+                    await self._await_active(options.storage)
                 for number, guest_id in enumerate(guest_ids):
-                    part = _GuestTask(task, number / len(guest_ids), 1 / len(guest_ids))
+                    part = _GuestTask(task, number / len(guest_ids), 1 / len(guest_ids), unpruned=whole.unpruned)
                     if reason := await self._attempt(part, guest_id, options):
                         failures[guest_id] = reason
                     await asyncio.sleep(0)  # an ID without a guest fails without waiting for anything
                 guest_ids = ()
+                await self._prune_repository(whole, options)
                 await self._hook(whole, options, "job-end")
         except QuireError as error:
             for guest_id in guest_ids:
@@ -137,6 +144,22 @@ class Runs:
             self.current = ""
             self._turn.release()
 
+    async def _await_active(self, storage: str) -> None:
+        """A hook script may just have mounted the storage's disk."""
+        for _ in range(ACTIVATION_S):
+            if (state := self._storages.state(storage)) is None or state.active:
+                return
+            await asyncio.sleep(1)
+
+    async def _prune_repository(self, task: _GuestTask, options: BackupOptions) -> None:
+        """Once for each run, because restic needs the repository to itself for this."""
+        if task.unpruned:
+            try:
+                with self._archives.open(options.storage, options.stall_s, options.ionice) as archive:
+                    await pruning.prune_after(task, archive, self._records, task.unpruned, options.keep)
+            except QuireError as error:
+                task.warn(f"Pruning is left to the next run. {error.message}")
+
     async def _attempt(self, task: _GuestTask, guest_id: int, options: BackupOptions) -> str:
         """Returns the error, if any."""
         if (node := self._files.ids().get(guest_id, (self._files.node,))[0]) != self._files.node:
@@ -144,6 +167,8 @@ class Runs:
             return ""
 
         async def work() -> None:
+            if options.storage:
+                await self._repositories.prepare(options.storage, task.user)
             with self._archives.open(options.storage or options.dumpdir, options.stall_s, options.ionice) as archive:
                 is_restic = REPOSITORY in archive.storage.properties  # restic cannot deduplicate compressed data
                 wanted = replace(options, compress="") if is_restic else options
@@ -176,8 +201,11 @@ class Runs:
             "LOGFILE": f"{folder}/{place.file.removesuffix(place.format)}log",
         }
         await self._hook(task, options, "backup-start")
+        state = self._state()
+        about = {"cluster": state and state.name or "standalone node", "node": found.node, "vmid": guest_id}
+        notes = notes_of(options.notes_template, guestname=title, **about)
         try:
-            written = await self._write(task, guest_id, options, archive, name, folder, before)
+            written = await self._write(task, guest_id, options, archive, name, folder, before, notes)
         except BaseException:
             await self._locks.tidy(task, guest_id, archive.storage.name)
             raise
@@ -188,9 +216,7 @@ class Runs:
         await self._records.note(task, guest_id, good=good, failure=None)
         task.log(f"{archive.volid(name)}: {written['written'] / (1 << 20):.1f} MiB written")
         task.log(f"Finished Backup of VM {guest_id} ({time.strftime('%H:%M:%S', time.gmtime(seconds))})")
-        state = self._state()
-        about = {"cluster": state and state.name or "standalone node", "node": found.node, "vmid": guest_id}
-        await self._finish(task, options, archive, name, notes_of(options.notes_template, guestname=title, **about))
+        await self._finish(task, options, archive, name)
 
     async def _write(
         self,
@@ -201,6 +227,7 @@ class Runs:
         name: str,
         folder: str,
         before: list[dict[str, Any]],
+        notes: str,
     ) -> Any:
         directory = options.tmpdir or self._storages.one(options.buffer_storage).path
         if not directory:
@@ -243,18 +270,21 @@ class Runs:
                 progress=lambda share: task.step(f"{config.kind.title} {guest_id}", share),
                 hook=lambda phase: self._hook(task, options, phase),
             )
-            return await (backup.machine() if config.kind is Kind.MACHINE else backup.container())
+            written = await (backup.machine() if config.kind is Kind.MACHINE else backup.container())
+            if archive.is_restic and config.kind is Kind.MACHINE and await self._guests.power.is_up(guest_id):
+                with contextlib.suppress(NotFound):  # a running VM would keep filling the buffer during the upload
+                    await self._guests.hypervisor.backups.end(guest_id)
+            await _complete(task, archive, name, notes, options.protected, {folder: filled[folder]})
+            return written
 
-    async def _finish(self, task: _GuestTask, options: BackupOptions, archive: Archive, name: str, notes: str) -> None:
+    async def _finish(self, task: _GuestTask, options: BackupOptions, archive: Archive, name: str) -> None:
         """A failure here is only a warning: the backup is good."""
-        place = place_of(name)
         try:
-            if notes or options.protected:
-                await archive.do("describe", name=name, notes=notes, protected=options.protected)
             if options.remove and retention.read_retention(options.keep):
-                kind = task.environment["VMTYPE"]
-                backups = [each for each in await archive.do("list", guest=place.guest) if each["kind"] == kind]
-                await pruning.prune(task, archive, self._records, backups, options.keep, spared=name)
+                if archive.is_restic:
+                    task.unpruned.append(name)
+                else:
+                    await pruning.prune_after(task, archive, self._records, [name], options.keep)
             await self._hook(task, options, "backup-end")
             await archive.do("keep_log", name=name, lines=task.lines)
             await self._hook(task, options, "log-end")
@@ -288,6 +318,29 @@ class Runs:
         try:
             await self._hook(task, options, phase)
         except QuireError as error:
+            task.warn(error.message)
+
+
+async def _complete(
+    task: Task, archive: Archive, name: str, notes: str, protected: bool, filled: dict[str, str]
+) -> None:
+    """Store a written backup with its notes and protection. Without the protection, the next run could prune it."""
+    if archive.is_restic:
+        await archive.do(
+            "upload", lambda _: task.log(pruning.WAITING), filled, name=name, notes=notes, protected=protected
+        )
+    elif notes or protected:
+        try:
+            await archive.do("describe", name=name, notes=notes, protected=protected)
+        except QuireError as error:
+            if protected:
+                raise TaskFailed(
+                    Message(
+                        "{volume} was written, but could not be protected: {reason}",
+                        volume=archive.volid(name),
+                        reason=error.message,
+                    )
+                ) from None
             task.warn(error.message)
 
 

@@ -13,10 +13,12 @@ from cluster.node.options import Options
 from cluster.node.simulation.hardware import SimulatedServer, SimulatedSize
 from cluster.node.simulation.storages import SimulatedLook
 from cluster.node.simulation.world import World
+from cluster.node.storage.known_mounts import OnKnownMount
 from cluster.node.storage.watch import Looks
-from cluster.storage.definition import Storage
+from cluster.storage.definition import REPOSITORY, Storage
 from cluster.storage.measuring import Measured
 from cluster.storage.pools.measuring import MeasuredPool
+from cluster.storage.restic_repository import MeasuredRepository
 from cluster.storage.shares.mounting import Share
 
 
@@ -46,6 +48,11 @@ class Environment(NodeService):
             return SimulatedSize(storage, name, seed)
         if storage.can.is_pool:
             return MeasuredPool(storage)
+        if storage.kind == "dir":
+            # A missing repository must not take guest disks offline.
+            needs_repository = REPOSITORY in storage.properties and storage.content == ("backup",)
+            measured = MeasuredRepository(storage) if needs_repository else Measured(storage)
+            return OnKnownMount(measured, self._options.state_dir / "storage-mounts")
         return Share(storage) if storage.can.is_mounted and self._options.engine == "corosync" else Measured(storage)
 
     def sampler(self, guest_states: Callable[[], Sequence[MachineState]]) -> Callable[[float], Sample] | None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import partial
 
 from cluster.access.pools import forget_storage
 from cluster.control import storage_requests as requests
@@ -19,7 +18,7 @@ from cluster.node.storage import drafts
 from cluster.node.storage.listing import rows
 from cluster.node.storage.watch import StorageWatch
 from cluster.replica.operations import digest_of
-from cluster.storage import definition, edits, secrets
+from cluster.storage import definition, edits, restic_records, secrets
 from cluster.storage.definition import PATH, REPOSITORY, Storage
 
 VIEW = ("Datastore.Audit", "Datastore.AllocateSpace")  # either one lets a user see a storage
@@ -56,7 +55,13 @@ class StorageHandlers:
             self.rights.demand_root(request.user)  # the repository is reached with root's keys
             if not request.settings.get("password"):
                 raise wrong_field("password", Message("is required with restic-repository"))
-        edit = partial(drafts.add, kind=request.type, name=request.storage, given=request.settings)
+
+        def edit(draft: Draft) -> None:
+            drafts.add(draft, request.type, request.storage, request.settings)
+            location = request.settings.get(REPOSITORY)
+            if location and all(each.properties.get(REPOSITORY) != location for each in self.storages.all()):
+                _forget_repository(draft, location)
+
         await self.directory.change(edit, user=request.user)
 
     @handles(requests.StorageChange, _ALLOCATE)
@@ -83,6 +88,14 @@ class StorageHandlers:
 
     def _visible(self, user: str) -> list[Storage]:
         return [each for each in self.storages.all() if self.rights.held(user, f"/storage/{each.name}").keys() & VIEW]
+
+
+def _forget_repository(draft: Draft, location: str) -> None:
+    """A new storage may start a new repository where a removed storage had one."""
+    for node in draft.tree.listing("nodes") or ():
+        if node.is_dir:
+            path = restic_records.path_of(node.name)
+            draft.put(path, restic_records.updated(draft.tree.read(path), location, []))
 
 
 def _read(draft: Draft, digest: str | None) -> bytes:

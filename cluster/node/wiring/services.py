@@ -92,6 +92,7 @@ from cluster.node.tasks.board import TaskBoard
 from cluster.node.tasks.counts import TaskCounts
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.node.updates.assembly import Updates
+from cluster.storage import restic_records
 from cluster.storage.definition import PATH as STORAGE_CFG
 from cluster.storage.secrets import with_secrets
 
@@ -244,7 +245,10 @@ class Services:
             lambda: store.tree.read(STORAGE_CFG),
             self.sender.send,
             self.environment.storage_probe,
-            lambda storage: with_secrets(storage, store.tree.read, str(options.storage_runtime)),
+            lambda storage: restic_records.with_ids(
+                with_secrets(storage, store.tree.read, str(options.storage_runtime)),
+                store.tree.read(restic_records.path_of(options.name)),
+            ),
             UsageHistory(options.state_dir / "storage-history.json"),
             is_witness=lambda: roles.is_witness(store.tree, options.name),
         )

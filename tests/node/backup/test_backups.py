@@ -60,6 +60,16 @@ async def test_pruning_follows_each_backup_and_spares_what_is_protected(office: 
     assert office.daemon.backups.records.of(100).good.volid == kept
 
 
+async def test_a_backup_that_cannot_be_protected_fails_and_prunes_nothing(office: Office, tmp_path: Path) -> None:
+    older = await office.back_up()
+    hook = tmp_path / "hook"
+    hook.write_text('#!/bin/sh\n[ "$1" != backup-start ] || ln -s missing/file "$TARGET.protected"\n')
+    hook.chmod(0o755)
+    values = {"vmid": "100", "protected": "1", "prune-backups": "keep-last=1", "script": str(hook)}
+    assert "could not be protected" in await office.outcome(ask.BackUp(values))
+    assert older in [each["volid"] for each in await office.backups()]
+
+
 async def test_a_guest_that_fails_is_told_and_costs_no_other_its_backup(office: Office) -> None:
     await office.machine(101)
     office.image(100).unlink()

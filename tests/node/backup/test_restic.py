@@ -1,0 +1,121 @@
+"""The locks and the identity of a repository, with the real restic."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import pytest
+
+from cluster.control import backup_requests as ask
+from cluster.control import storage_requests as storages
+from cluster.errors import Forbidden
+from cluster.node.backup.repositories import Repositories
+from tests.node.alone import alone
+from tests.node.backup.office import ROOT, Office
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+
+BACK_UP = ask.BackUp({"vmid": "100", "storage": "vault"})
+
+
+@pytest.fixture
+def repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setenv("RESTIC_REPOSITORY", str(tmp_path / "repository"))
+    monkeypatch.setenv("RESTIC_PASSWORD", "open sesame")
+    return tmp_path / "repository"
+
+
+@pytest.fixture
+async def office(tmp_path: Path, repository: Path) -> AsyncIterator[Office]:
+    """VM 100 has one backup in the repository."""
+    async with alone(tmp_path / "alpha", hypervisor="simulated") as node:
+        made = Office(node)
+        await made.machine()
+        settings = {"path": str(tmp_path / "staging"), "content": "backup", "restic-repository": str(repository)}
+        await made.ask(storages.StorageAdd(ROOT, "vault", "dir", settings | {"password": "open sesame"}))
+        await made.until(lambda: made.daemon.storages.room("vault"))
+        await made.done(BACK_UP)
+        yield made
+
+
+def restic(*words: str) -> subprocess.Popen[bytes]:
+    return subprocess.Popen(["restic", "--no-cache", "--quiet", *words], stdin=subprocess.PIPE)
+
+
+@contextlib.asynccontextmanager
+async def other_backup(office: Office, repository: Path) -> AsyncIterator[None]:
+    """It is killed at the end, and leaves a stale lock."""
+    with restic("backup", "--stdin") as process:
+        try:
+            await office.until(lambda: os.listdir(repository / "locks"))
+            yield
+        finally:
+            process.kill()
+
+
+async def becomes_inactive(office: Office, reason: str) -> None:
+    await office.until(lambda: (state := office.daemon.storages.state("vault")) and reason in state.reason)
+    assert reason in await office.outcome(BACK_UP)
+
+
+async def test_another_backup_delays_only_the_pruning_at_the_end_of_a_run(office: Office, repository: Path) -> None:
+    await office.machine(101)
+    async with other_backup(office, repository):
+        protected = await office.back_up(storage="vault", protected="1", notes_template="{{guestname}}, kept")
+        run = ask.BackUp({"vmid": "100,101", "storage": "vault", "prune-backups": "keep-last=1"})
+        office.upid = (await office.ask(run))["upid"]
+        await office.until(lambda: "Waiting for the lock" in office.log())
+        assert "Finished Backup of VM 101" in office.log()
+    assert (await office.daemon.tasks.wait(office.upid, 100)).status == "OK"
+    first, *others = await office.backups("vault")
+    assert (first["volid"], first["notes"], first["protected"]) == (protected, "web, kept", 1)
+    assert [each["volid"].split("-")[2] for each in others] == ["100", "101"]
+
+
+async def test_a_missing_or_different_repository_is_refused_until_accepted(office: Office, repository: Path) -> None:
+    shutil.move(repository, repository.with_name("unmounted"))
+    assert "is missing" in await office.outcome(BACK_UP)
+    await becomes_inactive(office, "is missing")
+    assert "repository" not in os.listdir(repository.parent)
+
+    await office.grant("alice@pve", {"/": "Administrator"})
+    with pytest.raises(Forbidden):
+        await office.ask(storages.AcceptRepository("alice@pve", "vault"))
+    daemon, request = office.daemon, storages.AcceptRepository(ROOT, "vault")
+    nodes = [
+        Repositories(each, daemon.guests.disks.ownership.store, daemon.storages, daemon.volumes)
+        for each in ("alpha", "beta")
+    ]
+    first, second = await asyncio.gather(*(each.accept(request) for each in nodes))
+    assert first == second and len(os.listdir(repository / "keys")) == 1, "two nodes at once create one repository"
+    await office.until(lambda: office.daemon.storages.room("vault"))
+    assert await office.backups("vault") == []
+
+    shutil.rmtree(repository)
+    shutil.move(repository.with_name("unmounted"), repository)
+    await becomes_inactive(office, "different restic repository")
+    await office.ask(storages.AcceptRepository(ROOT, "vault", keep=True))
+    await office.until(lambda: office.daemon.storages.room("vault"))
+    assert len(await office.backups("vault")) == 1 and len(recorded(office)) == 2
+
+
+def recorded(office: Office) -> list[str]:
+    (ids,) = json.loads(office.daemon.guests.files.read("nodes/alpha/restic.json")).values()
+    return ids
+
+
+async def test_a_repository_of_an_earlier_release_is_adopted_and_not_replaced(office: Office, repository: Path) -> None:
+    before = recorded(office)
+    await office.node.write("nodes/alpha/restic.json", "{}")
+    shutil.move(repository, repository.with_name("unmounted"))
+    assert "is missing" in await office.outcome(BACK_UP)
+    shutil.move(repository.with_name("unmounted"), repository)
+    await office.done(BACK_UP)
+    assert recorded(office) == before

@@ -1,0 +1,37 @@
+"""A directory storage on a disk that fstab does not list."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from cluster.control.storage_requests import StorageAdd, StorageChange
+from tests.node.alone import alone
+from tests.node.backup.office import ROOT, Office
+
+pytestmark = [pytest.mark.corosync, pytest.mark.slow]  # mounting needs root
+
+
+def run(*command: str | Path) -> None:
+    subprocess.run(command, check=True, timeout=30)
+
+
+async def test_the_directory_below_a_missing_mount_is_not_used_after_a_restart(tmp_path: Path) -> None:
+    (disk := tmp_path / "my disk").mkdir()
+    (tmp_path / "link").symlink_to(disk)
+    run("mount", "-t", "tmpfs", "tmpfs", disk)
+    try:
+        async with alone(tmp_path / "alpha") as node:
+            await node.ask(StorageAdd(ROOT, "usb", "dir", {"path": f"{tmp_path}/link/data", "content": "backup"}))
+            await Office(node).until(lambda: node.daemon.storages.room("usb"))
+    finally:
+        run("umount", disk)
+    async with alone(tmp_path / "alpha") as node:
+        await Office(node).until(lambda: node.daemon.storages.state("usb"))
+        assert f"{disk} is no longer mounted" in node.daemon.storages.state("usb").reason
+        assert not os.listdir(disk)
+        await node.ask(StorageChange(ROOT, "usb", {"is_mountpoint": "no"}))
+        await Office(node).until(lambda: node.daemon.storages.room("usb"))
