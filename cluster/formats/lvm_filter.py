@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 
 # udev's links to guest volumes, their replicas and their partitions. Other zvols and RBD images may be the host's own.
-GUEST_LINKS = "^/dev/(zvol|rbd)/.*[/_](vm|base)-[0-9]+-"
+GUEST_LINKS = "^/dev/(zvol|rbd)/.*(/|_)(vm|base)-[0-9]+-"
 REJECT_GUESTS = f'"r%{GUEST_LINKS}%"'
 
 

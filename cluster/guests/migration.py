@@ -15,6 +15,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.disks import brings_unsafe_iothreads
 from cluster.guests.drives import base_of, is_memory, owner_of, volume_in
 from cluster.guests.firmware import TPM_DISK
+from cluster.guests.foreign_data import ForeignData
 from cluster.guests.host_resources import host_resources
 from cluster.guests.keys import Kind, is_drive, is_mount, series_name
 from cluster.guests.processors import Processor, common_model, estimated_refusal
@@ -65,6 +66,7 @@ class Host:
     tags_nics: bool = False  # likewise: release 0.2.0 may put a tagged guest into the untagged network
     addresses: Addresses | None = None  # likewise
     converts_disks: bool = False  # likewise
+    sets_zfs_properties: bool = False  # of a migrated volume; release 0.3.0 does not
     mappings: frozenset[str] = frozenset()  # those with an entry for this node, like pci/gpu
     cpu_refusals: dict[str, str] | None = None  # for each surveyed CPU, by its key; release 0.3.0 omits this field
 
@@ -80,6 +82,7 @@ class Image:
     size: int
     used: int
     other_guest: int | None = None
+    foreign: ForeignData = ForeignData()
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,8 +193,9 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
         *_of_storages(migrant, moved, target, missing), *_of_processor(migrant, source, target),
         *_of_memory(migrant, target), *_of_iothreads(migrant, source, target), *routed.hindrances,
         *_of_rules(migrant, target), *_of_sharing(migrant, target, missing),
+        *(blocker for each in moved.transfers for blocker in each.image.foreign.blockers(each.volume)),
     )  # fmt: skip
-    warnings = (*_warnings(migrant, source, target), *routed.warnings)
+    warnings = (*_warnings(migrant, source, target), *_losses(moved, target), *routed.warnings)
     return Plan(target.name, moved.transfers, discs, hindrances, warnings, missing, routed.route, migrant.transport)
 
 
@@ -544,6 +548,14 @@ def _of_processor(migrant: Migrant, source: Host, target: Host) -> Iterator[Hind
                 "Set the CPU type to {model} without extra flags. A running VM then needs a reboot.",
                 model=common_model([source.processor, target.processor]),
             ),
+        )
+
+
+def _losses(moved: Plan, target: Host) -> Iterator[Hindrance]:
+    for each in moved.transfers:
+        is_sent = each.by_zfs and not each.mirrored
+        yield from each.image.foreign.losses(
+            each.volume, by_zfs_send=is_sent, sets_properties=target.sets_zfs_properties
         )
 
 

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from cluster.guests.config import Kind, parse
+from cluster.guests.foreign_data import ForeignData
 from cluster.guests.migration import Image, Migrant, Space, plan, volumes_of
 from tests.guests.test_migration import ALPHA, MIB
 
@@ -18,9 +19,9 @@ FILE, ZVOL = "scsi0: local:100/vm-100-disk-0.qcow2\n", "scsi0: tank:vm-100-disk-
 DATASET = "rootfs: tank:subvol-100-disk-0\n"
 
 
-def planned(text, to, running=False, **target):
+def planned(text, to, running=False, foreign=(), **target):
     config = parse(text.encode(), Kind.CONTAINER if text.startswith("rootfs") else Kind.MACHINE)
-    images = {each: Image(each, 10 * MIB, MIB) for each in volumes_of(config)}
+    images = {each: Image(each, 10 * MIB, MIB, foreign=ForeignData(*foreign)) for each in volumes_of(config)}
     alpha = replace(ALPHA, storages=STORAGES, converts_disks=True)
     return plan(Migrant(100, config, images, running, MIB, MIB), alpha, replace(alpha, name="beta", **target), {"": to})
 
@@ -57,3 +58,22 @@ def test_an_existing_volume_on_the_target_is_not_overwritten():
 def test_what_cannot_be_converted_is_refused(text, to, more, cause):
     (hindrance,) = planned(text, to, **more).hindrances
     assert cause in hindrance.cause
+
+
+@pytest.mark.parametrize(
+    ("text", "to", "running", "is_updated", "lost"),
+    [
+        (ZVOL, "tank", False, True, []),
+        (DATASET, "tank", True, True, []),
+        (ZVOL, "tank", False, False, ["sync."]),
+        (ZVOL, "tank", True, True, ["daily.", "sync."]),
+        (ZVOL, "thin", False, True, ["daily.", "sync."]),
+    ],
+)
+def test_the_plan_names_the_snapshots_and_properties_that_would_be_lost(text, to, running, is_updated, lost):
+    found = planned(text, to, running, [("daily",), ("sync",)], sets_zfs_properties=is_updated)
+    assert [each.cause.split()[-1] for each in found.warnings] == lost and not found.hindrances
+
+
+def test_a_volume_with_child_datasets_does_not_migrate():
+    assert "docker" in planned(DATASET, "tank", foreign=[(), (), ("subvol-100-disk-0/docker",)]).refusal

@@ -16,6 +16,7 @@ MIB = 1 << 20
 def node(shared_lab):
     node = shared_lab.node()
     storages.add_zfs(node)
+    node.api.put("/storage/tank", sparse=0)
     return node
 
 
@@ -104,8 +105,9 @@ def test_a_guests_volume_groups_do_not_affect_the_host(node, zfs):
     same, other = (zfs("attach", name=zfs.new_disk(size=16 * MIB))["path"] for _ in range(2))
     node.shell(f"""
         zfs create -s -V 128M tank/{group}; udevadm settle
-        vgcreate {group} /dev/zvol/tank/{group}; lvcreate -L 32M -T {group}/data
+        vgcreate {group} /dev/zvol/tank/{group}
         vgcreate --devices {same} {group} {same}
+        lvcreate --devices /dev/zvol/tank/{group} -L 32M -T {group}/data
         vgcreate {group}guest {other}; lvcreate -an -Zn -l1 -n root {group}guest
         udevadm trigger --settle --action=add {other} /dev/zvol/tank/{group}
     """)

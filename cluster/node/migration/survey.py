@@ -20,7 +20,7 @@ from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined
 from cluster.netconfig import iproute
-from cluster.node.guests.disks import Volumes
+from cluster.node.guests.disks import Volumes, foreign_data
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.listing import cores_and_memory
 from cluster.node.host.memory import read_memory
@@ -67,6 +67,7 @@ async def this_host(
         loads_tpm=True,
         tags_nics=True,
         converts_disks=True,
+        sets_zfs_properties=True,
         addresses=await endpoint.addresses(),
     )
     if not hypervisor.opens_disks:  # simulated guests use none of the real memory
@@ -126,7 +127,9 @@ class Surveyor:
             for volume in volumes_of(found.config):
                 if not is_of_host(volume) and not source.shares(volume) and (image := await self._image(volume)):
                     others = users().get(volume, set()) - {found.guest_id}
-                    images[volume] = replace(image, other_guest=min(others, default=None))
+                    with contextlib.suppress(NotFound, Unavailable):  # as if `_image` had failed
+                        foreign = await foreign_data(self._volumes, volume, found.config)
+                        images[volume] = replace(image, other_guest=min(others, default=None), foreign=foreign)
             for path, format_ in adoption.own_files(found.config).items():
                 with contextlib.suppress(InvalidInput, NotFound, Unavailable):
                     images[path] = Image(path, *await self._volumes.look(LOCAL, "measure", path=path, format=format_))
