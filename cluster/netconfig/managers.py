@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.netconfig import kernel, programs
+from cluster.netconfig import kernel, programs, routing
 from cluster.netconfig.direct.manager import Direct
 from cluster.netconfig.ifupdown.manager import Ifupdown
 from cluster.netconfig.manager import Manager
@@ -20,7 +20,7 @@ from cluster.network.host.model import Interface, Layout
 def named(name: str, folder: Path) -> Manager:
     """`folder` has the settings of a host without a manager."""
     for manager in (*_services(), Direct(folder)):
-        if manager.name == name:
+        if manager.name == name or (name, manager.name) == ("ifupdown", "ifupdown2"):  # as release 0.3.0 recorded it
             return manager
     raise Unavailable(Message("{manager} is no longer installed.", manager=name))
 
@@ -42,7 +42,7 @@ async def detect(state: kernel.State, folder: Path) -> tuple[Manager, dict[str, 
                     manager=manager.name,
                 )
                 layout[name] = replace(layout[name], read_only=layout[name].read_only or reason)
-    return manager, layout
+    return manager, layout if isinstance(manager, Direct) else routing.overlaid(layout)
 
 
 def _services() -> list[Manager]:

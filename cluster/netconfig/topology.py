@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from cluster.network.host.model import Addressing, Change, Interface, Layout
+from cluster.network.host.topology import has_addresses
 
 
 def addressing(interface: Interface | None, family: str) -> Addressing:
@@ -27,6 +28,16 @@ def master(layout: Layout, name: str) -> str:
 def successor(change: Change, name: str) -> str:
     """The interface that has this one's addresses after the change."""
     return next((each.name for each in change.after.values() if each.addresses_from == name), name)
+
+
+def handovers(change: Change) -> dict[str, str]:
+    """The successor of each interface that keeps no address. It also gets the settings that the model lacks."""
+    sources = sorted({each.addresses_from for each in change.after.values()} - {""})
+    return {
+        name: successor(change, name)
+        for name in sources
+        if name not in change.after or not has_addresses(change.after[name]) or master(change.after, name)
+    }
 
 
 def bottom_up(layout: Layout, names: Iterable[str]) -> list[str]:

@@ -50,7 +50,9 @@ class Deletion(OfInterface, kw_only=True):
 class Creation(Deletion, kw_only=True):
     """Specific to Quire: `method` and `method6` select DHCP. `extra-cidrs` are secondary addresses. With `take-over`, a
     bridge or bond takes over the addresses, routes and DNS settings of its port. With `dry-run`, the pending changes
-    and this one are checked as for an apply, and nothing is stored."""
+    and this one are checked as for an apply, and nothing is stored. For a routed setup, `routed-cidrs` are the
+    addresses and subnets that are reached directly through the interface, `forwarding` enables IP forwarding, and
+    `proxy-arp` makes the interface answer ARP requests for the addresses that the node routes."""
 
     type: Value
     autostart: bool | None = None
@@ -67,6 +69,9 @@ class Creation(Deletion, kw_only=True):
     netmask6: Annotated[int, Meta(ge=1, le=128, description="a whole number from 1 to 128")] | None = None
     gateway6: Value | None = None
     extra_cidrs: Items | None = field(default=None, name="extra-cidrs")
+    routed_cidrs: Items | None = field(default=None, name="routed-cidrs")
+    forwarding: bool | None = None
+    proxy_arp: bool | None = field(default=None, name="proxy-arp")
     bridge_ports: Items | None = None
     bridge_vlan_aware: bool | None = None
     bridge_vids: Items | None = None
@@ -155,6 +160,9 @@ class InterfaceStatus(Interface, kw_only=True):
     link_mtu: int | UnsetType = field(default=UNSET, name="link-mtu")
     addresses: list[str] | UnsetType = UNSET
     extra_cidrs: str | UnsetType = field(default=UNSET, name="extra-cidrs")
+    routed_cidrs: str | UnsetType = field(default=UNSET, name="routed-cidrs")
+    forwarding: Flag | UnsetType = UNSET
+    proxy_arp: Flag | UnsetType = field(default=UNSET, name="proxy-arp")
     wireless: Flag | UnsetType = UNSET
     read_only: str | UnsetType = field(default=UNSET, name="read-only")
     active_slave: str | UnsetType = field(default=UNSET, name="active-slave")

@@ -27,6 +27,11 @@ _VLAN_AWARE = (
     Field("bridge_vlan_aware", _("VLAN-aware"), "check", advanced=True),
     Field("bridge_vids", _("VLAN IDs"), placeholder="2-4094", when=("bridge_vlan_aware", "1"), advanced=True),
 )
+_ROUTING = (
+    Field("routed-cidrs", _("Routed addresses"), placeholder="203.0.113.5 203.0.113.16/28", advanced=True),
+    Field("forwarding", _("IP forwarding"), "check", advanced=True),
+    Field("proxy-arp", _("Proxy ARP"), "check", advanced=True),
+)
 _MEMBERS = Field("slaves", _("Members"), "several", required=True)
 _VLAN_ID = Field("vlan-id", _("VLAN ID"), "number", required=True, beside=True)
 
@@ -51,6 +56,7 @@ def new_bridge(hosts: Sequence[Host], _keys: Values) -> Form:
         Field("bridge_ports", _("Port"), "choice", choices=(*ports, _NONE), value=None, beside=True),
         Field("take-over", _("Keep the port's configuration"), "check", hint, value=True),
         *_VLAN_AWARE,
+        *_ROUTING,
     )
     return _creation("bridge", hosts, fields)
 
@@ -80,7 +86,7 @@ def new_vlan(hosts: Sequence[Host], _keys: Values) -> Form:
 def edit(hosts: Sequence[Host], keys: Values) -> Form:
     """Only the settings that the user has changed are sent, so that each node keeps its other ones."""
     name, (reference, having, alike) = keys["iface"], _having(hosts, keys)
-    fields = [*_fields_of_type(reference, having), replace(_MTU, beside=False), _COMMENT, _AUTOSTART]
+    fields = [*_fields_of_type(reference, having), replace(_MTU, beside=False), *_ROUTING, _COMMENT, _AUTOSTART]
     addresses = [each for suffix in _SUFFIXES for each in _address_fields(having, suffix, _NONE)]
     initial = {each.name: _value(reference, each.name) for each in (*fields, *addresses)}
     for host in having:
@@ -139,6 +145,9 @@ def _creation(type_: str, hosts: Sequence[Host], own: tuple[Field, ...], method:
 
     def change(values: Values, host: Host) -> dict[str, object]:
         settings = {key: value for key, value in _settings(values, host, (*fields, *addresses)).items() if value}
+        for key in ("forwarding", "proxy-arp"):  # unless they are selected, a takeover keeps those of the port
+            if settings.get(key) == "0":
+                del settings[key]
         name = settings.pop("iface", "") or _vlan_name(settings["vlan-raw-device"], settings["vlan-id"])
         return {"action": "create", "iface": name, "settings": {"type": type_, **settings}}
 
@@ -155,7 +164,7 @@ def _settings(values: Values, host: Host, fields: Iterable[Field]) -> dict[str, 
 def _value(interface: Values, name: str) -> str:
     """As the field of that name submits it."""
     value = str(interface.get(name, ""))
-    if name in ("autostart", "bridge_vlan_aware"):
+    if name in ("autostart", "bridge_vlan_aware", "forwarding", "proxy-arp"):
         return value or "0"
     if name in ("bridge_ports", "slaves"):
         return ",".join(sorted(value.split()))

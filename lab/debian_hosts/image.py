@@ -34,6 +34,11 @@ def zfs(image: Image, prefix: Sequence[str] = ()) -> Path:
     return _built(prefix, image.folder.parent, "zfs.sh", str(image.tree)) / "zfs.tar"
 
 
+def ifupdown2(image: Image, prefix: Sequence[str] = ()) -> Path:
+    """The directory with the packages that replace ifupdown with ifupdown2."""
+    return _built(prefix, image.folder.parent, "ifupdown2.sh", str(image.tree))
+
+
 def _built(prefix: Sequence[str], parent: Path, script: str, *arguments: str, inputs: Sequence[Path] = ()) -> Path:
     def build(folder: Path) -> None:
         command = [*prefix, "unshare", "--mount", "timeout", str(BUILD_S), str(HERE / script), *arguments]

@@ -32,9 +32,11 @@ def libraries():
 @contextlib.contextmanager
 def container(release, folder, nics=2):
     """A booted container in which no network manager runs yet, and the DHCP server of its network."""
-    tree = image.debian(release, package.dependencies(), on_the_machines_network()).tree
+    built = image.debian(release, package.dependencies(), on_the_machines_network())
+    tree = built.tree
     python = (tree / "usr/bin/python3").readlink().name
     binds = {"/opt/quire": ROOT, "/opt/libraries": libraries() / python / "site-packages"}
+    binds["/opt/ifupdown2"] = image.ifupdown2(built, on_the_machines_network())
     host = Container(tree, folder / "host", binds, nics)
     with contextlib.ExitStack() as stack:
         switch.create()

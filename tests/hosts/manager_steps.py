@@ -5,14 +5,16 @@ import pkgutil
 import shutil
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import msgspec
 
 from cluster.errors import QuireError
-from cluster.netconfig import kernel
+from cluster.netconfig import kernel, routing
 from cluster.network.host.model import Change
 
 SCRATCH, FILES, BACKUP = Path("/run/lab-scratch"), Path("/run/lab-files"), Path("/var/lib/lab-backup")
+STATE = Path("/var/lib/quire")
 
 
 def save(files, record):
@@ -36,16 +38,21 @@ def write(files):
 
 
 async def run(manager, step):
+    if step == "name":
+        return manager.name
     if step == "read":
         assert await manager.is_in_use()
         found = await kernel.read()
-        return kernel.merge(found, await manager.read(found))
+        return routing.overlaid(kernel.merge(found, await manager.read(found)))
     change = msgspec.json.decode(sys.stdin.buffer.read(), type=Change)
     if step == "activate":
         save(await manager.files(change), FILES)
         shutil.rmtree(SCRATCH, ignore_errors=True)
         SCRATCH.mkdir()
         await manager.activate(change, SCRATCH)
+    elif step in ("transaction", "unconfirmed"):
+        host = pkgutil.resolve_name("cluster.node.host_network.real_host:RealHost")(STATE, None, lambda: None)
+        await host.apply(change, SimpleNamespace(upid="", log=print), int(step == "unconfirmed"), lambda: None)
     elif step == "deactivate":
         await manager.deactivate(change, SCRATCH)
     elif step == "persist":

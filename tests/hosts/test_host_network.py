@@ -126,6 +126,27 @@ def test_a_dhcp_host_gets_a_bridge_and_a_bond_and_keeps_its_address(dhcp_node, m
     survive_the_loss_of_each_member(node)
 
 
+def test_a_bond_member_joins_when_it_appears(node):
+    node.shell("printf 'allow-hotplug spare0\\niface spare0 inet manual\\n' >>/etc/network/interfaces")
+    node.api.post(PATH, iface="vmbr1", type="bridge", cidr="203.0.113.17/28", autostart=1, **{"proxy-arp": 1})
+    create(
+        node, iface="bond0", type="bond", slaves="eth0 spare0", bond_mode="active-backup", **{"bond-primary": "eth0"}
+    )
+    device, driver = (
+        node.shell("basename $(readlink /sys/class/net/spare0/device)").strip(),
+        "/sys/bus/virtio/drivers/virtio_net",
+    )
+
+    for meanwhile in (":", "ifdown bond0 vmbr1; ip link delete bond0; ip link delete vmbr1; ifup bond0 vmbr1"):
+        node.shell(f"echo {device} >{driver}/unbind")
+        wait_for("ifdown has run", lambda: "spare0" not in node.run("ifquery", "--state"), 300)
+        node.shell(meanwhile)
+        assert ports(node) == {"eth0": "bond0"}
+        node.shell(f"echo {device} >{driver}/bind")
+        wait_for("the member has joined", lambda: ports(node) == {"eth0": "bond0", "spare0": "bond0"}, 300)
+    assert node.run("cat", "/proc/sys/net/ipv4/conf/vmbr1/proxy_arp") == "1\n"  # udev sets it on a new interface
+
+
 def test_a_change_is_rolled_back_when_the_daemon_dies_or_the_host_is_reset(node):
     files = node.shell(FILES)
     node.api.post(PATH, iface="vmbr0", type="bridge", bridge_ports="eth0", **{"take-over": 1})

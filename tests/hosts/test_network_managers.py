@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from cluster.network.host import edits, takeover
 from lab.debian_hosts.dhcp import GATEWAY
+from lab.kernel import LabError, ip
 from tests.hosts import adapters
 from tests.hosts.adapters import addresses, expect, links
 from tests.hosts.lab import both_releases
@@ -69,8 +70,10 @@ method=auto
 """
 # udev does this on a real host. eth1 has no profile.
 NO_VETHS = "[main]\nno-auto-default=eth1\n[keyfile]\nunmanaged-devices=interface-name:veth*;interface-name:peer*\n"
+WITH_IFUPDOWN2 = {"/root/install": "dpkg --force-depends --purge ifupdown; dpkg --install /opt/ifupdown2/*.deb"}
 DHCP_HOSTS = {
     "ifupdown": (IFUPDOWN, {"/etc/network/interfaces": INTERFACES}),
+    "ifupdown2": (IFUPDOWN, {"/etc/network/interfaces": INTERFACES, **WITH_IFUPDOWN2}),
     "networkd": (NETWORKD, {"/etc/systemd/network/00-all.network": CATCH_ALL}),
     "netplan": (NETWORKD, {"/etc/netplan/50-cloud-init.yaml": NETPLAN}),
     "NetworkManager": (NETWORK_MANAGER, {f"{KEYFILES}/Wired connection 1": INSTALLED}),
@@ -105,13 +108,13 @@ class Machine:
     server: object
     adapter: object
 
-    def activate(self, *calls):
+    def activate(self, *calls, step="activate"):
         """Each call is (function of `edits`, interface, parameters of the API)."""
         before = after = self.adapter.read()
         for function, name, parameters in calls:
             after = takeover.with_companions(before, after, function(after, name, parameters))
         self.adapter.change = takeover.completed(before, after)
-        self.adapter.step("activate")
+        self.adapter.step(step)
 
     def apply(self, *calls):
         self.activate(*calls)
@@ -156,6 +159,7 @@ class Machine:
 def machine(release, tmp_path, setup):
     manager, files = setup
     with adapters.container(release, tmp_path) as (host, server):
+        host.shell(files.get("/root/install", ":"))
         for path, content in {**files, "/etc/NetworkManager/conf.d/lab.conf": NO_VETHS}.items():
             host.write(path, content)
         host.shell(f"find {KEYFILES} /etc/netplan -type f -exec chmod 600 {{}} +", check=False)
@@ -273,7 +277,7 @@ def test_the_administrators_bridge_keeps_its_guests_and_settings(machine):
 
 
 @both_releases
-@hosts({name: DHCP_HOSTS[name] for name in ("ifupdown", "netplan", "NetworkManager")})
+@hosts({name: DHCP_HOSTS[name] for name in ("ifupdown", "ifupdown2", "netplan", "NetworkManager")})
 def test_other_changes_leave_the_lease_alone_and_a_reboot_undoes_a_trial(machine):
     host, leased = machine.host, lease(machine)
     log = machine.server.log()
@@ -317,3 +321,86 @@ def test_a_catch_all_file_does_not_get_the_interfaces_of_guests(machine):
     machine.expect(vmbr0=leased)
     machine.expect_guest()
     assert links(host)["office"]["master"] == "vmbr0"
+
+
+@both_releases
+@hosts({"ifupdown2": DHCP_HOSTS["ifupdown2"]})
+def test_ifreload_keeps_the_lease_and_the_guests(machine):
+    leased = lease(machine)
+    assert json.loads(machine.adapter.step("name")) == "ifupdown2"
+    machine.apply(BRIDGE_ETH0)
+    machine.expect(vmbr0=leased)
+    assert routes(machine.host, "7") == [("10.9.0.0/16", "vmbr0")]
+    machine.add_guest("vmbr0")
+
+    machine.host.run("ifreload", "-a")
+
+    machine.expect(vmbr0=leased)
+    machine.expect_guest()
+
+
+@both_releases
+@hosts({name: DHCP_HOSTS[name] for name in ("ifupdown", "ifupdown2")})
+def test_a_dhcp_client_that_cannot_start_is_an_error_and_the_rollback_restores_the_lease(machine):
+    host, leased = machine.host, lease(machine)
+    host.shell("""
+        client=$(command -v dhclient || command -v dhcpcd); mv $client /root/client
+        printf '#!/bin/sh\\n[ "$1" != --exit ] || exec /root/client "$@"; echo broken library; exit 1\\n' >$client
+        chmod 755 $client
+    """)
+
+    with pytest.raises(LabError, match="The DHCP client of vmbr0 did not start: .*broken library"):
+        machine.activate(BRIDGE_ETH0)
+    with pytest.raises(LabError, match="The DHCP client of eth0 did not start"):
+        machine.adapter.step("deactivate")
+
+    machine.expect(eth0=leased)
+    assert ("default", "eth0") in routes(host, "main")
+    assert routes(host, "7") == [("10.9.0.0/16", "eth0")]
+
+
+@both_releases
+@hosts({name: each for name, each in DHCP_HOSTS.items() if name != "automatic"})
+def test_guests_are_reachable_in_the_routed_layouts_of_hosting_providers(machine):
+    """The provider routes 203.0.113.5 and an IPv6 subnet to the host, and looks for 192.0.2.77 with ARP."""
+    host, (own,) = machine.host, lease(machine)
+    host.write("/usr/lib/python3/dist-packages/lab.pth", "/opt/libraries\n")  # for the rollback service
+    ip("address", "add", "2001:db8:ff::1/128", "dev", "lan", "nodad")
+    ip("route", "add", "2001:db8:151::2", "dev", "lan")
+    ip("route", "add", "2001:db8:151::/64", "via", "2001:db8:151::2")
+    ip("route", "add", "203.0.113.5", "via", own)
+    uplink = {"cidr6": "2001:db8:151::2/128", "gateway6": "2001:db8:ff::1", "proxy-arp": "1"}
+    bridge = {"type": "bridge", "autostart": "1", "cidr": f"{own}/32", "cidr6": "2001:db8:151::2/64"}
+    bridge |= {"routed-cidrs": "203.0.113.5 192.0.2.77", "forwarding": "1"}
+    calls = (edits.update, "eth0", uplink), (edits.create, "vmbr0", bridge)
+
+    def expect_routing():
+        host.shell(f"""
+            ip netns add guest; ip link add veth101i0 type veth peer name peer netns guest
+            ip link set veth101i0 master vmbr0 up; ip -n guest link set peer up
+            for address in 203.0.113.5 192.0.2.77 2001:db8:151::9/64; do ip -n guest address add $address dev peer; done
+            ip -n guest route add default via {own} dev peer onlink; ip -n guest route add default via 2001:db8:151::2
+        """)
+        ip("neighbour", "flush", "dev", "lan")
+        for source, target in (
+            ("203.0.113.5", GATEWAY),
+            ("192.0.2.77", GATEWAY),
+            ("2001:db8:151::9", "2001:db8:ff::1"),
+        ):
+            ping = f"ip netns exec guest ping -c1 -W2 -I {source} {target}"
+            expect(f"{source} gets a reply", lambda ping=ping: "ttl=" in host.shell(ping, check=False))
+
+    sysctls = "cd /proc/sys/net; cat ipv4/ip_forward ipv6/conf/all/forwarding ipv4/conf/eth0/proxy_arp"
+    host.run("sysctl", "net.ipv4.ip_forward=0")  # a new namespace inherits this machine's setting
+    with pytest.raises(LabError, match="not confirmed in time"):
+        machine.activate(*calls, step="unconfirmed")
+    assert host.shell(sysctls).split() == ["0", "0", "0"]
+
+    machine.expect(eth0=[own])
+    machine.activate(*calls, step="transaction")
+    expect_routing()
+    machine.reboot()
+    machine.expect(eth0=[own], vmbr0=[own])
+    expect_routing()
+    found = machine.adapter.read()
+    assert (found["vmbr0"].forwarding, found["eth0"].proxy_arp) == (True, True)

@@ -1,4 +1,4 @@
-"""Reading and editing /etc/network/interfaces. tests/hosts/ runs the results with the real ifupdown."""
+"""Reading and editing /etc/network/interfaces. test_boots.py runs the results with the real ifupdown."""
 
 import re
 
@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from cluster.errors import InvalidInput
-from cluster.netconfig.ifupdown import config
+from cluster.netconfig.ifupdown import config, editor
 from cluster.netconfig.ifupdown.syntax import Document
 from cluster.network.host import takeover
 from cluster.network.host.model import Interface, Route
@@ -30,15 +30,17 @@ def main(tmp_path):
     return tmp_path / "interfaces"
 
 
-def read(main):
-    return config.read(Document(main), NICS)
+def read(main, native=False):
+    return config.read(Document(main, native=native), NICS)
 
 
 def change(main, *calls, native=False):
     """Write the change, and return the files that it touched."""
-    layout = NICS | {name: replace(each, mac=each.mac or NICS.get(name, each).mac) for name, each in read(main).items()}
-    wanted, document = edited(layout, *calls), Document(main)
-    config.edit(document, takeover.completed(wanted.before, wanted.after), native=native)
+    layout = NICS | {
+        name: replace(each, mac=each.mac or NICS.get(name, each).mac) for name, each in read(main, native).items()
+    }
+    wanted, document = edited(layout, *calls), Document(main, native=native)
+    editor.edit(document, takeover.completed(wanted.before, wanted.after))
     files = document.changed()
     for path, content in files.items():
         path.write_bytes(content)
@@ -79,7 +81,7 @@ def test_a_bridge_on_a_bond_takes_over_the_addresses_in_the_file_that_has_them(m
     assert (found["bond0"].ports, found["bond0"].bond_mode) == (("eno1", "eno2"), "active-backup")
     assert found["eno2"].ipv4.method == "manual"
     assert main.read_text().startswith(HEAD.rstrip())
-    assert "dns-nameservers 192.0.2.53" in main.read_text().partition("iface vmbr0")[2]
+    assert "dns-nameservers 192.0.2.53" in (main.parent / "interfaces.d/uplink").read_text().partition("iface vmbr0")[2]
 
 
 def test_other_stanzas_keep_their_bytes(main):
@@ -101,7 +103,7 @@ def test_a_comment_stays_a_comment(main):
 @pytest.mark.parametrize(
     ("line", "reason"),
     [
-        ("up iptables -t nat -A POSTROUTING -o eno2 -j MASQUERADE", "hook `up iptables .*` of eno2 depends on"),
+        ("up iptables -t nat -A POSTROUTING -o eno2 -j MASQUERADE", "`up iptables .*` in .* refers to eno2"),
         ("wpa-ssid office", "eno2 uses `wpa-ssid`"),
         ("address 192.0.2.300", "eno2 has an invalid address"),
     ],

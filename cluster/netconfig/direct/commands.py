@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from ipaddress import ip_interface
 from typing import NamedTuple
 
 from cluster.netconfig import kernel, topology
@@ -77,7 +78,11 @@ def changing(state: State, target: Target) -> Iterator[Command]:
             yield Command(f"link delete dev {name}")
     for name, each in wanted.items():
         held = {route.key for route in routes(state, name)}
-        yield from (Command(one.command("replace", name), one.required) for one in each.routes if one.key not in held)
+        subnets = {str(ip_interface(address).network) for address in each.addresses if ":" not in address}
+        for one in (one for one in each.routes if one.key not in held):
+            # Some providers route the host's own subnet through the gateway. The kernel's route to it must stay.
+            verb = "prepend" if one.route.gateway and one.route.destination in subnets else "replace"
+            yield Command(one.command(verb, name), one.required)
 
 
 def port_vlans(before: State, state: State, target: Target) -> Iterator[Command]:
@@ -132,9 +137,9 @@ def _addresses(state: State, wanted: dict[str, Wanted]) -> Iterator[Command]:
     """An address is added in its new place before it is deleted, so that routes with it as their source survive."""
     held = {name: addresses(state, name) for name in wanted}
     for name, each in wanted.items():
-        yield from (_add(name, *one) for one in each.addresses.items() if one[0] not in held[name])
+        yield from (_add(name, *one) for one in each.addresses.items() if one not in held[name].items())
     for name, each in wanted.items():
-        if stale := [one for one in reversed(held[name].items()) if one[0] not in each.addresses]:
+        if stale := [one for one in reversed(held[name].items()) if one not in each.addresses.items()]:
             yield from (Command(f"address delete {_address(*one)} dev {name}", False) for one in stale)
             # The secondary addresses of a subnet are deleted with the primary one.
             yield from (_add(name, *one) for one in each.addresses.items())

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from cluster import codec
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
-from cluster.netconfig import kernel, topology
+from cluster.netconfig import kernel, routing, topology
 from cluster.netconfig.direct import converge, target
 from cluster.netconfig.manager import Files
 from cluster.network.host.model import Change, Interface
@@ -77,6 +77,7 @@ class Direct:
                 after[name] = replace(stored[name], addresses_from=holders[0] if holders else "")
         change = Change({name: each for name, each in layout.items() if name not in stored}, after)
         await converge.converge(target.for_change(change, state), converge.takeovers(change), persevere=True)
+        routing.restore(change, state)
 
     def _stored(self) -> dict[str, Interface]:
         try:

@@ -15,9 +15,9 @@ from cluster.errors import InvalidInput
 from cluster.message import Message
 from cluster.netconfig import kernel, topology
 from cluster.netconfig.kernel import DEFAULT_MTU, DEFAULT_ROUTES, FAMILIES, State
-from cluster.network.host.model import Change, Interface, Route
+from cluster.network.host.model import Addressing, Change, Interface, Route
 
-_STATIC_PROTOCOLS = ("boot", "static")  # the others belong to DHCP clients and routing daemons
+STATIC_PROTOCOLS = ("boot", "static")  # the others belong to DHCP clients and routing daemons
 
 
 class KernelRoute(msgspec.Struct, frozen=True):
@@ -96,7 +96,7 @@ def check(change: Change, state: State) -> None:
     sources = {each.addresses_from for each in change.after.values()} - {""}
     for route in (each for family in FAMILIES for each in state.routes[family]):
         devices = {hop.get("dev") for hop in (route, *route.get("nexthops", ()))}
-        if route.get("protocol") in _STATIC_PROTOCOLS and route.keys() & {"nexthops", "via", "nhid"}:
+        if route.get("protocol") in STATIC_PROTOCOLS and route.keys() & {"nexthops", "via", "nhid"}:
             for name in sources & devices:
                 raise InvalidInput(
                     Message(
@@ -111,12 +111,12 @@ def addresses(state: State, name: str) -> dict[str, str]:
     return {kernel.cidr(each): each.get("address", "") for each in state.addresses(name) if not each.get("dynamic")}
 
 
-def routes(state: State, name: str) -> tuple[KernelRoute, ...]:
+def routes(state: State, name: str, protocols: tuple[str, ...] = STATIC_PROTOCOLS) -> tuple[KernelRoute, ...]:
     return tuple(
         KernelRoute(kernel.route_of(each, family), each.get("table", "main"), _route_options(each))
         for family in FAMILIES
         for each in state.added_routes(name, family)
-        if each.get("protocol") in _STATIC_PROTOCOLS and each.get("type", "unicast") == "unicast"
+        if each.get("protocol") in protocols and each.get("type", "unicast") == "unicast"
     )
 
 
@@ -129,9 +129,10 @@ def _route_options(route: Mapping[str, Any]) -> tuple[str, ...]:
 
 def _sources(change: Change, after: Interface) -> list[str]:
     """The interfaces whose present addresses and routes end up on this one."""
-    if topology.successor(change, after.name) != after.name or topology.master(change.after, after.name):
+    handovers = topology.handovers(change)
+    if after.name in handovers or topology.master(change.after, after.name):
         return []
-    return [name for name in (after.name, after.addresses_from) if name]
+    return [after.name, *(source for source, heir in handovers.items() if heir == after.name)]
 
 
 def _addresses(change: Change, state: State, after: Interface) -> dict[str, str]:
@@ -142,7 +143,18 @@ def _addresses(change: Change, state: State, after: Interface) -> dict[str, str]
         wanted |= {
             each: peer for each, peer in addresses(state, source).items() if each in wanted or each not in configured
         }
+        if before is not None:
+            wanted |= _primary_peer(before.ipv4, after.ipv4, addresses(state, source))
     return wanted
+
+
+def _primary_peer(old: Addressing, new: Addressing, held: Mapping[str, str]) -> dict[str, str]:
+    """The primary address keeps its peer while its prefix length stays. A peer that is the gateway follows it."""
+    if not (old.method == new.method == "static" and (peer := held.get(old.addresses[0]))):
+        return {}
+    if old.addresses[0].partition("/")[2] != new.addresses[0].partition("/")[2]:
+        return {}
+    return {new.addresses[0]: new.gateway if new.gateway and peer == old.gateway else peer}
 
 
 def _routes(change: Change, state: State, after: Interface) -> tuple[KernelRoute, ...]:
@@ -155,9 +167,12 @@ def _routes(change: Change, state: State, after: Interface) -> tuple[KernelRoute
             for held in (each for each in routes(state, source) if each.family == family):
                 if held.is_default and (old.gateway or wanted.gateway or ends_lease):
                     metric = held.route.metric if old.gateway else 0
-                elif held.route not in old.routes or held.table != "main":
+                elif held.route not in old.routes or held.route in wanted.routes or held.table != "main":
                     found[held.key] = held
-        configured = [KernelRoute(each, required=wanted.method == "static") for each in wanted.routes]
+        configured = [
+            replace(found.get((each, "main"), KernelRoute(each)), required=wanted.method == "static")
+            for each in wanted.routes
+        ]
         if wanted.gateway:
             default = Route(destination=DEFAULT_ROUTES[family], gateway=wanted.gateway, metric=metric)
             configured.append(KernelRoute(default, options=("onlink",), required=wanted.method == "static"))

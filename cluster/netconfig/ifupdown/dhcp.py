@@ -60,7 +60,7 @@ def dhclient(name: str, family: str) -> list[str]:
     """The command that ifupdown2 runs."""
     client, options = ("dhclient", []) if family == "inet" else ("dhclient6", ["-6"])
     files = ["-pf", f"/run/{client}.{name}.pid", "-lf", str(DHCLIENT_LEASES / f"{client}.{name}.leases")]
-    return [str(programs.find("dhclient")), *options, *files, name]
+    return [str(programs.find("dhclient") or "dhclient"), *options, *files, name]
 
 
 async def stop(name: str, ifup_file: Path) -> None:

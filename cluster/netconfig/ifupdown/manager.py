@@ -11,11 +11,10 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from cluster.netconfig import kernel, programs, topology
+from cluster.netconfig import generated, kernel, programs, topology
 from cluster.netconfig.direct import converge, target
 from cluster.netconfig.direct.target import Target, Wanted
-from cluster.netconfig.ifupdown import config, dhcp
-from cluster.netconfig.ifupdown.config import Entry
+from cluster.netconfig.ifupdown import addresses, clients, config, dhcp, editor
 from cluster.netconfig.ifupdown.syntax import Document
 from cluster.netconfig.kernel import FAMILIES
 from cluster.netconfig.manager import Files
@@ -23,8 +22,6 @@ from cluster.network.host.model import Addressing, Change, Interface, Layout
 
 INTERFACES = Path("/etc/network/interfaces")
 RUN = Path("/run/quire/ifupdown")  # not the scratch directory: ifup may still be waiting for a lease when that is gone
-# The unit lasts as long as the DHCP client, and is not stopped before the file systems that need the network.
-_CLIENT_UNIT = ("ExitType=cgroup", "DefaultDependencies=no", "IgnoreOnIsolate=yes")
 
 
 class Ifupdown:
@@ -34,11 +31,11 @@ class Ifupdown:
     async def is_in_use(self) -> bool:
         if not (programs.find("ifup") and INTERFACES.is_file()):
             return False
-        document = Document(INTERFACES)
+        document = _document()
         return any(document.starts(name) for name in document.stanzas() if name != "lo")
 
     async def read(self, kernel: Mapping[str, Interface]) -> dict[str, Interface]:
-        return config.read(Document(INTERFACES), kernel)
+        return config.read(_document(), kernel)
 
     async def files(self, change: Change) -> Files:
         target.check(change, await kernel.state())
@@ -46,18 +43,21 @@ class Ifupdown:
             for family in FAMILIES:
                 if topology.addressing(change.after[name], family).method == "dhcp":
                     dhcp.check(name, family, change.after[name].addresses_from, native=_is_ifupdown2())
-        document = Document(INTERFACES)
-        config.edit(document, change, native=_is_ifupdown2())
+        document = _document()
+        editor.edit(document, change)
+        generated.check(document.changed())
         return document.changed()
 
     async def activate(self, change: Change, scratch: Path) -> None:
-        entries = config.edit(Document(INTERFACES), change, native=_is_ifupdown2())
-        wanted = converge.prepare(change, await kernel.state(), scratch)
+        document, state = _document(), await kernel.state()
+        editor.edit(document, change)
+        clients.record_leases(state, _restarted(change), scratch)
+        wanted = converge.prepare(change, state, scratch)
         await _stop_clients(change.before, _restarted(change))
         for name, source in converge.takeovers(change).items():
             dhcp.copy_leases(source, name)
         await converge.converge(wanted, converge.takeovers(change))
-        await _start(change.after, _restarted(change), entries, wanted)
+        await _start(change.after, _restarted(change), document, wanted)
 
     async def deactivate(self, change: Change, scratch: Path) -> None:
         if not (wanted := converge.recorded(scratch)):
@@ -67,18 +67,21 @@ class Ifupdown:
         try:
             await converge.converge(wanted, persevere=True)
         finally:
-            await _start(change.before, _restarted(change), config.entries(Document(INTERFACES)), wanted)
+            try:
+                await _start(change.before, _restarted(change), _document(), wanted)
+            finally:
+                await clients.restore_leases(scratch)
 
     async def settle(self, change: Change, scratch: Path) -> None:
         """Update ifupdown's record of the configured interfaces, which `ifdown` relies on."""
         await _mark("ifdown", change.before.keys() - change.after.keys())
         running = {name for name, each in (await kernel.read()).items() if each.autostart}
         names = topology.affected(change) | topology.below(change.after, change.names)
-        await _mark("ifup", running & names & Document(INTERFACES).stanzas().keys())
+        await _mark("ifup", running & names & _document().stanzas().keys())
 
     async def reload(self, change: Change) -> None:
         """Remove what the change affects, and let ifup configure it from the files."""
-        document, layout = Document(INTERFACES), await kernel.read()
+        document, layout = _document(), await kernel.read()
         names = topology.affected(change) & {*change.names, *document.stanzas()}
         for each in (change.after, change.before):
             await _stop_clients(each, names)
@@ -89,14 +92,21 @@ class Ifupdown:
             for name in names & layout.keys()
         }
         await converge.converge(bare, persevere=True)
-        await _mark("ifdown", names)
+        aliases = [each.label for name in names for each in document.active(name) if each.is_alias]
+        await _mark("ifdown", [*names, *aliases])
         if started := [name for name in topology.bottom_up(change.before, names) if document.starts(name)]:
-            await programs.start("quire-ifup", [str(programs.find("ifup")), *started], _CLIENT_UNIT)
+            started += [] if document.native else aliases
+            await programs.start("quire-ifup", [str(programs.find("ifup")), *started], clients.UNIT)
+
+
+def _document() -> Document:
+    return Document(INTERFACES, native=_is_ifupdown2())
 
 
 def _is_ifupdown2() -> bool:
+    """Its ifup is a chain of links that ends in /usr/share/ifupdown2."""
     ifup = programs.find("ifup")
-    return ifup is not None and ifup.resolve().name == "ifupdown2"
+    return ifup is not None and "ifupdown2" in ifup.resolve().parts
 
 
 def _restarted(change: Change) -> set[str]:
@@ -120,34 +130,45 @@ async def _stop_clients(layout: Layout, names: Iterable[str]) -> None:
             await dhcp.stop(name, RUN / f"{name}.interfaces")
 
 
-async def _start(layout: Layout, names: Iterable[str], entries: dict[str, Entry], wanted: Target) -> None:
+async def _start(layout: Layout, names: Iterable[str], document: Document, wanted: Target) -> None:
+    """Raises Unavailable if a DHCP client fails. `dhcp.stop` recognizes the scripts by their names."""
     (RUN / "state").mkdir(parents=True, exist_ok=True)
+    leasing = {}
     for name in names:
-        link = wanted.get(name)
-        if link is None or not link.link.autostart or name not in entries:
+        link, path = wanted.get(name), RUN / f"{name}.interfaces"
+        if link is None or not link.link.autostart or not document.named(name):
             continue
         families = {family: topology.addressing(layout.get(name), family) for family in FAMILIES}
-        if _is_ifupdown2():
-            for family in (each for each in FAMILIES if families[each].method == "dhcp"):
-                await programs.start("quire-dhcp", dhcp.dhclient(name, family), _CLIENT_UNIT)
-        elif stanzas := "".join(_stanza(link, *each, entries[name]) for each in families.items()):
-            (path := RUN / f"{name}.interfaces").write_text(stanzas, errors="surrogateescape")
+        with_dhcp = [each for each in FAMILIES if families[each].method == "dhcp"]
+        if document.native:
+            for family in with_dhcp:
+                script = Path(f"{path}.{family}.sh")
+                await clients.start(script, dhcp.dhclient(name, family), _routes(link, family, families[family]))
+                leasing[script] = name
+        elif stanzas := "".join(_stanza(link, *each, document) for each in families.items()):
+            path.write_text(stanzas, errors="surrogateescape")
             ifup = [str(programs.find("ifup")), "--force", f"--state-dir={RUN / 'state'}", f"--interfaces={path}", name]
-            await programs.start("quire-ifup", ifup, _CLIENT_UNIT)
+            await clients.start(script := Path(f"{path}.sh"), ifup)
+            leasing |= {script: name} if with_dhcp else {}
+    await clients.check(leasing)
 
 
-def _stanza(wanted: Wanted, family: str, addressing: Addressing, entry: Entry) -> str:
+def _routes(wanted: Wanted, family: str, addressing: Addressing) -> list[str]:
+    """The commands for the routes that need the lease."""
+    routes = (each for each in wanted.routes if each.family == family and (addressing.gateway or not each.is_default))
+    return [f"ip {each.command('replace', wanted.link.name)} || true" for each in routes]
+
+
+def _stanza(wanted: Wanted, family: str, addressing: Addressing, document: Document) -> str:
     """Without static addresses, which are set already, and without hooks, which need not be idempotent."""
     if addressing.method == "manual":
         return ""
     name, method = wanted.link.name, "manual" if addressing.method == "static" else addressing.method
     lines = [f"iface {name} {family} {method}\n"]
-    lines += [line.text for line in entry.families[family].options if not line.is_hook]
-    if method != "manual":  # these routes need the lease
-        routes = (
-            each for each in wanted.routes if each.family == family and (addressing.gateway or not each.is_default)
-        )
-        lines += [f"\tup ip {each.command('replace', name)} || true\n" for each in routes]
+    options = (line for each in document.active(name) if each.family == family for line in each.options)
+    lines += dict.fromkeys(line.text for line in options if addresses.OF_FAMILY.fullmatch(line.key))
+    if method != "manual":
+        lines += [f"\tup {each}\n" for each in _routes(wanted, family, addressing)]
     return "".join(lines)
 
 

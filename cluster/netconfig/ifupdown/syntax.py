@@ -1,9 +1,11 @@
-"""Splits interfaces(5) files into blocks, and joins them again without changing the untouched ones."""
+"""interfaces(5) files as lines that can be edited one by one. A line that is not edited keeps its bytes."""
 
 from __future__ import annotations
 
 import fnmatch
+import functools
 import glob
+import itertools
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -14,35 +16,32 @@ from cluster.message import Message
 
 FILES_MAX, FILE_BYTES_MAX = 1000, 1 << 20
 COMMENT = "# Comment:"  # a line of an interface's `comments`
-AUTOSTART = ("auto", "allow-auto", "allow-hotplug")
+AT_BOOT = ("auto", "allow-auto")
+AUTOSTART = (*AT_BOOT, "allow-hotplug")
+_WORD = re.compile(r"(?:(?!\\\s*\n)\S)+")
 _KEYWORD = re.compile(r"iface|mapping|auto|allow-.*|rename|source|source-directory|no-auto-down|no-scripts|vlan")
 _HOOKS = {"up": "up", "post-up": "up", "down": "down", "pre-down": "down", "pre-up": "pre-up", "post-down": "post-down"}
 
 
-@dataclass(frozen=True)
+@dataclass(eq=False)
 class Line:
     """A line with its continuation lines, as it is in the file."""
 
     text: str
 
-    @classmethod
-    def option(cls, text: str) -> Line:
-        return cls(f"\t{text}\n")
-
     @property
-    def words(self) -> list[str]:
-        return re.sub(r"\\\s*\n", "", self.text.lstrip("\ufeff")).split()
+    def words(self) -> tuple[str, ...]:
+        return _words(self.text)
 
     @property
     def is_blank(self) -> bool:
         """Or an ordinary comment."""
-        return not self.words or (self.words[0].startswith("#") and not self.text.lstrip().startswith(COMMENT))
+        return not self.key
 
     @property
     def key(self) -> str:
         """Hook scripts cannot tell `bridge_ports` from `bridge-ports`."""
-        key = "" if self.is_blank else self.words[0].lower().replace("_", "-")
-        return _HOOKS.get(key, key)
+        return _key(self.text)
 
     @property
     def value(self) -> str:
@@ -51,6 +50,38 @@ class Line:
     @property
     def is_hook(self) -> bool:
         return self.key in _HOOKS
+
+    @property
+    def first(self) -> str:
+        return "".join(self.words[1:2])
+
+    @property
+    def names(self) -> list[str]:
+        """The words of the value, up to a comment."""
+        return list(itertools.takewhile(lambda each: not each.startswith("#"), self.words[1:]))
+
+    @property
+    def ending(self) -> str:
+        return "\r\n" if self.text.endswith("\r\n") else "\n"
+
+    def set_word(self, index: int, new: str) -> None:
+        self._splice(index, index, new)
+
+    def replace_word(self, old: str, new: str) -> None:
+        self.set_word(self.words.index(old, 1), new)
+
+    def set_value(self, new: str) -> None:
+        self._splice(1, len(self.names), new)
+
+    def _splice(self, first: int, last: int, new: str) -> None:
+        """Replace these words, or append one. An empty replacement also removes the space before them."""
+        spans = [each.span() for each in _WORD.finditer(self.text)]
+        if first > last or first >= len(spans):
+            start = end = spans[first - 1][1]
+            new = f" {new}"
+        else:
+            start, end = spans[first][0] if new else spans[first - 1][1], spans[last][1]
+        self.text = self.text[:start] + new + self.text[end:]
 
 
 @dataclass(eq=False)
@@ -62,9 +93,18 @@ class Block:
     options: list[Line] = field(default_factory=list)
 
     @property
+    def label(self) -> str:
+        """The name in the head of an `iface` stanza."""
+        return self.head.first if self.head.key == "iface" else ""
+
+    @property
     def name(self) -> str:
-        """The interface of an `iface` stanza. The stanza of an alias like eth0:1 belongs to eth0."""
-        return self.head.words[1].partition(":")[0] if self.head.key == "iface" and self.head.value else ""
+        """The stanza of an alias like eth0:1 belongs to eth0."""
+        return self.label.partition(":")[0]
+
+    @property
+    def is_alias(self) -> bool:
+        return ":" in self.label
 
     @property
     def family(self) -> str:
@@ -74,18 +114,57 @@ class Block:
     def method(self) -> str:
         return "".join(self.head.words[3:4]) or "manual"
 
+    def set_method(self, method: str) -> None:
+        self.head.set_word(2, self.family)
+        self.head.set_word(3, method)
+
+    def find(self, *keys: str) -> list[Line]:
+        return [line for line in self.options if line.key in keys]
+
+    def add(self, text: str, after: Line | None = None) -> Line:
+        """Insert an option, indented like the others. By default it precedes the hooks."""
+        if after is None:
+            leading = itertools.takewhile(lambda each: not each.is_hook, self.options)
+            after = [self.head, *(each for each in leading if not each.is_blank)][-1]
+        model = next((each.text for each in self.options if not each.is_blank), "\t")
+        line = Line(model[: len(model) - len(model.lstrip())] + text + self.head.ending)
+        self.options.insert([self.head, *self.options].index(after), line)
+        return line
+
+    def append(self, text: str) -> None:
+        self.add(text, after=[self.head, *self.options][-1])
+
+    def remove(self, *lines: Line) -> None:
+        self.options = [each for each in self.options if each not in lines]
+
 
 class Document:
-    """The main file and those that it includes."""
+    """The main file and those that it includes. `native` means that ifupdown2 reads them."""
 
-    def __init__(self, main: Path) -> None:
-        self.main = main.resolve()
+    def __init__(self, main: Path, *, native: bool) -> None:
+        self.main, self.native = main.resolve(), native
         self.files: dict[Path, list[Block]] = {}
         self._original: dict[Path, bytes] = {}
+        self._includes: dict[Block, list[Path]] = {}
         self._load(main)
 
-    def blocks(self) -> Iterator[Block]:
-        return (block for blocks in self.files.values() for block in blocks)
+    def blocks(self, path: Path | None = None) -> Iterator[Block]:
+        """In the order in which ifup reads them."""
+        for block in self.files[path or self.main]:
+            yield block
+            for included in self._includes.get(block, ()):
+                yield from self.blocks(included)
+
+    def named(self, name: str) -> list[Block]:
+        return [each for each in self.blocks() if each.name == name]
+
+    def is_active(self, stanza: Block) -> bool:
+        """ifupdown starts an alias only if it is listed itself. ifupdown2 starts it with its interface."""
+        return self.native or not stanza.is_alias or stanza.label in self.listed(*AT_BOOT)
+
+    def active(self, name: str) -> list[Block]:
+        """The interface's own stanzas, and then those of its aliases that start at boot."""
+        return sorted(filter(self.is_active, self.named(name)), key=lambda each: each.is_alias)
 
     def stanzas(self) -> dict[str, list[Block]]:
         found: dict[str, list[Block]] = {}
@@ -96,45 +175,64 @@ class Document:
 
     def listed(self, *keywords: str) -> list[str]:
         """The names and patterns on the lines with these keywords."""
-        return [word for block in self.blocks() if block.head.key in keywords for word in block.head.words[1:]]
+        return [word for block in self.blocks() if block.head.key in keywords for word in block.head.names]
 
-    def starts(self, name: str) -> bool:
-        names = self.listed(*AUTOSTART)
-        return name in names or any(fnmatch.fnmatch(name, each.split("/")[1]) for each in names if each[0] == "/")
+    def starts(self, name: str, keywords: tuple[str, ...] = AUTOSTART) -> bool:
+        names = self.listed(*keywords)
+        is_listed = name in names or (self.native and "all" in names)
+        return is_listed or any(fnmatch.fnmatch(name, each.split("/")[1]) for each in names if each[0] == "/")
 
-    def unlist(self, name: str, *, aliases_only: bool = False) -> None:
-        """Remove an interface and its aliases from the lines that start interfaces."""
-        for block in list(self.blocks()):
-            if block.head.key in AUTOSTART:
-                keyword, *names = block.head.words
-                kept = [each for each in names if each.partition(":")[0] != name or (aliases_only and each == name)]
-                if not kept and names:
-                    self.files[block.path].remove(block)
-                elif kept != names:
-                    block.head = Line(f"{keyword} {' '.join(kept)}\n")
+    def start(self, name: str, predecessor: str = "") -> None:
+        """Start an interface at boot, no later than the one that it replaces: other stanzas may rely on that order."""
+        if not self.starts(name):
+            first = self.named(name)[0]
+            blocks = self.files[first.path]
+            blocks.insert(blocks.index(first), Block(first.path, Line(f"auto {name}{first.head.ending}")))
+        order = self.listed(*AT_BOOT)
+        if {name, predecessor} <= {*order} and order.index(name) > order.index(predecessor) + 1:
+            self.relist(name, "", AT_BOOT)
+            self.relist(predecessor, f"{predecessor} {name}", AT_BOOT)
 
-    def replace(self, name: str, lines: list[Line]) -> None:
-        """Put these lines in the place of an interface's stanzas, or at the end of the main file."""
-        old = self.stanzas().get(name, [])
-        path = old[0].path if old else self.main
+    def relist(self, name: str, new: str, keywords: tuple[str, ...] = AUTOSTART) -> None:
+        """Replace or remove a name on the lines that start interfaces."""
+        for block in [each for each in self.blocks() if each.head.key in keywords and name in each.head.names]:
+            block.head.replace_word(name, new)
+            if not block.head.names:
+                self.files[block.path].remove(block)
+
+    def add(self, head: str, *, after: Block | None = None, before: Block | None = None) -> Block:
+        """Insert an empty stanza, by default at the end of the main file."""
+        neighbour = after or before
+        path = neighbour.path if neighbour else self.main
         blocks = self.files[path]
-        at = blocks.index(old[0]) if old else len(blocks)
-        if lines and not old and blocks and blocks[-1].head.words:
-            lines = [Line("\n"), *lines]
-        blocks[at:at] = _blocks(path, lines)
-        for block in old:
-            blocks = self.files[block.path]
-            at = blocks.index(block)
-            is_separated = at and not blocks[at - 1].head.words and (block is not old[0] or not lines)
-            del blocks[at - bool(is_separated) : at + 1]
+        ending = blocks[0].head.ending if blocks else "\n"
+        new, gap = Block(path, Line(head + ending)), Block(path, Line(ending))
+        if before:
+            at = blocks.index(before)
+            blocks[at:at] = [new, gap]
+            return new
+        at = blocks.index(after) + 1 if after else len(blocks)
+        while at < len(blocks) and blocks[at].head.is_blank and blocks[at].head.words:  # the stanza's last comments
+            at += 1
+        blocks[at:at] = [gap, new] if at and blocks[at - 1].head.words else [new]
+        return new
+
+    def remove(self, stanza: Block) -> None:
+        """Its comments stay. An interface without a stanza is no longer started."""
+        if sum(each.label == stanza.label for each in self.blocks()) == 1:
+            self.relist(stanza.label, "")
+        blocks = self.files[stanza.path]
+        at = blocks.index(stanza)
+        blocks[at : at + 1] = [Block(stanza.path, line) for line in stanza.options if line.is_blank]
+        if at and not any(each.head.words for each in blocks[at - 1 : at + 1]):
+            del blocks[at - 1]
 
     def changed(self) -> dict[Path, bytes]:
         contents = {path: _join(blocks) for path, blocks in self.files.items()}
         return {path: content for path, content in contents.items() if content != self._original[path]}
 
     def _load(self, path: Path) -> None:
-        if (real := path.resolve()) in self.files:
-            return
+        real = path.resolve()
         try:
             with real.open("rb") as file:
                 content = file.read(FILE_BYTES_MAX + 1)
@@ -146,7 +244,20 @@ class Document:
         self._original[real] = _join(blocks)
         for block in blocks:
             for included in _included(path.parent, block.head):
-                self._load(included)
+                if included.resolve() not in self.files:
+                    self._includes.setdefault(block, []).append(included.resolve())
+                    self._load(included)
+
+
+@functools.lru_cache(maxsize=8192)
+def _words(text: str) -> tuple[str, ...]:
+    return tuple(re.sub(r"\\\s*\n", "", text.lstrip("\ufeff")).split())
+
+
+@functools.lru_cache(maxsize=8192)
+def _key(text: str) -> str:
+    key = "".join(_words(text)[:1]).lower().replace("_", "-")
+    return "" if key.startswith("#") and not text.lstrip().startswith(COMMENT) else _HOOKS.get(key, key)
 
 
 def _lines(text: str) -> list[Line]:

@@ -86,10 +86,9 @@ def write_domains(profile: Document, names: tuple[str, ...]) -> None:
 
 def _write_addresses(profile: Document, version: int, old: Addressing, new: Addressing) -> None:
     section = f"ipv{version}"
-    for key, _, _ in _addresses(profile, version):
-        profile.set(section, key)
-    for count, address in enumerate(new.addresses, 1):
-        profile.set(section, f"address{count}", address)
+    wanted = {f"address{count}": address for count, address in enumerate(new.addresses, 1)}
+    for key, address in ({key: "" for key, _, _ in _addresses(profile, version)} | wanted).items():
+        profile.set(section, key, address)
     defaults = [each for each in _routes(profile, version) if each.is_default and each.route.gateway == old.gateway]
     for each in defaults:
         if new.gateway:

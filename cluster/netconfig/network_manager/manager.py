@@ -16,7 +16,7 @@ import msgspec
 from cluster import codec
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
-from cluster.netconfig import iproute, kernel
+from cluster.netconfig import generated, iproute, kernel
 from cluster.netconfig.declarative import live, programs, topology
 from cluster.netconfig.manager import Files
 from cluster.netconfig.network_manager import guest_ports, nmcli, plan, profiles
@@ -57,7 +57,10 @@ class NetworkManager:
         planned = _plan(change, present)
         await _require_managed(planned)
         deleted = {present[name].path: None for name, each in planned.items() if each is None}
-        return deleted | {each.path: each.document.render() for each in planned.values() if each}
+        generated.check(present[name].path for name in planned if name in present and present[name].is_stored)
+        return deleted | {
+            each.path: profiles.content(each.document, programs.read(each.path)) for each in planned.values() if each
+        }
 
     async def activate(self, change: Change, scratch: Path) -> None:
         present = await nmcli.in_use()

@@ -5,10 +5,14 @@ Each starts as a copy of the profile that configures the interface now, so setti
 
 from __future__ import annotations
 
+import re
 import uuid
+from collections.abc import Iterator
+from pathlib import Path
 
 from cluster.errors import InvalidInput
 from cluster.message import Message
+from cluster.netconfig import references
 from cluster.netconfig.declarative import ini, topology
 from cluster.netconfig.declarative.ini import Document
 from cluster.netconfig.network_manager import addressing, profiles
@@ -23,6 +27,7 @@ _IP_CONNECTION_KEYS = (
     *("zone", "stable-id", "metered", "mdns", "llmnr", "dns-over-tls", "mptcp-flags", "mud-url", "secondaries"),
     *("gateway-ping-timeout", "ip-ping-addresses", "ip-ping-addresses-require-all", "ip-ping-timeout"),
 )
+_REFERRING = re.compile(r"routing-rule[0-9]+|routes?[0-9]*_options|local")
 _MASTER_KEYS = ("master", "controller", "slave-type", "port-type")
 # Bond options that NetworkManager refuses outside these modes
 _MODE_OPTIONS = {
@@ -51,7 +56,19 @@ def plan(change: Change, present: Profiles, machine_id: str) -> Plan:
         document = _document(name, change, present)
         if old is None or document != old.document:
             result[name] = _profile(name, document, old, machine_id)
+    references.check(change, _references(change, present, result))
     return result
+
+
+def _references(change: Change, present: Profiles, planned: Plan) -> Iterator[tuple[Path, str]]:
+    """The settings outside the model that name an address or an interface, each with the file that has it now."""
+    for name, profile in {**present, **planned}.items():
+        if profile is not None:
+            source = present.get(topology.donor(change, name) if name in change.after else "") or present.get(
+                name, profile
+            )
+            entries = (entry for section in profile.document.sections for entry in section.entries)
+            yield from ((source.path, f"{key}={value}") for key, value in entries if _REFERRING.fullmatch(key))
 
 
 def ip_settings(profile: Document) -> Document:

@@ -16,6 +16,7 @@ from cluster.network.host.model import Interface, Layout
 
 ETC, RUN = Path("/etc/NetworkManager/system-connections"), Path("/run/NetworkManager/system-connections")
 COMMENTS, VLANS = "quire.comments", "quire.vlans"  # keys in [user]
+_SECTION_ALIASES = {"802-3-ethernet": "ethernet"}
 _NIC_TYPES = ("ethernet", "802-3-ethernet", "veth")
 _TYPES = (*_NIC_TYPES, *topology.VIRTUAL)
 
@@ -39,10 +40,11 @@ Profiles = Mapping[str, Profile]  # by interface name
 
 
 def parse(data: bytes) -> Document:
-    document = ini.parse(data, continuation=False)
-    for section in document.named("802-3-ethernet"):
-        section.name = "ethernet"
-    return document
+    return ini.parse(data, continuation=False, aliases=_SECTION_ALIASES)
+
+
+def content(profile: Document, original: bytes | None) -> bytes:
+    return profile.patch(original, continuation=False, aliases=_SECTION_ALIASES) if original else profile.render()
 
 
 def layout(profiles: Profiles, kernel: Layout) -> dict[str, Interface]:

@@ -5,6 +5,8 @@ Writing changes only what differs, so that an address keeps its label and a rout
 
 from __future__ import annotations
 
+from ipaddress import ip_interface
+
 from cluster.netconfig.declarative import topology
 from cluster.netconfig.declarative.ini import Document, Section, boolean, number
 from cluster.network.host.model import Addressing, Method, Route
@@ -14,7 +16,7 @@ _DEFAULT_DESTINATIONS = ("", "0.0.0.0/0", "::/0")
 
 
 def read(network: Document, version: int) -> Addressing:
-    addresses = tuple(_addresses(network, version))
+    addresses = _addresses(network, version)
     gateways = [*network.values("Network", "Gateway"), *(each.get("Gateway") for each in _defaults(network, version))]
     method: Method = "static" if addresses else "manual"
     if version in _dhcp(network):
@@ -35,11 +37,10 @@ def write(network: Document, version: int, new: Addressing) -> None:
     if old.method != new.method:
         _write_method(network, version, new.method)
     if old.addresses != new.addresses:
-        sections = _addresses(network, version)
-        network.drop(sections.values())
-        _remove_values(network, "Address", version)
-        network.sections += [sections.get(each) or Section("Address", [("Address", each)]) for each in new.addresses]
-    if old.gateway != new.gateway or (new.gateway and old.addresses != new.addresses):
+        _write_addresses(network, version, old, new)
+    peers = {topology.host(each.get("Peer"), version) for each in network.named("Address")}
+    is_off_link = new.gateway and new.gateway not in peers and not topology.is_on_link(new)
+    if old.gateway != new.gateway or (is_off_link and old.addresses != new.addresses):
         _write_gateway(network, version, old.gateway, new)
     network.drop(section for route, section in _routes(network, version) if route not in new.routes)
     for route in (each for each in new.routes if each not in old.routes):
@@ -47,6 +48,29 @@ def write(network: Document, version: int, new: Addressing) -> None:
     if old.dns_servers != new.dns_servers:
         others = [each for each in network.words("Network", "DNS") if each not in old.dns_servers]
         network.set("Network", "DNS", *others, *new.dns_servers)
+
+
+def _write_addresses(network: Document, version: int, old: Addressing, new: Addressing) -> None:
+    """A new primary address takes the place of the old one, with its label and its peer."""
+    successors = {each: each for each in new.addresses}
+    if old.addresses and new.addresses and old.addresses[0] != new.addresses[0]:
+        successors |= {new.addresses[0]: "", old.addresses[0]: new.addresses[0]}
+    for section in (*network.named("Network"), *network.named("Address")):
+        for entry in [each for each in section.entries if each[0] == "Address"]:
+            was = topology.address(entry[1], version)
+            if not was or (now := successors.get(was, "")) == was:
+                continue
+            at = section.entries.index(entry)
+            section.entries[at : at + 1] = [("Address", now)] if now else []
+            if section.name == "Address" and not now:
+                network.drop([section])
+            elif now and ip_interface(was).network != ip_interface(now).network:
+                section.set("Broadcast")
+                if was.partition("/")[2] != now.partition("/")[2]:
+                    section.set("Peer")
+    held = _addresses(network, version)
+    for address in (each for each in new.addresses if each not in held):
+        network.add("Address", Address=address)
 
 
 def _write_method(network: Document, version: int, method: Method) -> None:
@@ -66,16 +90,15 @@ def _write_gateway(network: Document, version: int, old: str, new: Addressing) -
     if not new.gateway:
         network.drop(sections)
         return
+    for address in network.named("Address"):
+        if old and old != new.gateway and topology.host(address.get("Peer"), version) == old:
+            address.set("Peer", topology.address(new.gateway, version))
     if not sections:
         network.add("Route")
     for section in sections or network.sections[-1:]:
         section.set("Gateway", new.gateway)
         if not topology.is_on_link(new):
             section.set("GatewayOnLink", "yes")
-
-
-def _remove_values(network: Document, key: str, version: int) -> None:
-    network.set("Network", key, *(each for each in network.values("Network", key) if not topology.host(each, version)))
 
 
 def _dhcp(network: Document) -> set[int]:
@@ -94,11 +117,9 @@ def _accepts_advertisements(network: Document) -> bool:
     return boolean(setting("IPv6AcceptRA"), not forwards)
 
 
-def _addresses(network: Document, version: int) -> dict[str, Section]:
-    """Each address with its section, or with a new one if it is in [Network]."""
-    short = (Section("Address", [("Address", each)]) for each in network.values("Network", "Address"))
-    found = {topology.address(each.get("Address"), version): each for each in (*short, *network.named("Address"))}
-    return {address: section for address, section in found.items() if address}
+def _addresses(network: Document, version: int) -> tuple[str, ...]:
+    found = (*network.values("Network", "Address"), *(each.get("Address") for each in network.named("Address")))
+    return tuple(dict.fromkeys(filter(None, (topology.address(each, version) for each in found))))
 
 
 def _main_table(network: Document) -> list[Section]:

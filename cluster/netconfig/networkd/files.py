@@ -23,7 +23,7 @@ DIRECTORIES = (ETC, RUN, Path("/usr/local/lib/systemd/network"), Path("/usr/lib/
 STATE = Path("/run/systemd/netif")
 PERMANENT, TRIAL = "0-quire-", "0-0-quire-trial-"
 _NO_HOST = "!*"
-_HEADER = "Written by Quire, which keeps the settings that you add here, but not comments."
+_HEADER = "Written by Quire, which keeps the settings that you add here."
 _DISABLED = f"# Written by Quire, which has replaced or deleted this interface.\n[Match]\nHost={_NO_HOST}\n".encode()
 
 
@@ -76,7 +76,10 @@ def permanent(plan: Plan, present: Configuration) -> dict[Path, bytes | None]:
             elif source and document:
                 _require_precedence(name, source.path)
                 header += f"\nFor {name}, it replaces {source.path}."
-            if document:
+            if document and source and source.path == path:
+                original = b"\n".join(programs.read(each) or b"" for each in (path, *source.drop_ins))
+                files[path] = document.patch(original, continuation=True)
+            elif document:
                 files[path] = document.render(header)
     return files
 

@@ -5,10 +5,13 @@ Each starts as a copy of the file that configures the interface now, so settings
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from cluster.errors import InvalidInput
 from cluster.message import Message, listed
+from cluster.netconfig import references
 from cluster.netconfig.declarative import ini, topology
 from cluster.netconfig.declarative.ini import Document, Section
 from cluster.netconfig.networkd import addressing, units
@@ -23,6 +26,16 @@ _IP_LINK_KEYS = ("RequiredForOnline", "RequiredFamilyForOnline")
 _LINK_NETWORK_KEYS = (
     *("Description", "Bridge", "Bond", "VLAN", "PrimarySlave", "ActiveSlave", "LLDP", "EmitLLDP", "BindCarrier"),
     *("ConfigureWithoutCarrier", "IgnoreCarrierLoss"),
+)
+_REFERRING = (
+    "From",
+    "To",
+    "IncomingInterface",
+    "OutgoingInterface",
+    "Source",
+    "PreferredSource",
+    "MultiPathRoute",
+    "Local",
 )
 # Devices that are attached to an interface, and would stop working if it became a port or lost its addresses.
 _ATTACHED = (
@@ -53,7 +66,21 @@ def plan(change: Change, configuration: Configuration) -> Plan:
         is_virtual = change.after[name].type in topology.VIRTUAL
         if is_virtual and (netdev := _netdev(name, change, configuration)) != configuration.netdev(name):
             result.netdevs[name] = netdev
+    references.check(change, _references(change, configuration, result))
     return result
+
+
+def _references(change: Change, configuration: Configuration, planned: Plan) -> Iterator[tuple[Path, str]]:
+    """The settings outside the model that name an address or an interface, each with the file that has it now."""
+    for present, documents in ((configuration.networks, planned.networks), (configuration.netdevs, planned.netdevs)):
+        for name, document in {**{name: unit.document for name, unit in present.items()}, **documents}.items():
+            source = present.get(topology.donor(change, name) if name in change.after else "") or present.get(name)
+            if source is None or document is None:
+                continue
+            for section in document.sections:
+                needs_subnet = section.get("Table") and not ini.boolean(section.get("GatewayOnLink"))
+                keys = (*_REFERRING, "Gateway") if needs_subnet else _REFERRING
+                yield from ((source.path, f"{key}={value}") for key, value in section.entries if key in keys)
 
 
 def without_notes(network: Document) -> Document:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, QuireError, Unavailable
 from cluster.message import Message
-from cluster.netconfig import managers
+from cluster.netconfig import managers, routing
 from cluster.netconfig.direct.manager import Direct
 from cluster.netconfig.trial import files
 from cluster.netconfig.trial.journal import Edit, Journal, Record
@@ -53,7 +53,10 @@ async def finish(journal: Journal, record: Record, reason: str = "") -> None:
     try:
         async with time_limit(STEP_S):
             if trial.phase != "committed" and not has_rebooted:
-                await managers.named(edit.manager, journal.folder).deactivate(edit.change, trial.scratch)
+                try:
+                    await managers.named(edit.manager, journal.folder).deactivate(edit.change, trial.scratch)
+                finally:
+                    routing.deactivate(trial.scratch)
             elif trial.phase == "writing":
                 await managers.named(edit.manager, journal.folder).reload(edit.change)
             elif not has_rebooted:

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from cluster.deadline import time_limit
 from cluster.errors import QuireError, TaskFailed
 from cluster.message import Message, joined
-from cluster.netconfig import managers
+from cluster.netconfig import kernel, managers, routing
 from cluster.netconfig.trial import checks, guard, steps
 from cluster.netconfig.trial.checks import Expected
 from cluster.netconfig.trial.journal import Edit, Journal, Trial, acquire
@@ -53,7 +53,9 @@ class Transaction:
             self._log(f"Automatic rollback is armed. Activating the change with {edit.manager}.")
             try:
                 async with time_limit(steps.STEP_S):
+                    state = await kernel.state()
                     await managers.named(edit.manager, self._journal.folder).activate(edit.change, self._trial.scratch)
+                    await routing.activate(edit.change, state, self._trial.scratch)
             except TimeoutError:
                 raise TaskFailed(Message("{program} did not finish in time.", program=edit.manager)) from None
 

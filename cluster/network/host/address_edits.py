@@ -9,15 +9,16 @@ from msgspec.structs import replace
 
 from cluster.message import Message
 from cluster.network.host import values
-from cluster.network.host.model import Addressing, Interface, Method
-from cluster.network.host.topology import DYNAMIC, FAMILIES, secondary_addresses
+from cluster.network.host.model import Addressing, Interface, Method, Route
+from cluster.network.host.topology import DYNAMIC, FAMILIES, direct_routes, secondary_addresses
 from cluster.network.host.values import refused
 
 Settings = Mapping[str, str]  # by the names of the API; an empty value deletes the setting
-EXTRA = "extra-cidrs"
+EXTRA, ROUTED = "extra-cidrs", "routed-cidrs"
 KEYS = frozenset(
     {
         EXTRA,
+        ROUTED,
         *(key + suffix for key in ("cidr", "address", "netmask", "gateway", "method") for suffix in FAMILIES.values()),
     }
 )
@@ -25,7 +26,27 @@ _METHODS = {4: ("static", "dhcp", "manual"), 6: ("static", "dhcp", "auto", "manu
 
 
 def with_addresses(interface: Interface, settings: Settings) -> Interface:
-    return replace(interface, ipv4=_edited(interface.ipv4, settings, 4), ipv6=_edited(interface.ipv6, settings, 6))
+    ipv4, ipv6 = _edited(interface.ipv4, settings, 4), _edited(interface.ipv6, settings, 6)
+    return replace(interface, ipv4=_with_routes(ipv4, settings, 4), ipv6=_with_routes(ipv6, settings, 6))
+
+
+def _with_routes(old: Addressing, settings: Settings, version: int) -> Addressing:
+    """Routes through a gateway are kept."""
+    if ROUTED not in settings:
+        return old
+    items = (each for each in values.cidr_words(settings[ROUTED]) if (":" in each) == (version == 6))
+    wanted, present = dict.fromkeys(values.destination(ROUTED, each) for each in items), direct_routes(old)
+    added = [Route(destination=each) for each in wanted if each not in present]
+    if added and old.method == "manual":
+        raise refused(
+            ROUTED,
+            Message(
+                "The route to {destination} needs an IPv{version} address on this interface.",
+                destination=added[0].destination,
+                version=version,
+            ),
+        )
+    return replace(old, routes=(*(each for each in old.routes if each.gateway or each.destination in wanted), *added))
 
 
 def _edited(old: Addressing, settings: Settings, version: int) -> Addressing:

@@ -29,7 +29,7 @@ def digest(change: Change) -> str:
 
 
 def option_lines(settings: Addressing) -> Iterator[str]:
-    """The settings that have no API parameter."""
+    """The settings for which Proxmox VE has no API parameter."""
     for route in settings.routes:
         via, metric = f" via {route.gateway}" * bool(route.gateway), f" metric {route.metric}" * bool(route.metric)
         yield f"up ip route add {route.destination}{via}{metric}"
@@ -69,6 +69,8 @@ def _link_settings(interface: Interface) -> dict[str, str | int]:
         "vlan-id": interface.vlan_id,
         "vlan-raw-device": interface.vlan_parent,
         "hwaddress": interface.mac if interface.ports else "",
+        "forwarding": "on" if interface.forwarding else "",
+        "proxy-arp": "on" if interface.proxy_arp else "",
         "mtu": interface.mtu,
         "dns-search": " ".join(interface.dns_domains),
     }

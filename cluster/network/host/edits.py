@@ -23,14 +23,14 @@ HASHING_MODES = ("balance-xor", "802.3ad")
 HASH_POLICIES = ("layer2", "layer2+3", "layer3+4")
 ALL_VLANS = ((2, VLAN_ID_MAX),)
 TAKE_OVER = "take-over"
-_COMMON_KEYS = frozenset({"autostart", "mtu", "comments", *address_edits.KEYS})
+_COMMON_KEYS = frozenset({"autostart", "mtu", "comments", "forwarding", "proxy-arp", *address_edits.KEYS})
 _KEYS_OF_TYPE = {
     "bridge": frozenset({"bridge_ports", "bridge_vlan_aware", "bridge_vids", TAKE_OVER}),
     "bond": frozenset({"slaves", "bond_mode", "bond-primary", "bond_xmit_hash_policy", TAKE_OVER}),
     "vlan": frozenset({"vlan-id", "vlan-raw-device"}),
 }
 _KEYS = _COMMON_KEYS.union(*_KEYS_OF_TYPE.values())
-_SWITCHES = ("autostart", "bridge_vlan_aware", TAKE_OVER)
+_SWITCHES = ("autostart", "bridge_vlan_aware", "forwarding", "proxy-arp", TAKE_OVER)
 _NAME = re.compile(r"[A-Za-z][A-Za-z0-9_-]*")
 _DOTTED_VLAN, _NAMED_VLAN = re.compile(r"([A-Za-z][A-Za-z0-9_.-]*)\.([0-9]+)"), re.compile("vlan([0-9]+)")
 _GUEST_PORT = re.compile("(tap|veth|vnet|qvp).*")
@@ -117,7 +117,11 @@ def _edited(layout: Layout, interface: Interface, settings: Settings) -> dict[st
     after = {**layout, name: interface}
     if settings.get(TAKE_OVER):
         after = takeover.take_over(after, name)
-    after[name] = address_edits.with_addresses(after[name], settings)
+    after[name] = replace(
+        address_edits.with_addresses(after[name], settings),
+        forwarding=bool(settings.get("forwarding", after[name].forwarding)),
+        proxy_arp=bool(settings.get("proxy-arp", after[name].proxy_arp)),
+    )
     return takeover.with_clean_ports(layout, after, name)
 
 

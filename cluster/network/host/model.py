@@ -47,6 +47,8 @@ class Interface(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     bond_hash_policy: str = ""
     vlan_id: int = 0
     vlan_parent: str = ""
+    forwarding: bool = False  # the host routes for the guests behind this interface
+    proxy_arp: bool = False
     comments: str = ""
     addresses_from: str = ""  # in a change: the interface whose addresses and DHCP identity this one takes over
     read_only: str = ""  # why Quire cannot change this interface

@@ -21,6 +21,7 @@ from cluster.network.host.topology import (
     holders,
     is_addressed,
     is_on_link,
+    is_portless_bridge,
     mac_of,
     master_of,
     ports_field,
@@ -84,7 +85,8 @@ def with_companions(host: Layout, previous: Layout, edited: Layout) -> dict[str,
         if known.get(name) != source:
             after[name] = _inherited(after[name], host[source], after)
             if source in after and not has_addresses(after[source]):
-                after[source] = replace(after[source], dns_domains=())
+                after[name] = _with_routing(after[name], after[source])
+                after[source] = replace(after[source], dns_domains=(), forwarding=False, proxy_arp=False)
     for name, interface in after.items():
         if name in previous and interface != previous[name]:
             after[name] = _without_stranded_routes(previous[name], interface)
@@ -113,21 +115,33 @@ def completed(before: Layout, wanted: Layout) -> Change:
 
 def _moved(source: Interface, target: Interface) -> tuple[Interface, Interface]:
     return (
-        replace(source, ipv4=Addressing(), ipv6=Addressing(), dns_domains=()),
-        replace(target, ipv4=source.ipv4, ipv6=source.ipv6, dns_domains=source.dns_domains),
+        replace(source, ipv4=Addressing(), ipv6=Addressing(), dns_domains=(), forwarding=False, proxy_arp=False),
+        replace(_with_routing(target, source), ipv4=source.ipv4, ipv6=source.ipv6, dns_domains=source.dns_domains),
+    )
+
+
+def _with_routing(target: Interface, source: Interface) -> Interface:
+    return replace(
+        target, forwarding=target.forwarding or source.forwarding, proxy_arp=target.proxy_arp or source.proxy_arp
     )
 
 
 def _sources(before: Layout, after: Layout) -> dict[str, str]:
     """For each interface that receives the addresses of another one, the name of that one."""
-    owners, found = holders(before), dict[str, str]()
+    owners, heirs, found = holders(before), holders(after), dict[str, str]()
     clients = [name for name, each in before.items() if {each.ipv4.method, each.ipv6.method} & {*DYNAMIC}]
     clients = [name for name in clients if before[name] != after.get(name)]
     for name, interface in after.items():
         for cidr in (*interface.ipv4.addresses, *interface.ipv6.addresses):
             address = str(ip_interface(cidr).ip)
-            source = owners.get(address, name)
-            if source != name and (source not in after or address not in holders({source: after[source]})):
+            is_kept = name in before and address in holders({name: before[name]})
+            source = name if is_kept else owners.get(address, name)
+            is_borrowed = heirs[address] != name and is_portless_bridge(interface)
+            if (
+                source != name
+                and not is_borrowed
+                and (source not in after or address not in holders({source: after[source]}))
+            ):
                 found.setdefault(name, source)
         for source in clients:
             if _hands_over_client(before, source, after, name):

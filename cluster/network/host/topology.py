@@ -29,8 +29,18 @@ def held(interface: Interface) -> list[IPv4Interface | IPv6Interface]:
 
 
 def holders(layout: Layout) -> dict[str, str]:
-    """The interface of each IP address."""
-    return {str(address.ip): name for name, interface in layout.items() for address in held(interface)}
+    """The interface of each IP address. A routed bridge only borrows the address of the uplink."""
+    interfaces = sorted(layout.items(), key=lambda each: not is_portless_bridge(each[1]))
+    return {str(address.ip): name for name, interface in interfaces for address in held(interface)}
+
+
+def is_portless_bridge(interface: Interface) -> bool:
+    return interface.type == "bridge" and not interface.ports
+
+
+def direct_routes(settings: Addressing) -> list[str]:
+    """The destinations of the routes without a gateway."""
+    return [each.destination for each in settings.routes if not each.gateway]
 
 
 def is_addressed(settings: Addressing) -> bool:
@@ -51,7 +61,8 @@ def is_on_link(gateway: str, settings: Addressing) -> bool:
     address = ip_address(gateway)
     networks = [ip_interface(each).network for each in (*settings.addresses, *settings.leased)]
     is_link_local = address.version == 6 and address.is_link_local
-    return is_link_local or any(address in each or each.num_addresses == 1 for each in networks)
+    is_routed = any(address in ip_interface(each).network for each in direct_routes(settings))
+    return is_link_local or is_routed or any(address in each or each.num_addresses == 1 for each in networks)
 
 
 def lower(interface: Interface) -> tuple[str, ...]:

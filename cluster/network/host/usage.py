@@ -60,6 +60,10 @@ def warnings(change: Change, usage: Usage) -> Iterator[str]:
     before, after = change.before, change.after
     if _has_gateway(before) and not _has_gateway(after):
         yield Message("The node will have no default gateway.")
+    if any(each.forwarding for each in after.values()) > any(each.forwarding for each in before.values()):
+        yield Message(
+            "The node will forward packets between all its networks. Restrict that with forward rules in the firewall."
+        )
     for destination in sorted(_routes(before) - _routes(after)):
         yield Message("The route to {destination} will be removed.", destination=destination)
     for name in change.names:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from ipaddress import IPv4Interface, IPv6Interface, ip_network
+from ipaddress import IPv4Interface, IPv6Interface, ip_address, ip_network
 from itertools import combinations
 
 from cluster.message import Message
@@ -14,9 +14,11 @@ from cluster.network.host.topology import (
     Family,
     addressing,
     beneath,
+    direct_routes,
     has_addresses,
     held,
     is_on_link,
+    is_portless_bridge,
     lower,
     master_of,
     mtu_of,
@@ -57,6 +59,7 @@ def _problems(change: Change, links: Links, vnets: list[Vnet]) -> Iterator[Probl
         yield from _address_problems(interface, vnets)
     yield from _duplicate_vlans(layout)
     yield from _overlaps(change)
+    yield from _route_conflicts(layout)
     for family in FAMILIES:
         yield from _second_gateway(change, family, links)
 
@@ -184,6 +187,9 @@ def _overlaps(change: Change) -> Iterator[Problem]:
     for (name, one), (other_name, other) in combinations(found, 2):
         if one.version != other.version or not one.network.overlaps(other.network) or one.is_link_local:
             continue
+        first, second = (change.after[name], one), (change.after[other_name], other)
+        if name != other_name and (_is_routed(*first, *second) or _is_routed(*second, *first)):
+            continue
         identity = (frozenset((one, other)), name == other_name)
         # A client may add an address in its new place before it removes it from the old one.
         is_moving = one in existing and other in existing
@@ -195,6 +201,30 @@ def _overlaps(change: Change) -> Iterator[Problem]:
                 "{address} overlaps the subnet {subnet} of {name}.", address=other, subnet=one.network, name=name
             )
             yield Problem(_cidr_field(one), reason, identity, transient=is_moving)
+
+
+def _is_routed(
+    bridge: Interface, inner: IPv4Interface | IPv6Interface, uplink: Interface, outer: IPv4Interface | IPv6Interface
+) -> bool:
+    """Whether the overlap is that of a routed setup, in which the longer prefix decides where a packet goes."""
+    gateway = addressing(uplink, "ipv4" if inner.version == 4 else "ipv6").gateway
+    if not is_portless_bridge(bridge) or (gateway and ip_address(gateway) in inner.network):
+        return False
+    is_part = inner.network.prefixlen > outer.network.prefixlen and (bridge.forwarding or inner.version == 6)
+    return is_part or 1 in (inner.network.num_addresses, outer.network.num_addresses)
+
+
+def _route_conflicts(layout: Layout) -> Iterator[Problem]:
+    """The second route to a destination would replace the first."""
+    owners = {str(address.network): name for name, each in layout.items() for address in held(each)}
+    for name, interface in layout.items():
+        for destination in (*direct_routes(interface.ipv4), *direct_routes(interface.ipv6)):
+            if destination in owners:
+                reason = Message(
+                    "{destination} is already routed to {name}.", destination=destination, name=owners[destination]
+                )
+                yield Problem("routed-cidrs", reason, ("route", destination))
+            owners[destination] = name
 
 
 def _second_gateway(change: Change, family: Family, links: Links) -> Iterator[Problem]:

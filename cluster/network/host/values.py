@@ -69,6 +69,17 @@ def address(field: str, text: str, version: int) -> str:
     raise refused(field, Message("Enter an IPv{version} address, like {example}.", version=version, example=example))
 
 
+def destination(field: str, text: str) -> str:
+    """A subnet, or a single address."""
+    try:
+        parsed = ip_network(text)
+        if not (parsed.network_address.is_unspecified or parsed.is_multicast or parsed.is_loopback or "%" in text):
+            return str(parsed)
+    except ValueError:
+        pass
+    raise refused(field, Message("Enter addresses or subnets, like 203.0.113.5 or 203.0.113.16/28."))
+
+
 def interface_name(text: str, known: Iterable[str]) -> str:
     """Corrects the letter case if that is unambiguous."""
     matches = [name for name in known if name.lower() == text.lower()]

@@ -15,7 +15,7 @@ from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError, TaskFailed
 from cluster.message import Message
 from cluster.model import ClusterState
-from cluster.netconfig import iproute, kernel, managers, nic_names, topology
+from cluster.netconfig import iproute, kernel, managers, nic_names, routing, topology
 from cluster.netconfig.direct.manager import Direct
 from cluster.netconfig.trial import checks, files, steps
 from cluster.netconfig.trial.journal import Edit, Journal
@@ -100,8 +100,10 @@ class RealHost(NodeService):
         if (deleting := self._conversion.files(change)) is not None:
             return Edit(Direct.name, change, *files.planned(deleting))
         manager, _ = await managers.detect(state, self._journal.folder)
-        names = {} if isinstance(manager, Direct) else nic_names.files(change, state)
-        return Edit(manager.name, change, *files.planned({**names, **await manager.files(change)}))
+        common = (
+            {} if isinstance(manager, Direct) else {**nic_names.files(change, state), **routing.files(change, state)}
+        )
+        return Edit(manager.name, change, *files.planned({**common, **await manager.files(change)}))
 
     async def _check_availability(self, change: Change) -> None:
         """Disarming is left to the administrator: it stops failover in the whole cluster, until it is armed again."""

@@ -36,6 +36,7 @@ _DEFAULTS = _words(f"""
     link0=127.101.0.9,priority=1 fingerprint={":".join(["AB"] * 32)} migration_network=127.0.0.0/8 peers=127.0.0.9
     cidr=10.0.0.0/24 source=10.0.0.1 dest=10.0.0.1 dport=1:65535 sport=1:65535 proto=6 icmp-type=8 gateway=10.0.0.1
     cidr6=fd00::1/64 extra-cidrs=10.2.0.1/24 bridge_vids=2-4094 vlans=1-500 mac=BC:24:11:00:00:01 netmask=24
+    routed-cidrs=10.3.0.0/24
     log_ratelimit=enable=1,rate=1/second,burst=5 dhcp-range=start-address=10.0.0.10,end-address=10.0.0.20
     schedule='mon..fri 0..23:0/1' starttime=02:00 dow=mon prune-backups=keep-last=1,keep-daily=1 bwlimit=default=1
     fleecing=enabled=1,storage=local performance=max-workers=1 notes-template={{{{guestname}}}} exclude-path=/a

@@ -35,6 +35,9 @@ def found(layout, *calls, **usage):
         (["update eno1 cidr=192.0.2.7/24"], "cidr", "already an address of eno2"),
         (["update eno1 cidr=10.0.0.0/24"], "cidr", "not a host address"),
         (["update eno1 cidr=10.9.0.5/16"], "cidr", "VNet nat0"),
+        (["create a type=bridge bridge_ports=eno1 cidr=192.0.2.7/32"], "cidr", "already an address of eno2"),
+        (["create a type=bridge cidr=192.0.2.2/28 forwarding=1"], "cidr", "overlaps"),
+        (["create a type=bridge cidr=192.0.2.7/32 routed-cidrs=192.0.2.0/24"], "routed-cidrs", "routed to eno2"),
         (["create nat0 type=bridge"], "iface", "name of a VNet"),
         (["create vmbr0v20 type=bridge"], "iface", "in use"),
         (["create a type=bridge bridge_ports=eno1", "create b type=bond slaves=eno1"], "slaves", "already a port of a"),
@@ -71,6 +74,10 @@ def test_refused(calls, field, reason):
         ["update eno2 delete=gateway", "update eno1 cidr=203.0.113.5/32 gateway=198.18.0.1"],
         ["update eno1 cidr6=2001:db8::5/64 gateway6=fe80::1"],
         ["update eno1 cidr=10.0.0.0/31"],
+        ["create vmbr0 type=bridge cidr=192.0.2.7/32"],
+        ["update eno2 cidr6=2001:db8:151::2/128 gateway6=fe80::1", "create a type=bridge cidr6=2001:db8:151::2/64"],
+        ["update eno2 cidr6=2001:db8:1::2/64 gateway6=2001:db8:ff::ff routed-cidrs=2001:db8:ff::ff"],
+        ["update eno2 proxy-arp=1", "create vmbr0 type=bridge cidr=192.0.2.17/28 forwarding=1"],
         [BRIDGE, "create vmbr0.20 type=vlan cidr=10.20.0.5/24"],
     ],
 )
@@ -83,6 +90,14 @@ def test_the_gateway_and_the_address_from_dhcp_count():
     assert found(host(DHCP), BRIDGE, "update eno1 cidr=10.0.0.5/24 gateway=10.0.0.1")[0][0] == "gateway"
     assert found(host(DHCP), "update eno2 cidr=192.0.2.7/24 gateway=192.0.2.1") == []
     assert "Corosync" in found(host(DHCP), "update eno2 cidr=192.0.2.9/24")[0][1]
+
+
+def test_a_routed_bridge_only_borrows_the_address_of_the_uplink():
+    layout = applied(host(), "create vmbr1 type=bridge cidr=192.0.2.7/32 autostart=1", "update eno2 proxy-arp=1")
+    after = edited(layout, BRIDGE).after
+    assert (after["vmbr0"].addresses_from, after["vmbr0"].proxy_arp, after["vmbr1"]) == ("eno2", True, layout["vmbr1"])
+    assert found(layout, BRIDGE) == found(layout, "delete vmbr1") == []
+    assert "needs a port" in found(layout, "update eno2 cidr=192.0.2.9/24")[0][1]
 
 
 def test_existing_faults_do_not_block_other_changes():

@@ -1,0 +1,124 @@
+"""IP forwarding and proxy ARP, for guests whose addresses are routed through the host.
+
+The network managers have no common setting for them, so they are kept in a file of sysctl.d(5). systemd applies it at
+boot, and udev when an interface appears.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import re
+from pathlib import Path
+
+import msgspec
+from msgspec.structs import replace
+
+from cluster import codec
+from cluster.errors import Unavailable
+from cluster.message import Message
+from cluster.netconfig import topology
+from cluster.netconfig.declarative.programs import read, write
+from cluster.netconfig.kernel import State
+from cluster.netconfig.manager import Files
+from cluster.network.host.model import Change, Interface, Layout
+
+PATH, PROC = Path("/etc/sysctl.d/90-quire-routing.conf"), Path("/proc/sys")
+APPEAR_TRIES, APPEAR_PAUSE_S = 300, 0.1
+_HEADER = b"# Written by Quire, from the settings forwarding and proxy-arp of the host's interfaces.\n"
+_LINE = re.compile(rb"-(net/ipv[46]/conf/[!-.0-~]+/(?:forwarding|proxy_arp|accept_ra)) = ([12])\s*")
+_RECORD = "sysctls.json"
+
+
+def overlaid(layout: Layout) -> dict[str, Interface]:
+    stored = _stored()
+    return {
+        name: replace(each, forwarding=_key(4, name) in stored, proxy_arp=_key(4, name, "proxy_arp") in stored)
+        for name, each in layout.items()
+    }
+
+
+def files(change: Change, state: State) -> Files:
+    """The administrator's own lines stay."""
+    if (wanted := _settings(change, state)) == _stored():
+        return {}
+    others = [line + b"\n" for line in (read(PATH) or _HEADER).splitlines() if not _LINE.fullmatch(line)]
+    lines = [*others, *(f"-{key} = {value}\n".encode() for key, value in wanted.items())]
+    return {PATH: None if lines == [_HEADER] else b"".join(lines)}
+
+
+async def activate(change: Change, state: State, scratch: Path) -> None:
+    """`state` is from before the change. Forwarding stays on for the other interfaces: a program may rely on it."""
+    old, new = _settings(Change(change.before, change.before), state), _settings(change, state)
+    if old == new:
+        return
+    for name in (name for name in change.names if name in change.after and change.after[name].autostart):
+        for _ in range(APPEAR_TRIES):  # systemd-networkd creates interfaces in the background
+            if _value(_key(4, name)):
+                break
+            await asyncio.sleep(APPEAR_PAUSE_S)
+    ended = {key: "0" for key in old if key not in new and key.startswith("net/ipv4") and key != _key(4, "all")}
+    if _key(4, "all") in new:
+        ended = {key: value for key, value in ended.items() if key.endswith("/proxy_arp")}
+    # Writing `all` overwrites the setting of every interface, so it is restored first.
+    keys = (_key(4, "all"), _key(6, "all"), *_forwarding_keys(), *ended, *new)
+    write(scratch / _RECORD, codec.to_json({key: value for key in keys if (value := _value(key))}), 0o600)
+    _apply(new | ended)
+
+
+def deactivate(scratch: Path) -> None:
+    _apply(msgspec.json.decode(read(scratch / _RECORD) or b"{}", type=dict[str, str]))
+
+
+def restore(change: Change, state: State) -> None:
+    """For a host without a network manager, whose settings the daemon applies."""
+    _apply(_settings(change, state))
+
+
+def _settings(change: Change, state: State) -> dict[str, str]:
+    """Replies arrive on other interfaces, so forwarding is enabled for the whole host."""
+    routers, found = [each for _, each in sorted(change.after.items()) if each.forwarding], {}
+    if any(each.ipv6.addresses for each in routers):
+        # A router ignores advertisements, and would lose its default route, unless accept_ra is 2.
+        learning = {each.get("dev", "") for each in state.routes["inet6"] if each.get("protocol") == "ra"}
+        stored = _stored()
+        for name in change.before:
+            key = _key(6, name, "accept_ra")
+            if key in stored or (name in learning and _value(key) != "0"):
+                found[_key(6, topology.successor(change, name), "accept_ra")] = "2"
+        found[_key(6, "all")] = "1"
+    if any(each.ipv4.method != "manual" for each in routers):
+        found[_key(4, "all")] = "1"
+    found |= {_key(4, each.name): "1" for each in routers}
+    return found | {_key(4, name, "proxy_arp"): "1" for name, each in sorted(change.after.items()) if each.proxy_arp}
+
+
+def _stored() -> dict[str, str]:
+    found = map(_LINE.fullmatch, (read(PATH) or b"").splitlines())
+    return {each[1].decode(): each[2].decode() for each in found if each}
+
+
+def _key(version: int, name: str, setting: str = "forwarding") -> str:
+    return f"net/ipv{version}/conf/{name}/{setting}"
+
+
+def _forwarding_keys() -> list[str]:
+    return [str(path.relative_to(PROC)) for path in PROC.glob("net/ipv[46]/conf/*/forwarding")]
+
+
+def _value(key: str) -> str:
+    return (read(PROC / key) or b"").decode().strip()
+
+
+def _apply(settings: dict[str, str]) -> None:
+    for key, value in settings.items():
+        # NAT networks enable IPv6 forwarding without its default, and restrict it until somebody else sets that.
+        is_partial = (key, value) == (_key(6, "all"), "1") and _value(_key(6, "default")) == "0"
+        try:
+            with contextlib.suppress(FileNotFoundError):  # the interface is gone, or not started
+                if is_partial or _value(key) != value:
+                    (PROC / key).write_text(value)
+        except OSError as error:
+            raise Unavailable(
+                Message("Cannot write {path}: {reason}.", path=PROC / key, reason=error.strerror)
+            ) from None

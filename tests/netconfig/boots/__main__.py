@@ -1,0 +1,100 @@
+"""`python -m tests.netconfig.boots ifupdown|ifupdown2 FIRST COUNT` runs seeds, and `... PROGRAM NAME` a scenario."""
+
+import asyncio
+import random
+import sys
+from pathlib import Path
+
+from cluster.errors import InvalidInput, QuireError
+from cluster.netconfig import kernel
+from cluster.netconfig.ifupdown.manager import Ifupdown
+from cluster.network.host import validation
+from tests.netconfig.boots import generator, sandbox
+from tests.network.host.hosts import edited
+
+CHANGES, SCRATCH = 3, Path("/run/scratch")
+
+
+async def layout():
+    running = await kernel.read()
+    return kernel.merge(running, await Ifupdown().read(running))
+
+
+async def apply(call):
+    """Raises InvalidInput if Quire refuses the change."""
+    manager, change = Ifupdown(), edited(await layout(), call)
+    for problem in validation.new_problems(change, {}, []):
+        raise InvalidInput(problem.reason)
+    files = await manager.files(change)
+    await manager.activate(change, SCRATCH)
+    for path, content in files.items():
+        path.write_bytes(content)
+
+
+async def run_seed(seed, history):
+    """Return the number of changes that were applied."""
+    dice, applied = random.Random(seed), 0
+    sandbox.write(generator.files(dice))
+    history.append(sandbox.text())
+    kept = sorted(line for line in sandbox.text().splitlines() if "kept" in line)
+    sandbox.boot()
+    for _ in range(CHANGES):
+        call, before = generator.call(dice, await layout()), sandbox.text().splitlines()
+        history.append(f"--- {call}")
+        try:
+            await apply(call)
+        except InvalidInput as refusal:
+            history.append(f"Refused: {refusal}")
+            continue
+        history.append(sandbox.text())
+        running, after = sandbox.state(), sandbox.text().splitlines()
+        sandbox.boot()
+        booted = sandbox.state()
+        assert running == booted, f"only running: {sorted(running - booted)}; only booted: {sorted(booted - running)}"
+        assert sorted(line for line in after if "kept" in line) == kept
+        if "take-over" not in call:
+            common = {line for line in before if before.count(line) == after.count(line) == 1}
+            assert [line for line in before if line in common] == [line for line in after if line in common]
+        applied += 1
+    return applied
+
+
+async def run_seeds(first, count):
+    applied = failed = 0
+    for seed in range(first, first + count):
+        history = []
+        try:
+            applied += await run_seed(seed, history)
+        except (AssertionError, QuireError) as error:
+            failed += 1
+            print(*history, f"Seed {seed} failed: {error!r}", sep="\n", flush=True)
+    print(f"{count} seeds, {applied} changes compared, {failed} failed")
+    assert applied and not failed
+
+
+async def late_port():
+    sandbox.write({"interfaces": "allow-hotplug eno1\niface eno1 inet manual\n"})
+    sandbox.boot()
+    await apply("create vmbr0 type=bridge bridge_ports=eno1,eno2 autostart=1")
+    sandbox.boot(["eno2"])
+    sandbox.plug("eno1")
+    sandbox.shell("ifup --allow=hotplug eno1")
+    assert "eno1 up=True mtu=1500 master=vmbr0" in sandbox.state()
+
+
+async def reload():
+    sandbox.write({"interfaces": "auto eno1\niface eno1\n  address 192.0.2.7/24\n  gateway 192.0.2.1\n"})
+    sandbox.boot()
+    assert Ifupdown().name == "ifupdown2"
+    await apply("create vmbr0 type=bridge bridge_ports=eno1 take-over=1")
+    sandbox.shell("ip link add veth100i0 up master vmbr0 type veth peer name guest")
+    running = sandbox.state()
+    sandbox.shell("ifreload -a")
+    assert sandbox.state() == running
+
+
+if __name__ == "__main__":
+    program, *arguments = sys.argv[1:]
+    sandbox.enter(program)
+    scenario = {"late_port": late_port, "reload": reload}.get(arguments[0])
+    asyncio.run(scenario() if scenario else run_seeds(*map(int, arguments)))
