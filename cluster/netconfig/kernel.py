@@ -51,7 +51,7 @@ class State:
     def added_routes(self, name: str, family: str) -> list[dict[str, Any]]:
         """The routes that an administrator or a program has added. The route to a gateway precedes its users."""
         found = (each for each in self.routes[family] if each.get("dev") == name)
-        added = (each for each in found if each.get("protocol") not in ("kernel", "ra"))
+        added = (each for each in found if protocol(each) not in ("kernel", "ra"))
         return sorted(added, key=lambda each: "gateway" in each)
 
     def ports(self, name: str) -> list[str]:
@@ -105,6 +105,12 @@ def details(link: Link) -> Mapping[str, Any]:
 
 def cidr(address: Mapping[str, Any]) -> str:
     return f"{address['local']}/{address['prefixlen']}"
+
+
+def protocol(route: Mapping[str, Any]) -> str:
+    """ifupdown2 labels its default routes as the kernel's."""
+    found = str(route.get("protocol", ""))
+    return "static" if found == "kernel" and "gateway" in route else found
 
 
 def route_of(route: Mapping[str, Any], family: str) -> Route:

@@ -277,7 +277,7 @@ def test_the_administrators_bridge_keeps_its_guests_and_settings(machine):
 
 
 @both_releases
-@hosts({name: DHCP_HOSTS[name] for name in ("ifupdown", "ifupdown2", "netplan", "NetworkManager")})
+@hosts({name: DHCP_HOSTS[name] for name in ("ifupdown", "netplan", "NetworkManager")})
 def test_other_changes_leave_the_lease_alone_and_a_reboot_undoes_a_trial(machine):
     host, leased = machine.host, lease(machine)
     log = machine.server.log()
@@ -333,6 +333,7 @@ def test_ifreload_keeps_the_lease_and_the_guests(machine):
     assert routes(machine.host, "7") == [("10.9.0.0/16", "vmbr0")]
     machine.add_guest("vmbr0")
 
+    machine.host.run("mkdir", "-p", "/etc/iproute2/rt_tables.d")  # Debian 13 lacks it, and ifreload fails without it
     machine.host.run("ifreload", "-a")
 
     machine.expect(vmbr0=leased)

@@ -169,3 +169,9 @@ def test_each_hotplug_member_of_a_bond_can_join_by_itself(main):
     difference(main, IFENSLAVE + "allow-hotplug eno2\niface eno2 inet manual\n", "update bond0 slaves=eno1,eno2")
     assert "bond-master bond0" in main.read_text()
     assert "ip link set dev $IFACE master bond0" in main.read_text().partition("iface eno2")[2]
+
+
+def test_methods_that_ifupdown2_cannot_combine_are_refused(main):
+    text = UP + "iface eno1 inet6 static\n  address 2001:db8::2/64\n"
+    with pytest.raises(InvalidInput, match="ifupdown2 cannot start eno1 with the methods dhcp, static"):
+        difference(main, text, "update eno1 method=dhcp", native=True)

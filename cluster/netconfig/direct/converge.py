@@ -53,10 +53,13 @@ async def converge(target: Target, sources: Mapping[str, str] = {}, *, persevere
             await _batch("ip", creating)
     if creating:
         state = await kernel.state()
+    for name, wanted in target.items():
+        master = before.links.get(name, {}).get("master")
+        if wanted is not None and master and (name in sources or any(":" in each for each in wanted.addresses)):
+            _copy_setting("disable_ipv6", master, name)  # ifupdown2 disables IPv6 on ports
     for name, source in sources.items():
         for setting in _AUTOCONFIGURATION:
-            with contextlib.suppress(OSError):  # IPv6 is disabled
-                (IPV6_SETTINGS / name / setting).write_text((IPV6_SETTINGS / source / setting).read_text())
+            _copy_setting(setting, source, name)
     with contextlib.suppress(*[Unavailable] * persevere):
         await _batch("ip", commands.changing(state, target))
     for name, wanted in target.items():
@@ -65,6 +68,11 @@ async def converge(target: Target, sources: Mapping[str, str] = {}, *, persevere
     state = await kernel.state()
     await _batch("bridge", commands.port_vlans(before, state, target))
     await _batch("ip", [*commands.creating(state, target), *commands.changing(state, target)])
+
+
+def _copy_setting(setting: str, source: str, name: str) -> None:
+    with contextlib.suppress(OSError):  # IPv6 is disabled
+        (IPV6_SETTINGS / name / setting).write_text((IPV6_SETTINGS / source / setting).read_text())
 
 
 def _reset_link(name: str, was: kernel.Link, target: Target) -> None:

@@ -116,7 +116,7 @@ def routes(state: State, name: str, protocols: tuple[str, ...] = STATIC_PROTOCOL
         KernelRoute(kernel.route_of(each, family), each.get("table", "main"), _route_options(each))
         for family in FAMILIES
         for each in state.added_routes(name, family)
-        if each.get("protocol") in protocols and each.get("type", "unicast") == "unicast"
+        if kernel.protocol(each) in protocols and each.get("type", "unicast") == "unicast"
     )
 
 

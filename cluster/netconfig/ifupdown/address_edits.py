@@ -8,6 +8,7 @@ from cluster.netconfig import references
 from cluster.netconfig.ifupdown import addresses
 from cluster.netconfig.ifupdown.addresses import OF_ADDRESS, Setting
 from cluster.netconfig.ifupdown.syntax import Block, Document
+from cluster.netconfig.kernel import FAMILIES
 from cluster.network.host.model import Addressing, Route
 from cluster.network.host.topology import DYNAMIC
 
@@ -37,6 +38,8 @@ class FamilyEditor:
         for route in (each for each in wanted.routes if each not in old.routes):
             self._add_route(route)
         self._write_gateway(wanted.gateway)
+        if self._document.native and len(old.addresses) != len(wanted.addresses):
+            self._pin_prefixes()
         for stanza in self._vacated:
             is_empty = stanza.method == "manual" and all(line.is_blank for line in stanza.options)
             if is_empty and (stanza.is_alias or len(self._own()) > 1):
@@ -89,6 +92,7 @@ class FamilyEditor:
                 continue
             options = addresses.attributes(each.stanza, each.line)
             has_netmask = "netmask" in options and "/" not in each.line.first
+            has_netmask &= not self._document.native or each.stanza is self._stanzas()[0]
             each.line.set_word(1, str(now.ip) if has_netmask else new)
             stale = ["broadcast", "network"] if was.network != now.network else []
             if was.network.prefixlen != now.network.prefixlen:
@@ -100,6 +104,10 @@ class FamilyEditor:
     def _add_address(self, address: str) -> None:
         """ifupdown takes one address per stanza, and runs a stanza's hooks before it reads the next one."""
         stanza, subnet = self._static(), ip_interface(address).network
+        if self._document.native and (first := self._own()[0]).method == "dhcp":  # ifupdown2 then ignores the option
+            held = [each.line for each in self._find("address") if each.stanza is first]
+            first.add(f"up ip address replace {address} dev $IFACE", after=held[-1] if held else None)
+            return
         if stanza and self._document.native:
             stanza.add(f"address {address}", after=stanza.find("address", *OF_ADDRESS)[-1])
             return
@@ -110,6 +118,13 @@ class FamilyEditor:
         else:
             stanza = self._occupy("static")
             stanza.add(f"address {address}", after=stanza.head)
+
+    def _pin_prefixes(self) -> None:
+        """ifupdown2 pairs the addresses and the netmasks of all stanzas by their positions, which have shifted."""
+        for family in FAMILIES:
+            for each in addresses.settings(self._stanzas()[1:], family, native=True):
+                if each.line.key == "address" and "/" not in each.line.first:
+                    each.line.set_word(1, str(each.value))
 
     def _vacated_first(self) -> bool:
         """Whether the place of the primary address is free."""

@@ -41,6 +41,8 @@ def edit(document: Document, change: Change) -> None:
     for after in kept:
         for family in FAMILIES:
             FamilyEditor(document, after.name, family).write(topology.addressing(after, family))
+        if document.native:
+            _check_methods(document, change.before.get(after.addresses_from or after.name), after)
         if after.name in redefined:
             link_edits.write(document, after, change.after)
         _write_mac(document, change.before.get(after.name) if after.name in old else None, after)
@@ -88,6 +90,22 @@ def _write_autostart(document: Document, change: Change, after: Interface) -> No
             raise _unwritable(document, name)
         if aliases and after.type != "eth":
             raise references.refusal(aliases[0].path, f"auto {aliases[0].label}", name)
+
+
+def _check_methods(document: Document, before: Interface | None, after: Interface) -> None:
+    """ifupdown2 applies the method of an interface's first stanza to all of them, and has no method `auto`."""
+    if before is not None and (before.ipv4, before.ipv6) == (after.ipv4, after.ipv6):
+        return
+    stanzas = document.active(after.name)
+    methods = {each.method for each in stanzas} | {"static" for each in stanzas if each.find("address")}
+    if "auto" in methods or ("dhcp" in methods and len(methods) > 1):
+        raise InvalidInput(
+            Message(
+                "ifupdown2 cannot start {name} with the methods {methods}. Use only static addresses, or only DHCP.",
+                name=after.name,
+                methods=", ".join(sorted(methods)),
+            )
+        )
 
 
 def _write_mac(document: Document, before: Interface | None, after: Interface) -> None:

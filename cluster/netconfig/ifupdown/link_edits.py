@@ -84,6 +84,8 @@ def _write_options(document: Document, link: Interface, parameters: dict[str, st
         _write_list(stanzas, ("bridge-ports",), link.ports, link.ports)
         if document.native and not _find(stanzas, "bridge-ports-condone-regex"):
             _set(stanzas, "bridge-ports-condone-regex", GUEST_PORTS)
+        if document.native and link.addresses_from and link.ipv6.leased and not _find(stanzas, "ip6-forward"):
+            _set(stanzas, "ip6-forward", "off")  # ifupdown2 makes a bridge a router, which ignores advertisements
         if old.vlan_aware != link.vlan_aware:
             _set(stanzas, "bridge-vlan-aware", "yes" if link.vlan_aware else "")
         if old.vlan_ids != link.vlan_ids:

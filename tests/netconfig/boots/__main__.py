@@ -20,12 +20,17 @@ async def layout():
     return kernel.merge(running, await Ifupdown().read(running))
 
 
-async def apply(call):
+async def apply(call, *, rolls_back_first=False):
     """Raises InvalidInput if Quire refuses the change."""
     manager, change = Ifupdown(), edited(await layout(), call)
     for problem in validation.new_problems(change, {}, []):
         raise InvalidInput(problem.reason)
     files = await manager.files(change)
+    if rolls_back_first:
+        before = sandbox.state()
+        await manager.activate(change, SCRATCH)
+        await manager.deactivate(change, SCRATCH)
+        assert sandbox.state() == before, f"the rollback changed {sorted(sandbox.state() ^ before)}"
     await manager.activate(change, SCRATCH)
     for path, content in files.items():
         path.write_bytes(content)
@@ -34,7 +39,7 @@ async def apply(call):
 async def run_seed(seed, history):
     """Return the number of changes that were applied."""
     dice, applied = random.Random(seed), 0
-    sandbox.write(generator.files(dice))
+    sandbox.write(generator.files(dice, Ifupdown().name == "ifupdown2"))
     history.append(sandbox.text())
     kept = sorted(line for line in sandbox.text().splitlines() if "kept" in line)
     sandbox.boot()
@@ -42,7 +47,7 @@ async def run_seed(seed, history):
         call, before = generator.call(dice, await layout()), sandbox.text().splitlines()
         history.append(f"--- {call}")
         try:
-            await apply(call)
+            await apply(call, rolls_back_first=dice.random() < 0.4)
         except InvalidInput as refusal:
             history.append(f"Refused: {refusal}")
             continue
@@ -86,11 +91,14 @@ async def reload():
     sandbox.write({"interfaces": "auto eno1\niface eno1\n  address 192.0.2.7/24\n  gateway 192.0.2.1\n"})
     sandbox.boot()
     assert Ifupdown().name == "ifupdown2"
-    await apply("create vmbr0 type=bridge bridge_ports=eno1 take-over=1")
+    await apply("create vmbr0 type=bridge bridge_ports=eno1 take-over=1", rolls_back_first=True)
+    await apply("create vmbr1 type=bridge bridge_ports=eno2 autostart=1")
     sandbox.shell("ip link add veth100i0 up master vmbr0 type veth peer name guest")
     running = sandbox.state()
     sandbox.shell("ifreload -a")
     assert sandbox.state() == running
+    sandbox.boot()
+    assert sandbox.state() == {line for line in running if "veth100i0" not in line}, sandbox.state()
 
 
 if __name__ == "__main__":

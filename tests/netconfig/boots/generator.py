@@ -45,7 +45,11 @@ IPV6 = (
 )
 
 
-def files(dice: random.Random):
+def files(dice: random.Random, native):
+    ipv4, ipv6 = dice.choice(IPV4), dice.choice(IPV6)
+    if native:  # ifupdown2 fails on `broadcast`, and gives the first netmask to the first address
+        ipv4 = [line for line in ipv4 if not line.startswith("broadcast")]
+        ipv6 = IPV6[0] if "/" in ipv4[0] and "/" not in ipv6[0] else ipv6
     indent, is_bridged = dice.choice(["\t", "    ", "  "]), dice.random() < 0.25
     uplink = "vmbr0" if is_bridged else "eno1"
 
@@ -59,9 +63,9 @@ def files(dice: random.Random):
     link = bridge if is_bridged else some([dice.choice(MTUS)])
     first = stanza("iface eno1 inet manual", []) * is_bridged
     start = dice.choice(["auto NIC", "auto NIC eno2", "auto NIC" if is_bridged else "allow-hotplug NIC"])
-    first += stanza(f"{start}\niface NIC inet static", [*dice.choice(IPV4), *some(*EXTRAS), *link])
+    first += stanza(f"{start}\niface NIC inet static", [*ipv4, *some(*EXTRAS), *link])
     if dice.random() < 0.5:
-        first += stanza("iface NIC inet6 static", [*dice.choice(IPV6), "dad-attempts 0"])
+        first += stanza("iface NIC inet6 static", [*ipv6, "dad-attempts 0"])
     for number in some([1], [2], chance=0.3):
         head = f"auto NIC:{number}\n" * (number == 2) + f"iface NIC:{number} inet static"
         first += stanza(head, [f"address 192.0.2.2{number}/32"])
@@ -97,6 +101,7 @@ def call(dice: random.Random, layout):
             f"update {uplink} cidr6=2001:db8:151::3/64",
             f"update {uplink} cidr6=2001:db8:7::3/128 gateway6=2001:db8:8::1",
             f"update {other} {dice.choice(['cidr=10.2.0.2/24', 'delete=cidr', 'routed-cidrs=10.3.0.0/24'])}",
+            f"create vmbr8 type=bridge autostart=1 bridge_ports=eno3 {dice.choice(['', 'cidr6=fd00::1/64'])}",
             f"create vmbr9 type=bridge autostart=1 cidr={own}/32 routed-cidrs=203.0.113.5,203.0.113.16/28",
         ]
     )
