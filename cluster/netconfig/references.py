@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -18,6 +19,7 @@ Address = IPv4Interface | IPv6Interface
 _ADDRESS = re.compile(
     r"(?<![\w.])(?:[0-9]{1,3}(?:\.[0-9]{1,3}){3}|(?:[0-9a-fA-F]{0,4}:){2,7}[0-9a-fA-F]{0,4})(?:/[0-9.]+)?"
 )
+_parsed = functools.lru_cache(maxsize=4096)(ip_interface)
 
 
 @dataclass(frozen=True)
@@ -32,7 +34,7 @@ class Reach:
         families = [family for each in interfaces for family in (each.ipv4, each.ipv6)]
         addresses = (address for each in families for address in (*each.addresses, *each.leased))
         direct = (route.destination for each in families for route in each.routes if not route.gateway)
-        return cls(tuple(map(ip_interface, addresses)), tuple(map(ip_interface, (*direct, *peers))))
+        return cls(tuple(map(_parsed, addresses)), tuple(map(_parsed, (*direct, *peers))))
 
     def owns(self, mention: Address) -> bool:
         return any(mention.ip == each.ip or mention.network == each.network for each in self.addresses)

@@ -152,9 +152,10 @@ def _primary_peer(old: Addressing, new: Addressing, held: Mapping[str, str]) -> 
     """The primary address keeps its peer while its prefix length stays. A peer that is the gateway follows it."""
     if not (old.method == new.method == "static" and (peer := held.get(old.addresses[0]))):
         return {}
+    demoted = {each: "" for each in new.addresses[1:] if each == old.addresses[0]}
     if old.addresses[0].partition("/")[2] != new.addresses[0].partition("/")[2]:
-        return {}
-    return {new.addresses[0]: new.gateway if new.gateway and peer == old.gateway else peer}
+        return demoted
+    return demoted | {new.addresses[0]: new.gateway if new.gateway and peer == old.gateway else peer}
 
 
 def _routes(change: Change, state: State, after: Interface) -> tuple[KernelRoute, ...]:

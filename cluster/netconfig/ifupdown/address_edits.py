@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ipaddress import ip_interface
+from itertools import takewhile
 
 from cluster.netconfig import references
 from cluster.netconfig.ifupdown import addresses
@@ -24,19 +25,19 @@ class FamilyEditor:
             if stanza.family == self._family and stanza.method in DYNAMIC and wanted.method != old.method:
                 self._vacate(stanza)
         if old.method == wanted.method == "static" and old.addresses[0] != wanted.addresses[0]:
-            self._remove("address", wanted.addresses[0])
+            self._remove_addresses({wanted.addresses[0]})
             self._replace_address(old.addresses[0], wanted.addresses[0])
-        for address in set(old.addresses) - set(wanted.addresses):
-            self._remove("address", address)
+        self._remove_addresses({*old.addresses} - {*wanted.addresses})
         if wanted.method in DYNAMIC and wanted.method != old.method:
             self._occupy(wanted.method)
-        held = self._read().addresses
+        held, static = self._read().addresses, None
         for address in (each for each in wanted.addresses if each not in held):
-            self._add_address(address)
-        for route in set(old.routes) - set(wanted.routes):
-            self._remove("route", route)
-        for route in (each for each in wanted.routes if each not in old.routes):
-            self._add_route(route)
+            static = static or self._static()
+            self._add_address(address, static)
+        removed, present = {*old.routes} - {*wanted.routes}, {*old.routes}
+        for setting in (each for each in self._find("route") if each.value in removed):
+            setting.stanza.remove(setting.line)
+        self._add_routes([each for each in wanted.routes if each not in present])
         self._write_gateway(wanted.gateway)
         if self._document.native and len(old.addresses) != len(wanted.addresses):
             self._pin_prefixes()
@@ -59,7 +60,7 @@ class FamilyEditor:
         return [each for each in found if each.kind == kind and value in (None, each.value)]
 
     def _static(self) -> Block | None:
-        return next((each.stanza for each in self._find("address") if not each.line.is_hook), None)
+        return next((each.stanza for each in self._find("address") if each.line.key == "address"), None)
 
     def _vacate(self, stanza: Block) -> None:
         stanza.set_method("manual")
@@ -76,8 +77,8 @@ class FamilyEditor:
                 return stanza
         return self._document.add(f"iface {self._name} {self._family} {method}", after=self._own()[-1])
 
-    def _remove(self, kind: str, value: str | Route) -> None:
-        for each in self._find(kind, value):
+    def _remove_addresses(self, removed: set[str]) -> None:
+        for each in (each for each in self._find("address") if each.value in removed):
             stanza, is_option = each.stanza, each.line.key == "address"
             stanza.remove(each.line, *(addresses.attributes(stanza, each.line).values() if is_option else ()))
             if is_option and stanza.method == "static" and not stanza.find("address"):
@@ -101,9 +102,9 @@ class FamilyEditor:
                     netmask.set_word(1, str(now.netmask if "." in netmask.first else now.network.prefixlen))
             each.stanza.remove(*(options[key] for key in stale if key in options))
 
-    def _add_address(self, address: str) -> None:
+    def _add_address(self, address: str, stanza: Block | None) -> None:
         """ifupdown takes one address per stanza, and runs a stanza's hooks before it reads the next one."""
-        stanza, subnet = self._static(), ip_interface(address).network
+        subnet = ip_interface(address).network
         if self._document.native and (first := self._own()[0]).method == "dhcp":  # ifupdown2 then ignores the option
             held = [each.line for each in self._find("address") if each.stanza is first]
             first.add(f"up ip address replace {address} dev $IFACE", after=held[-1] if held else None)
@@ -111,7 +112,7 @@ class FamilyEditor:
         if stanza and self._document.native:
             stanza.add(f"address {address}", after=stanza.find("address", *OF_ADDRESS)[-1])
             return
-        ups = (line for each in self._stanzas() for line in each.find("up"))
+        ups = (line for each in self._stanzas() for line in each.find("up") if {"via", "gw", "src"} & {*line.words})
         is_needed = any(each.ip in subnet for line in ups for each in references.addresses_in(line.value))
         if stanza and is_needed and not self._vacated_first():
             stanza.add(f"up ip address replace {address} dev $IFACE")
@@ -130,18 +131,18 @@ class FamilyEditor:
         """Whether the place of the primary address is free."""
         return next((each.method for each in self._own() if each.family == self._family), "") == "manual"
 
-    def _add_route(self, route: Route) -> None:
+    def _add_routes(self, routes: list[Route]) -> None:
         """A route without a gateway precedes the other hooks, which may need it."""
-        via, metric = f" via {route.gateway}" * bool(route.gateway), f" metric {route.metric}" * bool(route.metric)
-        hook = f"up ip route replace {route.destination}{via} dev $IFACE{metric}"
         stanzas = [each for each in self._own() if each.family == self._family] or self._own()
-        if route.gateway:
-            stanzas[-1].append(f"post-{hook}")
-        else:
-            direct = [each.line for each in self._find("route") if each.stanza is stanzas[0] and each.adds]
-            leading = stanzas[0].find("up")
-            is_last = leading == direct and not any({"via", "gw"} & {*line.words} for line in leading)
-            stanzas[0].add(hook, after=leading[-1] if leading and is_last else None)
+        direct = {each.line for each in self._find("route") if isinstance(each.value, Route) and not each.value.gateway}
+        previous = [None, *takewhile(direct.__contains__, stanzas[0].find("up"))][-1]
+        for route in routes:
+            via, metric = f" via {route.gateway}" * bool(route.gateway), f" metric {route.metric}" * bool(route.metric)
+            hook = f"up ip route replace {route.destination}{via} dev $IFACE{metric}"
+            if route.gateway:
+                stanzas[-1].append(f"post-{hook}")
+            else:
+                previous = stanzas[0].add(hook, after=previous)
 
     def _write_gateway(self, gateway: str) -> None:
         if (old := self._read().gateway) == gateway:

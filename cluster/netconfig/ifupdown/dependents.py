@@ -89,6 +89,8 @@ def _address(stanza: Block, line: Line, change: Change, old_peers: Peers, new_pe
         if effect.kind == "address" or "onlink" in line.words:
             return ""
         text = effect.value.gateway if isinstance(effect.value, Route) else effect.value
+    if not any(references.addresses_in(text)):
+        return ""
     scopes = [{*change.before, *change.after}]
     for name in change.names:  # a route's gateway must be on the route's own device
         if name in change.after and "routing" in hooks.kinds(stanza, line, name):

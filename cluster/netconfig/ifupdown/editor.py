@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import re
 
+from msgspec.structs import replace
+
 from cluster.errors import InvalidInput
 from cluster.message import Message
 from cluster.netconfig import references, topology
@@ -27,7 +29,10 @@ def edit(document: Document, change: Change) -> None:
     for name in sorted(names & old.keys()):
         if problem := config.problem(document, name):
             raise InvalidInput(problem)
-    kept = [change.after[name] for name in topology.bottom_up(change.after, names & change.after.keys())]
+    kept = [
+        _writable(document, change.after[name])
+        for name in topology.bottom_up(change.after, names & change.after.keys())
+    ]
     for source, heir in handovers.items():
         handover.hand_over(document, source, heir, is_deleted=source not in change.after)
     for after in kept:
@@ -73,6 +78,14 @@ def _redefined(document: Document, change: Change) -> set[str]:
                 Message("{name} is created by a hook or script that Quire cannot change. Edit it there.", name=name)
             )
     return names
+
+
+def _writable(document: Document, after: Interface) -> Interface:
+    """Under ifupdown2, the kernel's autoconfiguration continues without a stanza."""
+    has_stanza = any(each.method == "auto" for each in document.named(after.addresses_from or after.name))
+    if document.native and after.ipv6.method == "auto" and after.ipv6.leased and not has_stanza:
+        return replace(after, ipv6=replace(after.ipv6, method="manual"))
+    return after
 
 
 def _ports(layout: Layout, name: str) -> tuple[str, ...]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import ipaddress
 import re
 from dataclasses import dataclass
@@ -56,14 +57,17 @@ class Effect:
     adds: bool
 
 
-def commands(stanza: Block, line: Line) -> list[str]:
+def commands(stanza: Block, line: Line) -> tuple[str, ...]:
     """Without quotes, shell keywords and the programs' directories, and with the interface's name for `$IFACE`."""
-    if not line.is_hook:
-        return []
-    text = _SILENCING.sub("", _OWN_NAME.sub(lambda _: stanza.label, line.value))
+    return _commands(stanza.label, line.value) if line.is_hook else ()
+
+
+@functools.lru_cache(maxsize=4096)
+def _commands(label: str, value: str) -> tuple[str, ...]:
+    text = _SILENCING.sub("", _OWN_NAME.sub(lambda _: label, value))
     text = re.sub(r"""("[^"]*"|'[^']*')| #.*""", lambda found: found[1] or "", text)
     parts = (re.sub("[\"']", "", each).strip() for each in _TOKEN.findall(text))
-    return [re.sub(r"^((if|then|else|do|\{) )*(/(usr/)?(local/)?s?bin/)?", "", each) for each in parts if each]
+    return tuple(re.sub(r"^((if|then|else|do|\{) )*(/(usr/)?(local/)?s?bin/)?", "", each) for each in parts if each)
 
 
 def kind(command: str) -> Kind:
@@ -89,13 +93,17 @@ def mtu(command: str) -> tuple[str, int] | None:
 
 def effect(stanza: Block, line: Line) -> Effect | None:
     """None unless the hook does nothing but add or delete one plain route or address."""
-    command = only_command(stanza, line)
+    return _effect(line.key, only_command(stanza, line))
+
+
+@functools.lru_cache(maxsize=4096)
+def _effect(phase: str, command: str) -> Effect | None:
     found = next(filter(None, (each.fullmatch(command) for each in (*_ROUTES, _ADDRESS))), None)
     if found is None:
         return None
     parts = found.groupdict("")
     adds, device = not parts["verb"].startswith("del"), parts["dev"].partition(":")[0]
-    if line.key not in (("up",) if adds else ("down", "post-down")):
+    if phase not in (("up",) if adds else ("down", "post-down")):
         return None
     try:
         if found.re is _ADDRESS:
