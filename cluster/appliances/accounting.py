@@ -25,12 +25,16 @@ def disk_warnings(appliance: Appliance) -> list[dict[str, str]]:
         raise InvalidInput(f"More than {LEFT_OUT_MAX} disks cannot be imported, such as {left_out[0][-255:]}.")
     found = {
         "disk-ignored": left_out,
-        "disk-relocated": [each.reference for each in disks if each.file and {"/", "\\"} & set(each.reference)],
+        "disk-relocated": [each.reference for each in disks if each.file and _has_directory(each.reference)],
         "disk-size-differs": [
             each.reference for each in disks if each.parts and each.stated_bytes not in (0, each.found_bytes)
         ],
     }
     return [{"type": type_, "value": name[-255:]} for type_, names in found.items() for name in names]
+
+
+def _has_directory(reference: str) -> bool:
+    return "/" in reference.replace("\\", "/").removeprefix("./")
 
 
 def _check_distinct(disks: list[SourceDisk]) -> None:

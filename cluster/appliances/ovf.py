@@ -16,6 +16,7 @@ from cluster.guests.properties import is_true
 DEPTH_MAX, ELEMENTS_MAX = 32, 50_000
 # CIM's resource types
 _CPU, _MEMORY, _NIC, _SERIAL, _CDROMS, _DISKS = "3", "4", "10", "21", ("15", "16"), ("17", "19", "31")
+_XEN_DISK = "19"
 _BUSES = {"5": "ide", "6": "scsi", "20": "sata"}
 _SKIPPED = {"14": "floppy", "22": "parallel", "35": "sound"}
 _ITEMS = ("Item", "StorageItem", "EthernetPortItem")
@@ -36,6 +37,11 @@ def read_ovf(data: bytes) -> Appliance:
     hardware, guest = _first(system, "VirtualHardwareSection"), _first(system, "OperatingSystemSection")
     extra = {each.get("key"): each.get("value", "").lower() for each in hardware if each.tag.endswith("Config")}
     items = [_item(each) for each in hardware if each.tag in _ITEMS and _applies(each, chosen)]
+    xen = ";".join(each.text or "" for each in hardware.iterfind("VirtualSystemOtherConfigurationData/Value")).split(
+        ";"
+    )
+    extra |= {"firmware": "efi"} if "firmware=uefi" in xen else {}
+    extra |= {"uefi.secureBoot.enabled": "true"} if "secureboot=true" in xen else {}
     appliance = Appliance(
         name=system.findtext("Name", "").strip() or system.get("id", ""),
         uefi=extra.get("firmware") == "efi" or _first(system, "Machine//Firmware").get("type", "").startswith("EFI"),
@@ -95,8 +101,10 @@ def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceD
         f"${{{each.get('key')}}}": next((one for one in each.iterfind("Value") if _applies(one, chosen)), each)
         for each in root.iter("Property")
     }
-    for item in (each for each in items if each["ResourceType"] in _DISKS):
-        disk = disks.get(item["HostResource"].rpartition("/")[2] or item["InstanceID"])
+    bootable = {name for name, each in disks.items() if is_true(each.get("isBootable"))}  # XenCenter's are in any order
+    attached = (each for each in items if each["ResourceType"] in _DISKS)
+    for item in sorted(attached, key=lambda each: _disk_id(each) not in bootable):
+        disk = disks.get(_disk_id(item))
         if disk is None and not item["HostResource"] and item["VirtualQuantity"]:
             disk = ET.Element("", capacity=item["VirtualQuantity"], capacityAllocationUnits=item["AllocationUnits"])
         if disk is None or (disk.get("fileRef") and disk.get("fileRef") not in files):
@@ -107,6 +115,8 @@ def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceD
         capacity = properties[capacity].get("value", "") if capacity in properties else capacity
         model = parent["ResourceSubType"].lower()
         file = files[disk.get("fileRef")] if disk.get("fileRef") else ET.Element("")
+        # XenCenter states the space that the disk took on its storage, not the size of the file.
+        size = "" if item["ResourceType"] == _XEN_DISK else file.get("size", "")
         yield SourceDisk(
             bus="nvme" if "nvme" in model else _BUSES.get(parent["ResourceType"], "sata"),
             controller=number_in("A controller's address", parent["Address"] or "0"),
@@ -115,9 +125,13 @@ def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceD
             size=number_in("A disk's capacity", capacity) * _unit(disk.get("capacityAllocationUnits") or "byte"),
             model=model,
             reference=_reference(file) or disk.get("diskId", ""),
-            stated_bytes=int(size) if re.fullmatch(r"[0-9]{1,19}", size := file.get("size", "")) else 0,
+            stated_bytes=int(size) if re.fullmatch(r"[0-9]{1,19}", size) else 0,
             is_chunked="chunkSize" in file.attrib,
         )
+
+
+def _disk_id(item: Item) -> str:
+    return item["HostResource"].rpartition("/")[2] or item["InstanceID"]
 
 
 def _reference(file: ET.Element) -> str:

@@ -63,7 +63,7 @@ def _add_drive(appliance: Appliance, values: Mapping[str, str], drive: re.Match[
         appliance.disks.append(SourceDisk(drive[1], int(drive[2]), int(drive[3]), file, model=model, reference=path))
     else:
         appliance.skipped.append(drive[0])
-        appliance.named_disks += [path] if path else []
+        appliance.named_disks += [path] if path and not path.startswith("/vmfs/devices/cdrom/") else []
 
 
 def _nic(values: Mapping[str, str], name: str) -> SourceNic:

@@ -13,6 +13,7 @@ HEAD_BYTES = 4096  # a backing file's name lies in the first cluster, right behi
 SECTOR = 512
 _QCOW2 = struct.Struct(">4sIQIIQ")
 _VMDK = struct.Struct("<4sIIQ")
+_VDI = struct.Struct("<344xI20xQI8xI")
 _EXTENSION, _BACKING_FORMAT = struct.Struct(">II"), 0xE2792ACA
 _EXTENT = re.compile(rb"^(?:RW|RDONLY) ([0-9]{1,15}) ", re.MULTILINE)
 _DATA_FILE = 1 << 2  # of a qcow2's incompatible features: its data lies in another file
@@ -44,6 +45,12 @@ def read_head(format: str, data: bytes) -> Head | None:
     if format == "vmdk" and data.startswith(b"# Disk DescriptorFile"):
         return Head(sum(map(int, _EXTENT.findall(data))) * SECTOR, leans=True)
     return None
+
+
+def vdi_length(data: bytes) -> int:
+    """The minimum length of a VDI file with this header. The disk's last block may be partial."""
+    data_at, size, block_size, allocated = _VDI.unpack_from(data.ljust(_VDI.size, b"\0"))
+    return int(data_at + allocated * block_size - (-size % (block_size or 1)))
 
 
 def _backing_format(data: bytes, at: int) -> str:

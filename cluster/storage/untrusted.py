@@ -24,7 +24,7 @@ from cluster.errors import InvalidInput, NotFound, QuireError, Unavailable
 from cluster.storage import compression, detection, names, progress
 from cluster.storage.confinement import confined
 from cluster.storage.detection import DESCRIPTOR, START_BYTES, Extent
-from cluster.storage.headers import SECTOR
+from cluster.storage.headers import SECTOR, vdi_length
 from cluster.storage.images import COPY_S, is_device, limited
 
 SCRATCH = Path("/var/tmp")
@@ -134,6 +134,17 @@ def _check_intact(image: Image) -> None:
         raise InvalidInput(
             f"{image.name} is truncated or corrupt. Copy it again, or repair it with qemu-img check -r all."
         )
+    if _is_truncated(image):
+        raise InvalidInput(f"{image.name} is truncated or corrupt. Copy or export it again.")
+
+
+def _is_truncated(image: Image) -> bool:
+    """QEMU reads the missing part of a sparse VMDK or a VDI as zeros. It rejects a truncated VHD or VHDX itself."""
+    if image.format == "vdi":
+        file = image.files[0].fileno()
+        offset, size = image.window or (0, os.lseek(file, 0, os.SEEK_END))
+        return size < vdi_length(os.pread(file, SECTOR, offset))
+    return image.format == "vmdk" and "points after EOF" in _qemu_img(image, "check", "-q").stderr
 
 
 def convert(image: Image, target: Path, format: str, limit_kib_s: int = 0) -> None:

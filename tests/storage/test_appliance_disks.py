@@ -1,5 +1,6 @@
 """Every disk that a description names is imported from its own file, or named in a refusal or a warning."""
 
+import os
 import subprocess
 from pathlib import Path
 
@@ -174,3 +175,42 @@ def test_qm_names_a_disk_that_an_option_replaces(tmp_path, capsys, option):
     path = vmx(tmp_path, {"ide0:0": "a.vmdk", "ide0:1": "b.vmdk", "ide1:0": "c.vmdk"})
     import_appliance({"manifest": str(path), "storage": "local", "dryrun": 1, "given": {option: "none"}}, None)
     assert capsys.readouterr().err == f"WARN: A disk is not imported: {tmp_path}/c.vmdk\n"
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "damaged"),
+    [
+        ("a.vmdk", "subformat=monolithicSparse", "a.vmdk"),
+        ("a.vmdk", "subformat=twoGbMaxExtentSparse", "a-s001.vmdk"),
+        ("a.vdi", "static=off", "a.vdi"),
+        ("a.vdi", "static=on", "a.vdi"),
+    ],
+)
+def test_a_truncated_disk_is_refused_instead_of_being_filled_with_zeros(tmp_path, name, options, damaged):
+    (tmp_path / "raw").write_bytes(data := b"x" * (5 << 19))
+    subprocess.run(["qemu-img", "convert", "-O", name[2:], "-o", options, "raw", name], cwd=tmp_path, check=True)
+    assert content(tmp_path, {"volid": tmp_path / name}) == data
+    os.truncate(tmp_path / damaged, 2 << 20)
+    repack(tmp_path / "a.ova", {damaged: (tmp_path / damaged).read_bytes(), "next": data})
+    for source in (name, f"a.ova/{name}") if damaged == name else (name,):  # an OVA cannot hold extents
+        with pytest.raises(InvalidInput, match="truncated"):
+            content(tmp_path, {"volid": tmp_path / source})
+
+
+def test_a_vm_of_xencenter_boots_from_its_system_disk_with_its_firmware(export):
+    tag = "VirtualSystemOtherConfigurationData"
+    settings = "".join(
+        f'<{tag} Name="{name}"><Value>{value}</Value></{tag}>'
+        for name, value in (("HVM_boot_params", "order=cd;firmware=uefi"), ("platform", "secureboot=true;acpi=1"))
+    )
+    file, disk = FILE.replace("/>", ' size="8388608"/>'), DISK.replace("/>", ' isBootable="true"/>')
+    metadata = described(path := export(ovf(file, disk, ITEM.replace("17", "19") + settings)))
+    assert metadata["create-args"]["boot"] == "order=sata0;scsi0"
+    assert (metadata["create-args"]["bios"], metadata["secure-boot"]) == ("ovmf", 1)
+    assert "data.vhd" not in warned(path)
+
+
+def test_a_relative_path_and_a_cd_drive_of_the_host_cause_no_disk_warning(tmp_path):
+    flat(tmp_path, "db")
+    path = vmx(tmp_path, {"scsi0:0": "./db.vmdk", "scsi0:1": "/vmfs/devices/cdrom/mpx.vmhba0"})
+    assert warned(path) == "A device is not imported: scsi0:1"
