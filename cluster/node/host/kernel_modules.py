@@ -20,8 +20,10 @@ def reboot_obstacle(root: Path) -> str:
     running = text_of(root / "proc/sys/kernel/osrelease").strip()
     images = (each.name.removeprefix("vmlinuz-") for each in root.glob("boot/vmlinuz-*"))
     installed = (each for each in images if (root / "lib/modules" / each).is_dir())
-    release = max(installed, key=lambda each: (list(map(int, re.findall("[0-9]+", each))), each), default=running)
-    if release == running or not (missing := _missing(root / "lib/modules" / release, _loaded(root))):
+    release, needed = max(installed, key=_version, default=running), _loaded(root)
+    if release == running:  # upgrading a DKMS package deletes the old build; other modules may be loaded with insmod
+        needed &= {_name(each.name) for each in root.glob("var/lib/dkms/*")}
+    if not (missing := _missing(root / "lib/modules" / release, needed)):
         return ""
     return Message(
         "The next kernel, {release}, lacks modules that this node uses: {modules}. Install linux-headers-{release} "
@@ -29,6 +31,11 @@ def reboot_obstacle(root: Path) -> str:
         release=release,
         modules=", ".join(sorted(missing)),
     )
+
+
+def _version(release: str) -> tuple[list[int], str]:
+    """The digits of a flavour, such as amd64, are not part of the version."""
+    return [int(each) for each in re.findall("[0-9]+", re.sub("-[a-z].*", "", release))], release
 
 
 def _loaded(root: Path) -> set[str]:

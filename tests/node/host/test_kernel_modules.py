@@ -62,3 +62,15 @@ async def test_neither_the_api_nor_a_rolling_update_reboots(root, monkeypatch):
         assert "zfs" in str((await node.ask(PlanHostPower("shutdown")))["warnings"])
         stopped = await run(node, Turn("alpha", "reboot", boot_id=system.boot_id()))
         assert stopped.state == "failed" and "zfs" in stopped.message
+
+
+def test_the_running_kernel_needs_the_modules_that_dkms_failed_to_rebuild(root):
+    write(root / "var/lib/dkms/zfs/2.3.2/source")
+    assert f": zfs. Install linux-headers-{OLD}" in kernel_modules.reboot_obstacle(root)
+    install(root, OLD, "zfs.ko.xz")
+    assert kernel_modules.reboot_obstacle(root) == ""
+
+
+def test_a_second_build_of_a_kernel_version_is_newer(root):
+    install(root, "6.12.9+deb13+1-amd64")
+    assert "6.12.9+deb13+1-amd64" in kernel_modules.reboot_obstacle(root)
