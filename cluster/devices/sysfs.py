@@ -81,6 +81,10 @@ class Sysfs:
     def create_mediated(self, address: str, type_: str, uuid: str) -> None:
         (self._pci / address / "mdev_supported_types" / type_ / "create").write_text(uuid)
 
+    def mediated_parent(self, uuid: str) -> str:
+        """The address of the PCI device that provides a mediated device."""
+        return (self._root / "bus/mdev/devices" / uuid).resolve().parent.name
+
     def remove_mediated(self, uuid: str) -> None:
         if (file := self._root / "bus/mdev/devices" / uuid / "remove").exists():
             file.write_text("1")

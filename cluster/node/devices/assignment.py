@@ -124,7 +124,7 @@ class HostDevices:
 
     async def _claim_pci(self, task: Task, guest_id: int, resources: list[HostResource]) -> None:
         """libvirt rebinds only the functions that the VM gets, but VFIO needs their whole group."""
-        claim, others = self._claims[guest_id], self._claims.pci_holders()
+        claim, others = self._claims[guest_id], self._claims.pci_holders(self.sysfs.mediated_parent)
         devices, taken = list[PciDevice](), list[PciDevice]()
         for each in resources:
             devices = await self.resolver.pci()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -38,5 +39,7 @@ class Claims(dict[int, Claim]):
         (self._folder / f"{guest_id}.devices").unlink(missing_ok=True)
         del self[guest_id]
 
-    def pci_holders(self) -> dict[str, int]:
-        return {one: guest for guest, claim in self.items() for each in claim.assigned.pci.values() for one in each}
+    def pci_holders(self, parent_of: Callable[[str], str]) -> dict[str, int]:
+        """A guest for each address that is passed through, or is the parent of a mediated device."""
+        whole = {one: guest for guest, claim in self.items() for each in claim.assigned.pci.values() for one in each}
+        return whole | {parent_of(one): guest for guest, claim in self.items() for one in claim.assigned.mdev.values()}

@@ -19,4 +19,7 @@ def device_paths(files: GuestFiles, *, with_snapshots: bool) -> dict[str, int]:
             path = options.get("path", "") if (series_of(key) or ("",))[0] == "dev" else volume_in(key, value)
             if path.startswith("/dev/") and (files.is_here(guest_id) or is_true(options.get("shared"))):
                 found[path] = guest_id
+        for key, value in config.raw.get("", ()) if files.is_here(guest_id) else ():
+            if key == "lxc.mount.entry" and value.startswith("/dev/"):
+                found[value.split()[0]] = guest_id
     return found

@@ -176,7 +176,12 @@ async def test_a_physical_function_is_passed_through_only_with_idle_virtual_func
 
 
 @pytest.mark.parametrize(
-    ("kind", "setting"), [(Kind.MACHINE, b"scsi1: /dev/sdzz1"), (Kind.CONTAINER, b"dev0: /dev/sdzz,mode=0660")]
+    ("kind", "setting"),
+    [
+        (Kind.MACHINE, b"scsi1: /dev/sdzz1"),
+        (Kind.CONTAINER, b"dev0: /dev/sdzz,mode=0660"),
+        (Kind.CONTAINER, b"lxc.mount.entry: /dev/sdzz1 dev/data none bind,create=file"),
+    ],
 )
 async def test_the_controller_of_a_guests_disk_is_refused(office, sys, kind, setting):
     write(sys / "block/sdzz/sdzz1", partition=1)
@@ -185,3 +190,15 @@ async def test_the_controller_of_a_guests_disk_is_refused(office, sys, kind, set
     assert "is a disk of guest 100" in await start(office, 101, "hostpci0: 02:00.0")
     with pytest.raises(InvalidInput, match="is a disk of guest 100"):
         await office.settings.change(Account(""), 101, Wanted({"hostpci0": "02:00"}))
+
+
+@pytest.mark.parametrize("address", ["01:00.0", "02:00.0"], ids=["parent", "physical function"])
+async def test_a_device_is_refused_while_a_vm_has_a_mediated_device_on_it(office, sys, address):
+    parent, uuid = sys / "bus/pci/devices/0000:01:00.0", "00000000-0000-0000-0000-000000000100"
+    (sys / "bus/pci/devices/0000:02:00.0/virtfn0").symlink_to(parent)
+    write(parent / "mdev_supported_types/small", available_instances=2)
+    assert await start(office, 100, "hostpci0: 01:00.0,mdev=small") == "OK"
+    write(sys / "bus/mdev/devices")
+    (sys / "bus/mdev/devices" / uuid).symlink_to(parent / uuid)
+    assert "VM 100 is using 0000:01:00.0" in await start(office, 101, f"hostpci0: {address}")
+    assert await start(office, 102, "hostpci0: 01:00.0,mdev=small") == "OK"
