@@ -232,7 +232,7 @@ _ONE = "/storage/{storage}"
 class RepositoryParameters(OneNodeStorage, kw_only=True):
     """With `keep`, the earlier repositories stay accepted, for disks that are used in rotation."""
 
-    keep: Flag = False
+    keep: bool = False
 
 
 REPOSITORY_TIMEOUT_S = 120.0

@@ -123,6 +123,7 @@ def answers(node: FakeNode) -> dict[type[Any], Any]:
         ),
         ask.StorageChange: change,
         ask.StorageRemove: lambda request: write(edits.removed(data(), request.storage)),
+        ask.AcceptRepository: lambda request: "added" if request.keep is True else "replaced",
         ask.Pools: pool_rows,
         ask.PoolAdd: lambda request: pools.add(users(), request.poolid, request.comment),
         ask.PoolChange: change_pool,

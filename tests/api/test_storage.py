@@ -116,3 +116,7 @@ async def test_who_has_no_rights_on_them_sees_none(node: FakeNode) -> None:
     alice = Api().sign_in(ALICE)
     assert data(await alice.get("/storage")) == data(await alice.get("/pools")) == []
     assert [row["type"] for row in data(await alice.get("/cluster/resources"))] == ["node", "node"]
+
+
+async def test_a_repository_is_accepted_beside_the_earlier_ones(api: Api) -> None:
+    assert data(await api.post("/nodes/localhost/storage/local/repository", keep=1)) == "added"
