@@ -10,7 +10,9 @@ from cluster.node.firewall.paths import End, Paths
 
 ZONE, NODES = Zone("private", "simple"), {"alpha": "192.0.2.1", "beta": "192.0.2.2"}
 SUBNET = Subnet("10.1.0.0/24", "10.1.0.1", snat=True, port_forwards=(PortForward("tcp", 8080, "10.1.0.10", 80),))
-SDN = Sdn(1, {"private": ZONE}, {"nat": Vnet("nat", ZONE, subnets=(SUBNET,))})
+ROUTED = Zone("routed", "simple", frozenset({"beta"}))
+PUBLIC = Vnet("public", ROUTED, subnets=(Subnet("203.0.113.5/32", NODES["beta"]),))
+SDN = Sdn(1, {"private": ZONE, "routed": ROUTED}, {"nat": Vnet("nat", ZONE, subnets=(SUBNET,)), "public": PUBLIC})
 NIC = Nic("net0", "tap", "nat", "", True, ())
 ENDS = {name: End(address, name) for name, address in NODES.items()} | {
     "web": End("10.1.0.10", "alpha", 100, NIC),

@@ -10,8 +10,6 @@ from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 
-import psutil
-
 from cluster.firewall.filters import Network, VnetTraffic
 from cluster.formats.transport import read_transports
 from cluster.health.survey import UDP_PORT, UDP_PORTS
@@ -23,6 +21,7 @@ from cluster.network.vnets.dhcp import DNS_PORT, served_subnets
 from cluster.network.vnets.peers import peers_of
 from cluster.network.vnets.ruleset import gateways_of
 from cluster.node.guest_networks.nat import nat_bridges
+from cluster.node.host.interfaces import addresses_by_interface
 
 
 def network_of(
@@ -77,7 +76,7 @@ def attached(address: str) -> tuple[str, str]:
     if not is_address(address):
         return "", ""
     found = []
-    for name, owns in psutil.net_if_addrs().items():
+    for name, owns in addresses_by_interface().items():
         for own in (each for each in owns if each.family in (socket.AF_INET, socket.AF_INET6) and each.netmask):
             length = int(ipaddress.ip_address(str(own.netmask))).bit_count()
             network = ipaddress.ip_network((own.address.partition("%")[0], length), strict=False)

@@ -54,7 +54,8 @@ class Paths:
     def hops(self, source: End, dest: End, packet: Packet) -> Iterator[Hop]:
         """Includes the ends outside the cluster."""
         own = self._subnet_of(source)
-        if own and any(dest.address == each.gateway for _, each in self._subnets) and not self._forwarded(dest, packet):
+        gateways = {each.gateway for vnet, each in self._subnets if vnet.zone.is_on(source.node)}
+        if own and dest.address in gateways and not self._forwarded(dest, packet):
             vnet, subnet = own
             is_dns = (
                 (packet.proto, packet.dport) in _DNS

@@ -70,13 +70,12 @@ def addresses_of(link: Link) -> set[str]:
 
 
 def gateway_addresses(vnet: Vnet) -> set[str]:
-    """The kernel adds and deletes the route to a peer together with the address."""
-    return {
-        f"{each.gateway} peer {each.cidr}"
-        if each.is_point_to_point
-        else f"{each.gateway}/{each.cidr.partition('/')[2]}"
-        for each in gateways_of(vnet)
-    }
+    """The kernel adds and deletes the route to a peer together with the address.
+
+    With `arp_ignore`, it answers no ARP request for an address that has a peer, so the plain one is needed too."""
+    subnets = gateways_of(vnet)
+    plain = {f"{each.gateway}/{each.cidr.partition('/')[2]}" for each in subnets}
+    return plain | {f"{each.gateway} peer {each.cidr}" for each in subnets if each.is_point_to_point}
 
 
 def plan_of(vnet: Vnet, peers: Sequence[str], links: Links, routes: Sequence[Route], nodes: Collection[str]) -> Plan:

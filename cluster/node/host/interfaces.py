@@ -18,7 +18,7 @@ from typing import Any
 import psutil
 
 from cluster.message import Message
-from cluster.node.guest_networks import vlan_plan
+from cluster.node.guest_networks import vlan_plan, vnet_plan
 from cluster.node.guest_networks.nat import is_nat
 from cluster.node.host import ifupdown
 from cluster.node.host.files import text_of
@@ -52,7 +52,7 @@ def list_interfaces(own_loopback_address: str = "") -> list[dict[str, Any]]:
     traffic = _Traffic(frozenset((*gateways.four, *gateways.six)), dict(storage_connections()))
     states = psutil.net_if_stats()
     rows: list[dict[str, Any]] = []
-    for name, found in sorted(psutil.net_if_addrs().items()):
+    for name, found in sorted(addresses_by_interface().items()):
         usable = [address for address in map(_usable, found) if address is not None]
         if name == "lo" or not (usable or name in asked or _makes_a_network(name)):
             continue
@@ -65,11 +65,21 @@ def list_interfaces(own_loopback_address: str = "") -> list[dict[str, Any]]:
     return rows
 
 
+def addresses_by_interface() -> dict[str, list[Any]]:
+    """psutil's addresses, without the /32 gateways of VNets, which usually repeat the address of the uplink."""
+
+    def is_borrowed(name: str, address: Any) -> bool:
+        return address.netmask == "255.255.255.255" and _lines(SYSFS_NET / name / "netdev_group") == [vnet_plan.GROUP]
+
+    found = psutil.net_if_addrs()
+    return {name: [each for each in found[name] if not is_borrowed(name, each)] for name in found}
+
+
 def local_addresses() -> dict[str, str]:
     """Every address of this host, loopback included → its interface."""
     return {
         str(ipaddress.ip_address(found.address.partition("%")[0])): name
-        for name, addresses in psutil.net_if_addrs().items()
+        for name, addresses in addresses_by_interface().items()
         for found in addresses
         if found.family in (socket.AF_INET, socket.AF_INET6)
     }
@@ -77,7 +87,7 @@ def local_addresses() -> dict[str, str]:
 
 def local_networks() -> dict[str, str]:
     """Every address of this host, loopback included → its network, as 10.0.0.1/24."""
-    found = (_interface(one) for addresses in psutil.net_if_addrs().values() for one in addresses)
+    found = (_interface(one) for addresses in addresses_by_interface().values() for one in addresses)
     return {str(one.ip): one.with_prefixlen for one in found if one is not None}
 
 

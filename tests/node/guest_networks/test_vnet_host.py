@@ -137,13 +137,15 @@ def test_single_addresses_are_routed_through_a_gateway_outside_them(world, alpha
         assert statuses(alpha.apply(NAT, public))["public"] == ("available", "", 1500)
     outside.ip("route add 203.0.113.0/24 via 192.0.2.1")
     first, second = (world.guest(alpha, "public", f"{each} peer {gateway}", gateways=[gateway]) for each in addresses)
-    assert source_seen(outside, first, addresses[0]) == "192.0.2.254"
+    # The guest sends first, so the node must answer its ARP request.
     assert source_seen(first, outside, "192.0.2.254") == source_seen(first, second, addresses[1]) == addresses[0]
+    assert source_seen(outside, first, addresses[0]) == "192.0.2.254"
     assert source_seen(outside, nat_guest(world, alpha, 10), "192.0.2.1", 8080, listening_on=80) == "192.0.2.254"
 
     alpha.apply(replace(public, subnets=public.subnets[1:]))
     assert addresses[0] not in alpha.run("ip route")
-    assert source_seen(outside, second, addresses[1]) == "192.0.2.254"
+    second.ip("neighbour flush all")
+    assert source_seen(second, outside, "192.0.2.254") == addresses[1]
     alpha.apply()
     assert "203.0.113" not in alpha.run("ip route") and source_seen(outside, alpha, "192.0.2.1") == "192.0.2.254"
 

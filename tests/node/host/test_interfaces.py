@@ -8,6 +8,8 @@ from collections import namedtuple
 import psutil
 import pytest
 
+from cluster.node.firewall.environment import attached
+from cluster.node.guest_networks import vnet_plan
 from cluster.node.host import interfaces
 from cluster.node.host.interfaces import list_interfaces, local_addresses, local_networks
 
@@ -222,3 +224,13 @@ def test_the_kernel_tells_which_addresses_are_on_loan():
     exec "$0" -c 'from cluster.node.host.leased_addresses import loaned_addresses as it; print(*sorted(it()))'"""
     ran = subprocess.run(["unshare", "--net", "sh", "-ec", script, sys.executable], capture_output=True, timeout=30)
     assert ran.stdout.decode().split() == ["10.9.9.9", "fd00::9"], ran.stderr
+
+
+def test_a_vnet_that_borrows_the_nodes_address_does_not_change_its_local_network(machine):
+    machine.has("eno1", "10.0.0.5")
+    machine.has("public", "10.7.0.1", parts=["bridge"])
+    machine.addresses["public"].append(Address(socket.AF_INET, "10.0.0.5", "255.255.255.255"))
+    (machine.sys / "public/netdev_group").write_text(f"{vnet_plan.GROUP}\n")
+    assert attached("10.0.0.5") == ("eno1", "10.0.0.0/24")
+    assert local_addresses() == {"10.0.0.5": "eno1", "10.7.0.1": "public"}
+    assert [row["cidr"] for row in list_interfaces()] == [*local_networks().values()] == ["10.0.0.5/24", "10.7.0.1/24"]
