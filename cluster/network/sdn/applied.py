@@ -8,7 +8,7 @@ from functools import lru_cache
 from cluster.network.sdn.files import IPAM, RUNNING, Config, Read, parse_running
 from cluster.network.sdn.identifiers import network_in, port_in
 from cluster.network.sdn.ipam import Ipam
-from cluster.network.sdn.model import VXLAN_PORT, Allocation, PortForward, Sdn, Subnet, Vnet, Zone
+from cluster.network.sdn.model import DHCP6_PREFIX_MIN, VXLAN_PORT, Allocation, PortForward, Sdn, Subnet, Vnet, Zone
 from cluster.network.sdn.values import (
     NAME,
     VLAN_MAX,
@@ -98,12 +98,14 @@ def _subnet(network: Network, settings: Settings, zone: Zone, forwards: tuple[Po
         gateway = ""
     if zone.type != "simple" or not gateway:
         return Subnet(str(network), gateway)
+    has_dhcp = not is_point_to_point and (network.version == 4 or network.prefixlen >= DHCP6_PREFIX_MIN)
+    resolver = settings.get("dhcp-dns-server", "")
     return Subnet(
         str(network),
         gateway,
         snat=settings.get("snat") == "1",
-        dhcp_ranges=() if is_point_to_point else tuple(_host_ranges(network, settings.get("dhcp-range", ""))),
-        dhcp_dns_server=settings.get("dhcp-dns-server", ""),
+        dhcp_ranges=tuple(_host_ranges(network, settings.get("dhcp-range", ""))) if has_dhcp else (),
+        dhcp_dns_server=resolver if resolver and address_of(resolver).version == network.version else "",
         port_forwards=forwards,
     )
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Literal
 
+DHCP6_PREFIX_MIN = 64  # dnsmasq refuses larger networks
 VXLAN_PORT = 4789
 
 

@@ -37,15 +37,15 @@ class Selection:
 def select(running: Config, pending: Config, hosts: Hosts, usage: Usage) -> Selection:
     """An error that the applied config already has holds nothing back."""
     existing = validation.problems(running, hosts)
-    known, held = set(existing), dict[Key, Problem]()
+    held: dict[Key, Problem] = {}
     config = Config(*(dict(pending.of(kind)) for kind in KINDS))
     for number in range(ROUNDS_MAX + 2):
         if not (changed := _changed(running, config)):
             found = existing
             break
         found = validation.problems(config, hosts)
-        errors = [each for each in found if not each.is_warning and each not in known]
-        if not (errors := errors or conflicts(running, config, usage)):
+        errors = [each for each in validation.introduced(running, existing, config, found) if not each.is_warning]
+        if not (errors := errors or conflicts(running, config, usage) or _mixed(running, config, pending)):
             break
         blamed = _blamed(errors, changed, running, config) if number < ROUNDS_MAX else {}
         for (kind, name), error in (blamed or dict.fromkeys(changed, errors[0])).items():
@@ -61,6 +61,20 @@ def select(running: Config, pending: Config, hosts: Hosts, usage: Usage) -> Sele
 def _changed(running: Config, config: Config) -> set[Key]:
     pairs = [(kind, running.of(kind), config.of(kind)) for kind in KINDS]
     return {(kind, name) for kind, old, new in pairs for name in old | new if old.get(name) != new.get(name)}
+
+
+def _mixed(running: Config, config: Config, pending: Config) -> list[Problem]:
+    """The VNets that would be on a network that neither config names, such as the new VLAN on the old bridge."""
+    return [
+        Problem("vnets", name, "zone", Message("{name} has an error", name=config.zone_of(name)))
+        for name in config.vnets
+        if _segment(config, name) not in (_segment(running, name), _segment(pending, name))
+    ]
+
+
+def _segment(config: Config, vnet: str) -> tuple[str | None, ...]:
+    zone = config.zones.get(config.zone_of(vnet), {})
+    return config.vnets.get(vnet, {}).get("tag"), *map(zone.get, ("type", "bridge", "peers", "vxlan-port"))
 
 
 def _blamed(errors: list[Problem], changed: set[Key], running: Config, config: Config) -> dict[Key, Problem]:

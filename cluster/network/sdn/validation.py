@@ -12,7 +12,7 @@ from itertools import pairwise
 from cluster.message import Message
 from cluster.network.sdn.files import KINDS, Config, Kind
 from cluster.network.sdn.identifiers import network_in, port_in
-from cluster.network.sdn.model import VXLAN_PORT, Subnet
+from cluster.network.sdn.model import DHCP6_PREFIX_MIN, VXLAN_PORT, Subnet
 from cluster.network.sdn.support import COUNTS_MAX, KEYS, is_in_supported_zone, sentence
 from cluster.network.sdn.values import (
     NAME,
@@ -84,6 +84,21 @@ def problems(config: Config, hosts: Hosts) -> list[Problem]:
             found += [Problem(kind, name, key, reason) for key, reason in check(name, settings)]
             found += [Problem(kind, name, *each, is_warning=True) for each in checks.ignored(kind, name, settings)]
     return [*found, *checks.repeated_tags(), *checks.overlaps()]
+
+
+def introduced(before: Config, existing: Sequence[Problem], after: Config, found: Sequence[Problem]) -> list[Problem]:
+    """The problems `found` in `after` that the change caused. `existing` has those of `before`.
+
+    Correcting one problem can reveal the next: a conflict with a third object, or a warning behind an invalid value."""
+    known, settings = set(existing), {(each.kind, each.name, each.key, each.is_warning) for each in existing}
+
+    def is_old(each: Problem) -> bool:
+        old, new = before.of(each.kind).get(each.name, {}), after.of(each.kind)[each.name]
+        if old == new:
+            return any((each.kind, each.name, each.key, level) in settings for level in (False, each.is_warning))
+        return each.is_warning and old.get(each.key) == new.get(each.key) and bool(faults_of(old))
+
+    return [each for each in found if each not in known and not is_old(each)]
 
 
 def _name_fault(kind: Kind, name: str) -> dict[str, str]:
@@ -273,7 +288,7 @@ def _dhcp_faults(network: Network, subnet: Settings) -> Faults:
         yield "dhcp-range", Message("must contain only host addresses in {network}", network=network)
     elif any(int(one[1]) >= int(other[0]) for one, other in pairwise(sorted(ranges))):
         yield "dhcp-range", Message("has ranges that overlap")
-    elif ranges and network.version == 6 and network.prefixlen < 64:
+    elif ranges and network.version == 6 and network.prefixlen < DHCP6_PREFIX_MIN:
         yield "dhcp-range", Message("needs an IPv6 prefix length of at least 64")
     if "dhcp-dns-server" in subnet and address_of(subnet["dhcp-dns-server"]).version != network.version:
         yield "dhcp-dns-server", Message("must have the same IP version as the subnet")

@@ -6,12 +6,11 @@ import ipaddress
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-from cluster.network.sdn.model import Allocation, Subnet, Vnet
+from cluster.network.sdn.model import DHCP6_PREFIX_MIN, Allocation, Subnet, Vnet
 
 # nftables redirects port 53 of a gateway here, so a resolver on the host can keep port 53 of all addresses.
 DNS_PORT = 10053
 LEASE_TIME = "12h"
-IPV6_PREFIX_MIN = 64  # dnsmasq refuses larger networks
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +61,7 @@ def _subnet(tag: str, subnet: Subnet) -> Iterator[str]:
     if network.version == 4:
         yield f"dhcp-range=set:{tag},{network.network_address},static,{network.netmask},{LEASE_TIME}"
         yield f"dhcp-option=tag:{tag},option:router,{subnet.gateway}"
-    elif network.prefixlen >= IPV6_PREFIX_MIN:
+    elif network.prefixlen >= DHCP6_PREFIX_MIN:
         yield f"dhcp-range=set:{tag},{network.network_address},static,{network.prefixlen},{LEASE_TIME}"
     if ":" in resolver:
         yield f"dhcp-option=tag:{tag},option6:dns-server,[{resolver}]"

@@ -174,6 +174,6 @@ class SdnChanges:
         """A problem that exists already, after a manual edit or a change on a host, does not block other changes."""
         hosts = self._environment.hosts()
         found = validation.problems(after, hosts)
-        known = set(validation.problems(before, hosts)) if found else set()
+        existing = validation.problems(before, hosts) if found else []
         in_use = self._environment.usage({*before.vnets, *after.vnets})
-        return [each for each in found if each not in known] or usage.conflicts(before, after, in_use)
+        return validation.introduced(before, existing, after, found) or usage.conflicts(before, after, in_use)

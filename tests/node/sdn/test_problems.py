@@ -87,3 +87,48 @@ async def test_a_single_address_may_have_a_gateway_outside_it(root):
     await root.apply()
     assert vnets(root)["nat"].subnets[1].gateway == "198.51.100.30"
     await root.call("PUT", SUBNET, dhcp_range="10.77.0.100-10.77.0.255")
+
+
+async def write(root, **files):
+    for kind, text in files.items():
+        await root.office.node.write(f"sdn/{kind}.cfg", text)
+
+
+@pytest.mark.parametrize(("in_zone", "in_vnet"), [(" mtu big\n", ""), ("", " vlanaware 1\n")])
+async def test_a_new_bridge_and_a_new_tag_are_applied_together_or_not_at_all(root, in_zone, in_vnet):
+    await write(root, zones="vlan: tags\n bridge vmbr0\n", vnets="vnet: office\n zone tags\n tag 10\n")
+    await root.apply()
+    before = vnets(root)["office"]
+    await write(
+        root,
+        zones=f"simple: lab\nvlan: tags\n bridge vmbr1\n{in_zone}",
+        vnets=f"vnet: nat\n zone lab\nvnet: dmz\n zone tags\n tag 30\nvnet: office\n zone tags\n tag 20\n{in_vnet}",
+    )
+    await root.task("PUT", SDN)
+    assert vnets(root)["office"] == before and list(vnets(root)) == ["nat", "office"]
+
+
+async def test_problems_can_be_corrected_one_at_a_time(root):
+    await write(
+        root,
+        zones="vxlan: over\nsimple: lab\n mtu big\n nodes alpha,retired\n",
+        vnets="".join(f"vnet: {name}\n zone over\n tag 1\n" for name in ("blue", "green", "red")),
+        subnets="".join(f"subnet: over-10.0.0.0-{length}\n vnet red\n" for length in (8, 16, 24)),
+    )
+    await root.call("DELETE", f"{VNETS}/blue")
+    await root.call("DELETE", f"{VNETS}/red/subnets/over-10.0.0.0-8")
+    await root.refused("PUT", f"{ZONES}/lab", mtu=1400, nodes="alpha,typo")
+    await root.call("PUT", f"{ZONES}/lab", mtu=1400)
+    await root.refused("POST", VNETS, vnet="blue", zone="over", tag=1)
+
+
+async def test_dhcp_settings_with_a_warning_are_not_applied(root):
+    await write(
+        root,
+        zones="simple: lab\n dhcp dnsmasq\n",
+        vnets="vnet: nat\n zone lab\n",
+        subnets="subnet: lab-10.0.0.0-24\n vnet nat\n gateway 10.0.0.1\n dhcp-dns-server fd00::1\n"
+        "subnet: lab-fd00::-48\n vnet nat\n gateway fd00::1\n dhcp-range fd00::5-fd00::9\n",
+    )
+    assert await root.task("PUT", SDN) == "WARNINGS: 2"
+    assert [(each.dhcp_dns_server, each.dhcp_ranges) for each in vnets(root)["nat"].subnets] == [("", ())] * 2
