@@ -49,7 +49,13 @@ def changed(data: bytes, name: str, given: Mapping[str, str], delete: Iterable[s
     wrong = {key: "is not a setting of this storage type" for key in delete if key not in known and key not in stored}
     wrong |= {key: "cannot be both set and deleted" for key in given if key in delete}
     # Dialogs and API clients repeat the stored values, which must not block a change even if they are invalid.
-    given = {key: value for key, value in _normal(section.kind, given).items() if value != stored.get(key)}
+    given = _normal(section.kind, {key: value for key, value in given.items() if value != section.properties.get(key)})
+    # Another spelling of a stored value replaces it where possible, because it may be a correction.
+    given = {
+        key: value
+        for key, value in given.items()
+        if value != stored.get(key) or not (_problem(section.kind, key, value) or known[key].fixed)
+    }
     wrong |= {
         key: "cannot be changed" for key in (*given, *stored.keys() & delete) if key in known and known[key].fixed
     }

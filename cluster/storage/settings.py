@@ -28,6 +28,7 @@ _NODE = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"
 _HOST = re.compile(rf"{_NODE}(?:\.{_NODE})*")
 _PATH = re.compile(r"(?:/[A-Za-z0-9_.@-]+)+")
 _PARENT = r"(?<![^/=])\.\.(?![^/,])"
+_INNER_SPACES = re.compile(r"(?<=\S)[ \xa0\u2000-\u200a\u202f\u3000]++(?=\S)")  # `isprintable` accepts only ASCII's
 _KEEP = r"keep-(?:all=[01]|(?:last|hourly|daily|weekly|monthly|yearly)=[0-9]{1,9})"
 _RATE = r"[0-9]{1,12}(?:\.[0-9]{1,18})?"
 
@@ -106,6 +107,7 @@ class Setting:
 
     def problem(self, text: str) -> str:
         """Completes the name of the setting. Empty if the value is valid."""
+        text = _INNER_SPACES.sub(" ", text)
         if not text.isprintable():
             return Message("has a character that cannot be printed")
         if self.forbidden and (found := re.search(self.forbidden, text)):

@@ -62,7 +62,6 @@ CORES = Form(
 _PATH = Input(".mp", _("Path in container"), placeholder="/srv/data", required=True, beside=False, detail="")
 _MOUNT_OPTIONS = (
     Input(".mountoptions", _("Mount options"), advanced=True),
-    Input(".acl", "ACLs", advanced=True),
     READ_ONLY,
     REPLICATE,
     SHARED,

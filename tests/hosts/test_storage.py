@@ -275,6 +275,34 @@ def test_a_stale_nfs_mount_is_replaced(node, nas):
     wait_for("it is unmounted", lambda: "/mnt/pve/stale" not in node.run("cat", "/proc/mounts"), 300)
 
 
+def test_shares_with_spaces_in_their_names_and_a_large_block_size_hold_disks(node, nas):
+    export, subdir, vmid = "/srv/VM Storage", "/VM backups", next(IDS)
+    nas.write("/etc/samba/smb.conf", f"{storages.SMB_CONF}[C# builds]\npath = /srv/builds\nread only = no\n")
+    nas.shell(f"""
+        install -d -o {storages.SMB_USER} '{export}' /srv/builds '/srv/builds{subdir}'
+        exportfs -o rw,no_root_squash,no_subtree_check '*:{export}'; smbcontrol smbd reload-config
+    """)
+    share = {"server": nas.address, "content": "images"}
+    login = {"username": storages.SMB_USER, "password": storages.SMB_PASSWORD}
+    storages.add(node, "spaced", type="nfs", export=export, **share)
+    storages.add(node, "builds", type="cifs", share="C# builds", subdir=subdir, **share, **login)
+    node.run("zfs", "create", "tank/large")
+    storages.add(node, "large", type="zfspool", pool="tank/large", blocksize="1M")
+    names, original = ("spaced", "builds", "large"), "/var/lib/vz/import/random.raw"
+    node.shell(f"head -c {MIB} /dev/urandom >{original}")
+    source = "0,import-from=local:import/random.raw,format=raw"
+    node.task("/qemu", vmid=vmid, **{f"virtio{at}": f"{name}:{source}" for at, name in enumerate(names)}, **SMALL_VM)
+
+    on_nfs, on_smb, on_zfs = (volume_of(node, f"/qemu/{vmid}", f"virtio{at}").partition(":")[2] for at in range(3))
+    digests = nas.run("md5sum", f"{export}/images/{on_nfs}", f"/srv/builds{subdir}/images/{on_smb}")
+    digests += node.run("md5sum", original, f"/dev/zvol/tank/large/{on_zfs}")
+    assert len({line.split()[0] for line in digests.splitlines()}) == 1, digests
+    assert int(node.run("zfs", "get", "-Hpo", "value", "volblocksize", f"tank/large/{on_zfs}")) == MIB
+    node.finish(node.api.delete(f"/nodes/alpha/qemu/{vmid}?for-good=1"))
+    for name in names:
+        node.api.delete(f"/storage/{name}")
+
+
 @pytest.mark.parametrize("kind", ["zfs", "lvm", "nfs", "smb"])
 def test_referenced_volumes_survive_random_operations(node, kind):
     if kind == "zfs":

@@ -252,6 +252,22 @@ def test_a_container_comes_back_file_for_file_however_it_was_held_still(alpha: V
     assert box.sh("ls /sys/class/net") == "lo"  # what a container without cards has, as at its drill
 
 
+def test_a_container_with_relative_mount_points_is_backed_up_and_restored(alpha: Visited) -> None:
+    box = Container(alpha, next(IDS)).make(
+        start=0, mp0="local:0.02,mp=srv/data,backup=1", mp1="local:0.02,mp=srv/data/inner,backup=1"
+    )
+    # The API stores absolute paths, but a config file from Proxmox VE may have a relative one.
+    run(alpha, "sed", "-i", "/^mp0:/s,mp=/,mp=,", file := f"/etc/pve/lxc/{box.vmid}.conf")
+    assert "mp=srv/data" in run(alpha, "cat", file)
+    box.do("status/start")
+    box.sh("cd /srv/data; echo outer >note; echo inner >inner/note; touch excluded")
+    volume = back_up(box, **{"exclude-path": "/srv/data/excluded"})["volid"]
+    copy = Container(alpha, next(IDS))
+    copy.done(alpha.post("/nodes/alpha/lxc", vmid=copy.vmid, ostemplate=volume, restore=1, start=1))
+    assert copy.sh("cd /srv/data; test ! -e excluded && cat note inner/note").split() == ["outer", "inner"]
+    assert len(set(copy.sh("stat -c %d / /srv/data/note /srv/data/inner/note").split())) == 3
+
+
 def test_a_container_on_a_storage_that_shares_blocks_is_saved_from_a_snapshot(alpha: Visited, host: Visit) -> None:
     alpha.post("/storage", storage="cow", type="dir", path=NAS, content="rootdir")
     with small_target(alpha, 320, "mkfs.xfs -q"):

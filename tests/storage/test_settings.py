@@ -33,6 +33,7 @@ def added(kind, key, value):
         ("nfs", "export", "/mnt/tank/VM Storage #2 (old)", None),
         ("cifs", "share", "C# builds", None),
         ("cifs", "subdir", "/VM backups # old", None),
+        ("cifs", "subdir", "/共有\N{IDEOGRAPHIC SPACE}VM", None),
         ("cifs", "domain", "BÜRO NORD", None),
         ("zfspool", "blocksize", "256k", None),
         ("zfspool", "blocksize", "1M", None),
@@ -101,3 +102,8 @@ def test_stored_values_can_be_repeated_or_deleted_even_if_they_are_invalid():
     data = b"dir: old\n\tpath /mnt/my disk/\n\tformat vdi\n\tnocow 1\n\tfuture 1\n"
     given = {"path": "/mnt/my disk", "format": "vdi", "nocow": "1", "content": "iso"}
     assert storages(edits.changed(data, "old", given, ["future"]))[1].properties == given | {"path": "/mnt/my disk/"}
+
+
+def test_an_edit_corrects_the_spelling_of_a_stored_value():
+    data = edits.changed(b"zfspool: tank\n\tpool tank\n\tmountpoint /tank/\n", "tank", {"mountpoint": "/tank"}, ())
+    assert storages(data)[1].properties["mountpoint"] == "/tank"
