@@ -38,7 +38,7 @@ SURVEY += "find bin root srv -type f | sort | xargs md5sum; stat -c '%n %u %a %Y
 def host() -> Iterator[Visit]:
     with hosts_with_libvirt(1) as here:
         run(here.first, "mkdir", NAS)
-        here.first.post("/storage", storage="nas", type="dir", path=NAS, content="backup")
+        here.first.post("/storage", storage="nas", type="dir", path=NAS, content="backup", is_mountpoint="no")
         yield here
 
 
