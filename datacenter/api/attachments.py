@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import base64
+from collections import deque
 from collections.abc import AsyncIterator
+from itertools import islice
 from typing import Any
 
+import msgspec
 from django.http import StreamingHttpResponse
 from django.utils.http import content_disposition_header
 
@@ -17,6 +19,7 @@ from datacenter.api import internal_call
 from datacenter.api.endpoint import Pieces
 
 TRIES, AGAIN_S = 360, 1.0  # each also waits at the node
+PIECES_AHEAD = 2  # all pieces but the last have the same length
 WAIT = "Try again in a moment."
 
 
@@ -44,14 +47,21 @@ async def answer(request: Any, pieces: Pieces) -> StreamingHttpResponse:
 
     async def content(first: Any) -> AsyncIterator[bytes]:
         gateway.shown_by.set(shown_by)  # the middleware has left by now
-        offset, current = 0, first
-        while data := base64.b64decode(current["data"]):
-            yield data
-            if (offset := offset + len(data)) >= first["size"]:
-                return
-            current = await piece(offset)
-            if (current["size"], current.get("version")) != (first["size"], first.get("version")):
-                raise Changed(Message("The backup changed while it was being read."))
+        yield (data := msgspec.convert(first["data"], bytes))  # decodes base64 faster than the standard library
+        offsets = range(len(data), first["size"], max(len(data), 1))
+        tasks = (asyncio.create_task(piece(offset)) for offset in offsets)
+        ahead = deque(islice(tasks, PIECES_AHEAD))
+        try:
+            while ahead:
+                current = await ahead.popleft()
+                if (current["size"], current.get("version")) != (first["size"], first.get("version")):
+                    raise Changed(Message("The backup changed while it was being read."))
+                ahead.extend(islice(tasks, 1))
+                yield msgspec.convert(current["data"], bytes)
+        finally:
+            for task in ahead:
+                task.cancel()
+            await asyncio.gather(*ahead, return_exceptions=True)
 
     told = await piece(0)
     name = "".join(char if char.isprintable() else "_" for char in told["name"])

@@ -101,7 +101,7 @@ async def files(call: Call, asked: OfFile) -> list[BackedUpFile]:
 
 async def piece(call: Call, asked: PieceOfFile) -> dict[str, Any]:
     found = await gateway.call(ask.BackupFileChunk(_volume(asked), _path(asked), asked.offset, call.user), LOOK_S)
-    return {**found, "data": base64.b64encode(found["data"]).decode()}
+    return {**found, "data": msgspec.to_builtins(found["data"])}  # base64
 
 
 async def download(_call: Call, asked: WholeFile) -> Pieces:

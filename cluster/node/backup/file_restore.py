@@ -66,7 +66,9 @@ class FileRestore:
         if source.folder and not extracted:
             found = await self._result(end_s, self._read, source, path, offset, limit=READS_AT_ONCE)
         if found is None:
-            file, is_folder = extracted or await self._result(end_s, self._extract, source, path)
+            if extracted is None:
+                extracted = await self._result(end_s, self._extract, source, path)
+            file, is_folder = extracted
             found = await asyncio.to_thread(_read_cached, file, offset)
         name = (posixpath.basename(path) or "root") + (".tar" if is_folder else "")
         return {"name": name, "size": found[0], "data": found[1], "version": source.version}

@@ -74,7 +74,7 @@ def _rows(root: bytes, folder: bytes, names: list[bytes], *, follow: bool) -> li
                 if follow:
                     with contextlib.suppress(OSError):
                         found = os.lstat(resolve(root, path[len(root) :]))
-            row += (found.st_mode, found.st_size, found[stat.ST_MTIME])
+            row += (found.st_mode, found.st_size, found.st_mtime_ns // 10**9)
             if not follow:
                 row += (found.st_uid, found.st_gid, found.st_rdev, target.decode("latin-1"))
         rows.append(row)
