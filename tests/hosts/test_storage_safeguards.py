@@ -1,5 +1,8 @@
 """The safeguards that need the kernel's ZFS, device-mapper and RBD drivers, on one host."""
 
+from copy import copy
+from dataclasses import replace
+
 import pytest
 
 from cluster.errors import Conflict
@@ -35,6 +38,13 @@ def ceph(node):
         yield ceph
 
 
+def driver_for(driver, kind, **properties):
+    """The same worker, on a storage that the daemon does not use."""
+    other = copy(driver)
+    other.storage = replace(driver.storage, kind=kind, properties=properties)
+    return other
+
+
 def value(node, property, name):
     return node.run("zfs", "get", "-Hp", "-o", "value", property, f"tank/{name}").strip()
 
@@ -59,10 +69,10 @@ def test_a_failover_keeps_the_foreign_snapshots_of_the_replica_and_of_the_stale_
 
 
 def test_foreign_data_is_listed_and_properties_are_copied(node, zfs):
-    name, copy = (zfs("allocate", guest=zfs.new_guest(), size=8 * MIB, format="subvol") for _ in range(2))
+    name, twin = (zfs("allocate", guest=zfs.new_guest(), size=8 * MIB, format="subvol") for _ in range(2))
     zfs("snapshot", name=name, act="create", snapshot="own")
     node.run("zfs", "set", "recordsize=16K", "site:note=two\nlines", f"tank/{name}")
-    node.shell(f"zfs snapshot tank/{name}@daily tank/{copy}@own; zfs create -o atime=off tank/{name}/child")
+    node.shell(f"zfs snapshot tank/{name}@daily tank/{twin}@own; zfs create -o atime=off tank/{name}/child")
     assert zfs("foreign_data", name=name, known=["own"]) == {
         "snapshots": ["daily"],
         "properties": ["recordsize", "site:note"],
@@ -71,9 +81,9 @@ def test_foreign_data_is_listed_and_properties_are_copied(node, zfs):
     with pytest.raises(Conflict, match="daily"):
         zfs("snapshot", name=name, act="apply", snapshot="own")
     properties = zfs("properties", name=name, with_snapshots=True)
-    assert zfs("finish_receiving", name=copy, size=8 * MIB, properties=properties) == []
-    assert [value(node, each, copy) for each in ("recordsize", "site:note", "atime")] == ["16384", "two\nlines", "on"]
-    assert value(node, "pve-storage:refquota", f"{copy}@own") == str(8 * MIB)
+    assert zfs("finish_receiving", name=twin, size=8 * MIB, properties=properties) == []
+    assert [value(node, each, twin) for each in ("recordsize", "site:note", "atime")] == ["16384", "two\nlines", "on"]
+    assert value(node, "pve-storage:refquota", f"{twin}@own") == str(8 * MIB)
 
 
 def test_foreign_snapshots_block_a_move_and_are_named_at_deletion(node, zfs):
@@ -102,7 +112,7 @@ def test_a_zvol_grows_to_a_multiple_of_its_block_size(node, zfs):
 def test_a_guests_volume_groups_do_not_affect_the_host(node, zfs):
     """The host's own group is on a zvol too, which must stay visible."""
     group = f"vg{zfs.new_guest()}"
-    same, other = (zfs("attach", name=zfs.new_disk(size=16 * MIB))["path"] for _ in range(2))
+    same, other = (zfs("attach", name=zfs.new_disk(size=64 * MIB))["path"] for _ in range(2))
     node.shell(f"""
         zfs create -s -V 128M tank/{group}; udevadm settle
         vgcreate {group} /dev/zvol/tank/{group}
@@ -112,10 +122,8 @@ def test_a_guests_volume_groups_do_not_affect_the_host(node, zfs):
         udevadm trigger --settle --action=add {other} /dev/zvol/tank/{group}
     """)
     activated = node.run("ls", "/run/lvm/vgs_online").split()
-    node.api.post("/storage", storage=group, type="lvmthin", vgname=group, thinpool="data")
-    with storages.driver_of(node, group) as thin:
-        thin("free", name=thin.new_disk())
-    node.api.delete(f"/storage/{group}")
+    thin = driver_for(zfs, "lvmthin", vgname=group, thinpool="data")
+    thin("free", name=thin.new_disk())
     assert group in activated and f"{group}guest" not in activated
     assert node.run("vgs", "--noheadings", "-o", "name").split().count(group) == 2
     advised = f"devices/global_filter=[{REJECT_GUESTS}]"
@@ -130,10 +138,7 @@ def test_a_pool_is_imported_from_the_hosts_disks_only(node, zfs):
         dd if=/tmp/{pool} of={guest_disk} bs=256K conv=sparse,fsync
         zpool create {pool} {node.add_disk(pool)}; zpool export {pool}; udevadm settle
     """)
-    node.api.post("/storage", storage=pool, type="zfspool", pool=pool)
-    with storages.driver_of(node, pool) as driver:
-        assert driver("usage")["total"] > 80 * MIB
-    node.api.delete(f"/storage/{pool}")
+    assert driver_for(zfs, "zfspool", pool=pool)("usage")["total"] > 80 * MIB
 
 
 def test_a_vm_disk_is_mapped_with_msgr2_and_rxbounce(node, ceph):
