@@ -20,6 +20,8 @@ _FIELDS = "lv_name,lv_size,lv_attr,lv_time,pool_lv,data_percent,metadata_percent
 # Letters of lv_attr, by position: lvs(8)
 _TYPE, _PERMISSION, _STATE, _ZEROING, _HEALTH, _SKIP = 0, 1, 4, 7, 8, 9
 _HEALTH_NAMES = {"F": "failed", "D": "out of data space", "M": "metadata read-only", "p": "partial"}
+# Debian 13's LVM would put its errors into the JSON report.
+_REPORT = 'report/time_format="%s" log/report_command_log=0'
 _RESTORED = "rollback_{}"
 
 Row = Mapping[str, str]
@@ -159,7 +161,7 @@ class ThinPool:
 
     def _rows(self) -> list[Row]:
         if self._report is None:
-            form = ("--reportformat", "json", "--units", "b", "--nosuffix", "--config", 'report/time_format="%s"')
+            form = ("--reportformat", "json", "--units", "b", "--nosuffix", "--config", _REPORT)
             self._report = json.loads(run_lvm("lvs", *form, "--options", _FIELDS, "--", self._group))["report"][0]["lv"]
         return self._report
 

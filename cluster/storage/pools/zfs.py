@@ -9,6 +9,7 @@ import time
 from collections.abc import Sequence
 
 from cluster.errors import Conflict, Unavailable
+from cluster.formats.paths import normal_path
 from cluster.guests.source import Source
 from cluster.message import Message
 from cluster.storage.definition import Storage
@@ -36,7 +37,7 @@ class ZfsPool:
         elif health not in ("ONLINE", "DEGRADED"):  # the next command would hang
             raise Unavailable(Message("The ZFS pool {pool} is {state}.", pool=pool, state=health))
         ((used, available, mount_point),) = _table("zfs", "list", "-Hp", "-o", "used,avail,mountpoint", self._parent)
-        if self.storage.properties.get("mountpoint", mount_point) != mount_point:
+        if normal_path(self.storage.properties.get("mountpoint", mount_point)) != normal_path(mount_point):
             raise Unavailable(
                 Message(
                     "The mount point of {dataset} is {path}, not the configured one.",
