@@ -31,6 +31,7 @@ IFUPDOWN = ifupdown.FOLDER
 # Remote ports whose traffic comes in bursts that delay corosync: NFS, iSCSI, Ceph (monitors old and new), SMB.
 STORAGE_PORTS = {2049: "NFS", 3260: "iSCSI", 3300: "Ceph", 6789: "Ceph", 445: "SMB"}
 _INSIDE_ONLY = ("docker", "br-", "virbr", "lxcbr", "lxdbr", "incusbr", "cni", "podman")
+_GUEST_PORTS = ("tap", "veth", "vnet", "qvp")
 _ESTABLISHED = "01"
 
 _Address = ipaddress.IPv4Interface | ipaddress.IPv6Interface
@@ -66,13 +67,22 @@ def list_interfaces(own_loopback_address: str = "") -> list[dict[str, Any]]:
 
 
 def addresses_by_interface() -> dict[str, list[Any]]:
-    """psutil's addresses, without the /32 gateways of VNets, which usually repeat the address of the uplink."""
+    """psutil's addresses, without those that routed bridges and the /32 gateways of VNets borrow from the uplink."""
+    found = psutil.net_if_addrs()
+    routed = {name for name in found if _has_only_guests(name)}
+    of_uplinks = {each.address for name in found.keys() - routed for each in found[name]}
 
     def is_borrowed(name: str, address: Any) -> bool:
+        if name in routed and address.address in of_uplinks:
+            return True
         return address.netmask == "255.255.255.255" and _lines(SYSFS_NET / name / "netdev_group") == [vnet_plan.GROUP]
 
-    found = psutil.net_if_addrs()
     return {name: [each for each in found[name] if not is_borrowed(name, each)] for name in found}
+
+
+def _has_only_guests(name: str) -> bool:
+    ports = (path.name for path in (SYSFS_NET / name).glob("brif/*"))
+    return (SYSFS_NET / name / "bridge").exists() and all(each.startswith(_GUEST_PORTS) for each in ports)
 
 
 def local_addresses() -> dict[str, str]:

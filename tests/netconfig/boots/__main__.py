@@ -59,6 +59,7 @@ async def run_seed(seed, history):
         assert sorted(line for line in after if "kept" in line) == kept
         if "take-over" not in call:
             common = {line for line in before if before.count(line) == after.count(line) == 1}
+            common = {line for line in common if "address" not in line or line.split()[-1] not in call}
             assert [line for line in before if line in common] == [line for line in after if line in common]
         applied += 1
     return applied

@@ -234,3 +234,15 @@ def test_a_vnet_that_borrows_the_nodes_address_does_not_change_its_local_network
     assert attached("10.0.0.5") == ("eno1", "10.0.0.0/24")
     assert local_addresses() == {"10.0.0.5": "eno1", "10.7.0.1": "public"}
     assert [row["cidr"] for row in list_interfaces()] == [*local_networks().values()] == ["10.0.0.5/24", "10.7.0.1/24"]
+
+
+def test_a_routed_bridge_does_not_shrink_the_local_network(monkeypatch, tmp_path):
+    host = Machine(monkeypatch, tmp_path)
+    host.has("eno1", "10.0.0.7")
+    host.has("vmbr0", "10.5.0.1")
+    for part in ("bridge", "brif/tap100i0"):
+        (host.sys / "vmbr0" / part).mkdir(parents=True)
+    host.addresses["vmbr0"].append(Address(socket.AF_INET, "10.0.0.7", "255.255.255.255"))
+
+    assert attached("10.0.0.7") == ("eno1", "10.0.0.0/24")
+    assert local_addresses() == {"10.0.0.7": "eno1", "10.5.0.1": "vmbr0"}
