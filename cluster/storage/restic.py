@@ -45,10 +45,14 @@ def environment(storage: Storage) -> dict[str, str]:
         "HOME": os.path.expanduser("~"),
         "RESTIC_REPOSITORY": settings[REPOSITORY],
         "RESTIC_PASSWORD": settings.get("password", ""),
-        "RESTIC_CACHE_DIR": f"{storage.path}/restic-cache",
+        "RESTIC_CACHE_DIR": cache_of(storage),
         "AWS_ACCESS_KEY_ID": settings.get("username", ""),
         "AWS_SECRET_ACCESS_KEY": settings.get("secret-key", ""),
     }
+
+
+def cache_of(storage: Storage) -> str:
+    return f"{storage.path}/restic-cache"
 
 
 def is_local(storage: Storage) -> bool:

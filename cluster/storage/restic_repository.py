@@ -30,6 +30,15 @@ async def create(storage: Storage, processes: Subprocesses) -> None:
     await _run(storage, processes, "init")
 
 
+async def has_cache(storage: Storage) -> bool:
+    """restic creates its cache when it first opens a repository. Raises Unavailable."""
+    processes = Subprocesses()
+    try:
+        return not (await processes.run("test", "-d", restic.cache_of(storage), timeout_s=COMMAND_S)).status
+    finally:
+        await processes.close()
+
+
 async def check_disk(storage: Storage, processes: Subprocesses) -> None:
     """Raises Unavailable if fstab has a disk for a local repository that is not mounted."""
     is_waived = "is_mountpoint" in storage.properties and not storage.must_be_mounted

@@ -34,7 +34,7 @@ class Repositories:
         """Before a backup: adopt or create the repository if this node has not used it yet. Raises Unavailable."""
         storage = self._storages.with_secrets(self._storages.here(name))
         if self._has_repository(storage) and not restic.accepted_ids(storage):
-            found = await self._open(storage, user, may_create=not self._was_used(storage))
+            found = await self._open(storage, user, may_create=not await self._was_used(storage))
             await self._record(storage, [self._node], [found], user)
 
     async def accept(self, request: AcceptRepository) -> str:
@@ -53,13 +53,15 @@ class Repositories:
     def _nodes(self) -> list[str]:
         return sorted({self._node, *(each.name for each in self._store.tree.listing("nodes") or () if each.is_dir)})
 
-    def _was_used(self, storage: Storage) -> bool:
-        """Quire 0.3.0 recorded no IDs, but the guests' records name their last backups."""
+    async def _was_used(self, storage: Storage) -> bool:
+        """Quire 0.3.0 recorded no IDs, but left restic's cache and the records of the guests' last backups."""
         tree, location = self._store.tree, storage.properties[REPOSITORY]
         nodes = [self._node] if restic.is_local(storage) and not storage.shared else self._nodes()
         recorded = [restic_records.ids_in(tree.read(restic_records.path_of(each)), location) for each in nodes]
         if any(each is not None for each in recorded):
             return any(recorded)
+        if await restic_repository.has_cache(storage):
+            return True
         backups = (Records(self._store).of(each).good for each in tree.guests)
         return any(each and each.node in nodes and each.volid.startswith(f"{storage.name}:") for each in backups)
 

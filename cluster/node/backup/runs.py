@@ -102,6 +102,7 @@ class Runs:
             async with self._in_turn(task, options):
                 for phase in ("job-init", "job-start"):
                     await self._hook(whole, options, phase)
+                await self._storages.refresh(options.storage)
                 if options.script:
                     await self._await_active(options.storage)
                 for number, guest_id in enumerate(guest_ids):

@@ -129,6 +129,11 @@ class StorageWatch(NodeService):
             self._check_not_overdue(name)
             self.here(name)
 
+    async def refresh(self, name: str) -> None:
+        """Measure a directory storage now, because its disk may just have been unmounted."""
+        if name in self._looks and self._looks[name][0].kind == "dir":
+            await asyncio.wait([self._start_measuring(name)])
+
     def _is_urgent(self, name: str) -> bool:
         return is_client_waiting() and name in self._looks and self._looks[name][0].shared
 
@@ -164,8 +169,9 @@ class StorageWatch(NodeService):
     # --- measuring --------------------------------------------------------------------------------------------------
 
     def committed(self) -> None:
-        """Applies a changed `storage.cfg` immediately."""
-        if self._data() is not self._read:
+        """Applies a changed `storage.cfg`, or a newly accepted restic repository, immediately."""
+        repositories = (each for each, _ in self._looks.values() if definition.REPOSITORY in each.properties)
+        if self._data() is not self._read or any(self.with_secrets(each) != each for each in repositories):
             self._changed.set()
 
     def tell(self) -> None:

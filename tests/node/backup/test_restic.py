@@ -17,6 +17,7 @@ from cluster.control import backup_requests as ask
 from cluster.control import storage_requests as storages
 from cluster.errors import Forbidden
 from cluster.node.backup.repositories import Repositories
+from cluster.replica.operations import Write
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 
@@ -119,3 +120,14 @@ async def test_a_repository_of_an_earlier_release_is_adopted_and_not_replaced(of
     shutil.move(repository.with_name("unmounted"), repository)
     await office.done(BACK_UP)
     assert recorded(office) == before
+
+
+async def test_a_repository_from_0_3_0_is_not_recreated_after_a_backup_to_another_storage(
+    office: Office, repository: Path
+) -> None:
+    await office.back_up(storage="local")
+    await office.node.change(Write(f"nodes/{office.daemon.options.name}/restic.json", b"{}"))
+    await office.until(lambda: office.daemon.storages.room("vault"))
+    shutil.rmtree(repository)
+    assert "is missing" in await office.outcome(BACK_UP)
+    assert repository.name not in os.listdir(repository.parent)

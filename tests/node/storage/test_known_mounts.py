@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster.control.backup_requests import BackUp
 from cluster.control.storage_requests import StorageAdd, StorageChange
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
@@ -35,3 +36,18 @@ async def test_the_directory_below_a_missing_mount_is_not_used_after_a_restart(t
         assert not os.listdir(disk)
         await node.ask(StorageChange(ROOT, "usb", {"is_mountpoint": "no"}))
         await Office(node).until(lambda: node.daemon.storages.room("usb"))
+
+
+async def test_a_backup_right_after_an_unmount_fails(tmp_path: Path) -> None:
+    (disk := tmp_path / "disk").mkdir()
+    async with alone(tmp_path / "alpha", hypervisor="simulated") as node:
+        office = Office(node)
+        await office.machine()
+        run("mount", "-t", "tmpfs", "tmpfs", disk)
+        try:
+            await node.ask(StorageAdd(ROOT, "usb", "dir", {"path": str(disk), "content": "backup"}))
+            await office.until(lambda: node.daemon.storages.room("usb"))
+        finally:
+            run("umount", "--lazy", disk)
+        assert "no longer mounted" in await office.outcome(BackUp({"vmid": "100", "storage": "usb"}))
+        assert not os.listdir(disk)
